@@ -1,4 +1,5 @@
 """Packaging of Sundog and of the lab that rehearses it."""
+
 import re
 import runpy
 import shutil
@@ -18,15 +19,22 @@ class Build(build_py):
         super().run()
         if getattr(self, "editable_mode", False):
             return
-        shutil.copytree(HERE / "lib/sundog", Path(self.build_lib, "sundog"),
-                        ignore=shutil.ignore_patterns("__pycache__", "*.py"), dirs_exist_ok=True)
+        shutil.copytree(
+            HERE / "lib/sundog",
+            Path(self.build_lib, "sundog"),
+            ignore=shutil.ignore_patterns("__pycache__", "*.py"),
+            dirs_exist_ok=True,
+        )
         lab = Path(self.build_lib, "sunlab")
         shutil.copytree(HERE / "lib/sunlab", lab, ignore=shutil.ignore_patterns("__pycache__"), dirs_exist_ok=True)
         manifest = "pkg/sundog.p5m"
         parts = re.findall(r"^file (?!lib/)(\S+)", (HERE / manifest).read_text(encoding="utf-8"), re.MULTILINE)
         # The lab lays the package out as pkg/build does.
-        tools = [path.relative_to(HERE) for pattern in ("pkg/*.*", "docs/reference/*.md", "LICENSE")
-                 for path in HERE.glob(pattern)]
+        tools = [
+            path.relative_to(HERE)
+            for pattern in ("pkg/*.*", "docs/reference/*.md", "LICENSE")
+            for path in HERE.glob(pattern)
+        ]
         for name in (*tools, *parts):
             (lab / "product" / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy2(HERE / name, lab / "product" / name)
@@ -43,9 +51,17 @@ setup(
     package_dir={"": "lib"},
     packages=find_packages("lib"),
     cmdclass={"build_py": Build},
-    install_requires=["PyYAML>=5.4", "click>=8.0", "pysnmp>=7.1.21", "pexpect>=4.8",
-                      "starlette>=0.49.1", "uvicorn>=0.39", "Jinja2>=3.1", "prometheus_client>=0.20",
-                      "asn1crypto>=1.5"],
+    install_requires=[
+        "PyYAML>=5.4",
+        "click>=8.0",
+        "pysnmp>=7.1.21",
+        "pexpect>=4.8",
+        "starlette>=0.49.1",
+        "uvicorn>=0.39",
+        "Jinja2>=3.1",
+        "prometheus_client>=0.20",
+        "asn1crypto>=1.5",
+    ],
     extras_require={
         "terminal": ["rich>=13"],
         "zookeeper": ["kazoo>=2.8"],
@@ -54,18 +70,29 @@ setup(
         "smb": ["pysmb>=1.2.10,<1.3", "smbprotocol>=1.16.1,<1.17", "pyspnego>=0.13,<0.14"],
         "oracle": ["oracledb>=2.0"],
         "odbc": ["pyodbc>=5.0"],
-        "test": ["pytest", "pytest-xdist", "pytest-timeout", "hypothesis", "jsonschema",
-                 "aiosmtpd", "cryptography<52",
-                 "playwright>=1.50", "axe-playwright-python==0.1.8",
-                 # The checkers are pinned: a new release must not fail a tree that has not changed.
-                 "ruff==0.17.8", "mypy==2.5.0; python_version >= '3.11'",
-                 "types-PyYAML==6.0.12.20261223; python_version >= '3.11'"],
+        "test": [
+            "pytest",
+            "pytest-xdist",
+            "pytest-timeout",
+            "hypothesis",
+            "jsonschema",
+            "aiosmtpd",
+            "cryptography<52",
+            "playwright>=1.50",
+            "axe-playwright-python==0.1.8",
+            # The checkers are pinned: a new release must not fail a tree that has not changed.
+            "ruff==0.17.8",
+            "mypy==2.5.0; python_version >= '3.11'",
+            "types-PyYAML==6.0.12.20261223; python_version >= '3.11'",
+        ],
     },
-    entry_points={"console_scripts": [
-        "sundog = sundog.cli.main:main",
-        "sundogd = sundog.daemon.start:main",
-        "sundog-failfast = sundog.failfast.main:main",
-        "sundog-console = sundog.console.main:main",
-        "sunlab = sunlab.cli:main",
-    ]},
+    entry_points={
+        "console_scripts": [
+            "sundog = sundog.cli.main:main",
+            "sundogd = sundog.daemon.start:main",
+            "sundog-failfast = sundog.failfast.main:main",
+            "sundog-console = sundog.console.main:main",
+            "sunlab = sunlab.cli:main",
+        ]
+    },
 )

@@ -1,4 +1,5 @@
 """What is written from the product itself: SMF manifests of the types, and the tables of the reference."""
+
 import sys
 from pathlib import Path
 from typing import Any, Iterator
@@ -19,8 +20,12 @@ from sundog.resource import RESOURCES  # noqa: E402
 from sundog.resource.parts.instances import method_line  # noqa: E402
 
 #: Page -> the types whose table it has, between these two lines.
-PAGES = {"docs/reference/resources.md": RESOURCES, "docs/reference/monitors.md": MONITORS,
-         "docs/reference/alerts.md": ALERTS, "docs/reference/fencing.md": FENCES}
+PAGES = {
+    "docs/reference/resources.md": RESOURCES,
+    "docs/reference/monitors.md": MONITORS,
+    "docs/reference/alerts.md": ALERTS,
+    "docs/reference/fencing.md": FENCES,
+}
 BEGIN = "<!-- written by pkg/generate from the files of the types -->\n"
 END = "<!-- end -->\n"
 CONTROL = TOP / "docs/reference/control.md"
@@ -55,21 +60,31 @@ def files() -> dict[Path, str]:
     """Path -> what it is to hold."""
     manifests = {TOP / f"manifests/resource-{name}.xml": manifest(name) for name in RESOURCES.names()}
     pages = {TOP / page: within(TOP / page, BEGIN, table(family)) for page, family in PAGES.items()}
-    return {**manifests, **pages, EVENTS: within(EVENTS, BEGIN_EVENTS, codes()),
-            CONTROL: within(CONTROL, BEGIN_OPERATIONS, operations()),
-            TOP / "docs/reference/commands.md": COMMANDS + "".join(commands(sundog, "sundog"))}
+    return {
+        **manifests,
+        **pages,
+        EVENTS: within(EVENTS, BEGIN_EVENTS, codes()),
+        CONTROL: within(CONTROL, BEGIN_OPERATIONS, operations()),
+        TOP / "docs/reference/commands.md": COMMANDS + "".join(commands(sundog, "sundog")),
+    }
 
 
 def manifest(name: str) -> str:
     keys = ("group", "resource", *RESOURCES.module(name).Params.__annotations__)
     methods = zip(("start", "stop"), RESOURCES.trait(name, "METHODS_S"))
     return MANIFEST.format(
-        name=name, title=escape(RESOURCES.module(name).TITLE),
+        name=name,
+        title=escape(RESOURCES.module(name).TITLE),
         duration="contract" if RESOURCES.trait(name, "IN_CONTRACT") else "transient",
-        methods="".join(f"\t<exec_method type='method' name='{method}' exec='{method_line(name, method)}' "
-                        f"timeout_seconds='{limit_s}'/>\n" for method, limit_s in methods),
-        values="".join(f"\t\t<propval name={quoteattr(key)} type='astring' value=''/>\n".replace('"', "'")
-                       for key in keys))
+        methods="".join(
+            f"\t<exec_method type='method' name='{method}' exec='{method_line(name, method)}' "
+            f"timeout_seconds='{limit_s}'/>\n"
+            for method, limit_s in methods
+        ),
+        values="".join(
+            f"\t\t<propval name={quoteattr(key)} type='astring' value=''/>\n".replace('"', "'") for key in keys
+        ),
+    )
 
 
 def within(page: Path, mark: str, lines: Iterator[str]) -> str:
@@ -96,8 +111,14 @@ def named(words: dict[str, Word]) -> str:
 
 def described(word: Word) -> str:
     """What is to be said of a word beside its name."""
-    kinds = {"text": [], "texts": ["names and texts"], "flag": ["true or false"], "number": ["number"],
-             "real": ["number"], "list": ["list"]}
+    kinds = {
+        "text": [],
+        "texts": ["names and texts"],
+        "flag": ["true or false"],
+        "number": ["number"],
+        "real": ["number"],
+        "list": ["list"],
+    }
     said = kinds[word.kind]
     said += [" or ".join(word.allowed)] if word.allowed else []
     return f" ({', '.join(said)})" if said else ""
@@ -105,11 +126,16 @@ def described(word: Word) -> str:
 
 def codes() -> Iterator[str]:
     for section, listed in SECTIONS.items():
-        yield from (f"## {section}", "", "| code | number | severity | who | what happened | what to do |",
-                    "| --- | --- | --- | --- | --- | --- |")
+        yield from (
+            f"## {section}",
+            "",
+            "| code | number | severity | who | what happened | what to do |",
+            "| --- | --- | --- | --- | --- | --- |",
+        )
         for name, code in listed.items():
-            yield (f"| {name} | {code.number} | {code.severity} | {code.who} | {code.happened} "
-                   f"| {code.remedy or '–'} |")
+            yield (
+                f"| {name} | {code.number} | {code.severity} | {code.who} | {code.happened} | {code.remedy or '–'} |"
+            )
         yield ""
 
 
@@ -142,8 +168,10 @@ def operand(argument: click.Argument) -> str:
 def option(one: click.Option) -> str:
     """A row that is the same for every version of click, whose own wording changes."""
     value = "" if one.is_flag else one.metavar or "|".join(getattr(one.type, "choices", ())) or str(one.name).upper()
-    cells = (f"`{' '.join([', '.join([*one.opts, *one.secondary_opts]), value]).strip()}`",
-             (one.help or "") + (f" Default: {one.default}." if one.show_default else "") + " Required." * one.required)
+    cells = (
+        f"`{' '.join([', '.join([*one.opts, *one.secondary_opts]), value]).strip()}`",
+        (one.help or "") + (f" Default: {one.default}." if one.show_default else "") + " Required." * one.required,
+    )
     return "| " + " | ".join(cell.replace("|", "\\|") for cell in cells) + " |\n"
 
 

@@ -2,6 +2,7 @@
 
 Standard library only: it runs on the build host. In a proto area that is used again, only changed files are compiled.
 """
+
 import re
 import shutil
 import subprocess
@@ -31,7 +32,7 @@ class Source(NamedTuple):
     library: Path
 
     def read(self, name: str) -> bytes:
-        path = self.library / name[len("lib/"):] if name.startswith("lib/") else self.top / name
+        path = self.library / name[len("lib/") :] if name.startswith("lib/") else self.top / name
         return path.read_bytes()
 
 
@@ -44,12 +45,16 @@ class Release(NamedTuple):
 def find_pythons() -> list[str]:
     """The Pythons on the PATH that Sundog runs on. A name that cannot be run, such as an idle shim, does not count."""
     found = filter(None, (shutil.which(f"python{version}") for version in PYTHON_VERSIONS))
-    return [python for python in found
-            if subprocess.run([python, "-IS", "-c", ""], capture_output=True, check=False).returncode == 0]
+    return [
+        python
+        for python in found
+        if subprocess.run([python, "-IS", "-c", ""], capture_output=True, check=False).returncode == 0
+    ]
 
 
-def lay_out(source: Source, release: Release, wheels: Iterable[Path], pythons: Sequence[str],
-            proto: Path) -> list[Action]:
+def lay_out(
+    source: Source, release: Release, wheels: Iterable[Path], pythons: Sequence[str], proto: Path
+) -> list[Action]:
     """Write the whole package below `proto`, and return its manifest. Payloads are relative to `proto`."""
     items = [*stamped(from_tree(source), release.version), release_file(release), *manuals(release)]
     for wheel in wheels:
@@ -129,8 +134,12 @@ def write(items: Sequence[Item], proto: Path) -> list[Action]:
 def compile_with(python: str, proto: Path) -> str:
     """Compile the library, and return that Python's tag, such as cpython-313."""
     library = proto / LIBRARY
-    done = subprocess.run([python, "-IS", str(library / "sundog/bytecode.py"), "compile", str(library)],
-                          stdout=subprocess.PIPE, text=True, check=True)
+    done = subprocess.run(
+        [python, "-IS", str(library / "sundog/bytecode.py"), "compile", str(library)],
+        stdout=subprocess.PIPE,
+        text=True,
+        check=True,
+    )
     return done.stdout.split()[-1]
 
 
@@ -138,5 +147,5 @@ def byte_code(actions: Sequence[Action], tags: Sequence[str], proto: Path) -> It
     for action in actions:
         folder, _, name = action.payload.rpartition("/")
         if name.endswith(".py"):
-            paths = (f"{folder}/__pycache__/{name[:-len('.py')]}.{tag}.pyc" for tag in tags)
+            paths = (f"{folder}/__pycache__/{name[: -len('.py')]}.{tag}.pyc" for tag in tags)
             yield from (delivered(path) for path in paths if (proto / path).exists())

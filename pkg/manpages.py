@@ -2,6 +2,7 @@
 
 It knows the Markdown that those pages use: headings, paragraphs, lists, fenced examples, tables, code and links.
 """
+
 import re
 from pathlib import Path
 from typing import Iterator, NamedTuple
@@ -24,17 +25,36 @@ class Page(NamedTuple):
 PAGES = (
     Page("sundog", 8, "operate a Sundog cluster", "sundog [--control PATH] COMMAND [OPTIONS]", ("commands", "rights")),
     Page("sundogd", 8, "the coordinator of a Sundog node", "svcadm enable -r sundog", ("daemons", "files", "events")),
-    Page("sundog-cluster.yaml", 5, "the configuration of a Sundog cluster", "/etc/sundog/cluster.yaml",
-         ("configuration", "placement", "resources", "monitors", "service-monitors", "host-monitors", "fencing",
-          "alerts", "cluster-links")),
+    Page(
+        "sundog-cluster.yaml",
+        5,
+        "the configuration of a Sundog cluster",
+        "/etc/sundog/cluster.yaml",
+        (
+            "configuration",
+            "placement",
+            "resources",
+            "monitors",
+            "service-monitors",
+            "host-monitors",
+            "fencing",
+            "alerts",
+            "cluster-links",
+        ),
+    ),
 )
 #: The nroff of Solaris reads no UTF-8.
 _ASCII = str.maketrans({"…": "...", "–": "-", "—": "-", "→": "->", "µ": "u", "×": "x", "≤": "<=", "≥": ">="})
 
 
 def roff(page: Page, version: str, date: str) -> str:
-    lines = [f'.TH {page.name.upper()} {page.section} {date} "Sundog {version}"', ".SH NAME",
-             f"{page.name} \\- {page.summary}", ".SH SYNOPSIS", inline(f"`{page.synopsis}`")]
+    lines = [
+        f'.TH {page.name.upper()} {page.section} {date} "Sundog {version}"',
+        ".SH NAME",
+        f"{page.name} \\- {page.summary}",
+        ".SH SYNOPSIS",
+        inline(f"`{page.synopsis}`"),
+    ]
     for source in page.sources:
         lines += converted((REFERENCE / f"{source}.md").read_text(encoding="utf-8"))
     lines += [".SH SEE ALSO", ", ".join(f"\\fB{one.name}\\fR({one.section})" for one in PAGES if one != page)]
@@ -74,15 +94,21 @@ def converted(markdown: str) -> Iterator[str]:
 def row(columns: list[str], cells: list[str]) -> Iterator[str]:
     """A row as a tagged paragraph: the tables are too wide for a terminal."""
     yield from (".TP", inline(cells[0])) if cells[0] else (".IP",)
-    said = [cell if len(columns) == 2 else f"{column}: {cell}" for column, cell in zip(columns[1:], cells[1:])
-            if cell not in ("", "–")]
+    said = [
+        cell if len(columns) == 2 else f"{column}: {cell}"
+        for column, cell in zip(columns[1:], cells[1:])
+        if cell not in ("", "–")
+    ]
     yield "\n.br\n".join(map(inline, said)) or "\\&"
 
 
 def inline(text: str) -> str:
     text = escaped(re.sub(r"\[([^\]]+)\]\([^)]+\)", r"\1", text))
-    return re.sub(r"`([^`]+)`|\*\*(.+?)\*\*|(?<!\w)\*(\w[^*`]*)\*",
-                  lambda found: f"\\fB{found[found.lastindex or 0].replace('`', '')}\\fR", text)
+    return re.sub(
+        r"`([^`]+)`|\*\*(.+?)\*\*|(?<!\w)\*(\w[^*`]*)\*",
+        lambda found: f"\\fB{found[found.lastindex or 0].replace('`', '')}\\fR",
+        text,
+    )
 
 
 def escaped(text: str) -> str:

@@ -1,4 +1,5 @@
 """Lines of an IPS manifest as values, and as text in the order and form that pkgfmt(1) gives it."""
+
 import re
 import shlex
 from typing import Iterable, Iterator, NamedTuple
@@ -13,8 +14,8 @@ BREAK = " \\\n    "
 
 class Action(NamedTuple):
     kind: str
-    payload: str                            # the file that it delivers, or nothing
-    pairs: tuple[tuple[str, str], ...]      # a name may have several values
+    payload: str  # the file that it delivers, or nothing
+    pairs: tuple[tuple[str, str], ...]  # a name may have several values
 
     def values(self, name: str) -> list[str]:
         return [value for key, value in self.pairs if key == name]
@@ -26,8 +27,9 @@ def parse(text: str) -> Iterator[Action]:
         if words:
             named = [word for word in words[1:] if "=" in word]
             payload = [word for word in words[1:] if "=" not in word]
-            yield Action(words[0], "".join(payload), tuple((word.split("=", 1)[0], word.split("=", 1)[1])
-                                                          for word in named))
+            yield Action(
+                words[0], "".join(payload), tuple((word.split("=", 1)[0], word.split("=", 1)[1]) for word in named)
+            )
 
 
 def formatted(actions: Iterable[Action]) -> str:

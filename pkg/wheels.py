@@ -1,4 +1,5 @@
 """The wheels that pkg/carried.txt names, fetched once into a cache folder. usage: python3 pkg/wheels.py"""
+
 import fcntl
 import hashlib
 import importlib.util
@@ -13,8 +14,22 @@ from pathlib import Path
 CARRIED = Path(__file__).resolve().with_name("carried.txt")
 CACHE = CARRIED.parents[1] / ".cache/wheels"
 #: Any wheel for the oldest Python that Sundog runs on; compiled parts are left out.
-ANY_WHEEL = ["--only-binary", ":all:", "--implementation", "cp", "--python-version", "3.9", "--abi", "cp39",
-             "--abi", "none", "--platform", "manylinux2014_x86_64", "--platform", "any"]
+ANY_WHEEL = [
+    "--only-binary",
+    ":all:",
+    "--implementation",
+    "cp",
+    "--python-version",
+    "3.9",
+    "--abi",
+    "cp39",
+    "--abi",
+    "none",
+    "--platform",
+    "manylinux2014_x86_64",
+    "--platform",
+    "any",
+]
 
 
 class FetchError(Exception):
@@ -41,12 +56,29 @@ def _by_hash(cache: Path) -> dict[str, Path]:
 
 def _download(cache: Path) -> None:
     with tempfile.TemporaryDirectory(dir=cache) as folder:
-        done = subprocess.run([*_pip(), "download", "-q", "--disable-pip-version-check", "--no-deps",
-                               "--require-hashes", *ANY_WHEEL, "-d", folder, "-r", str(CARRIED)],
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        done = subprocess.run(
+            [
+                *_pip(),
+                "download",
+                "-q",
+                "--disable-pip-version-check",
+                "--no-deps",
+                "--require-hashes",
+                *ANY_WHEEL,
+                "-d",
+                folder,
+                "-r",
+                str(CARRIED),
+            ],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            check=False,
+        )
         if done.returncode:
-            raise FetchError(f"{done.stdout}pip cannot fetch the wheels of {CARRIED}; "
-                             f"without a network, copy them into {cache}")
+            raise FetchError(
+                f"{done.stdout}pip cannot fetch the wheels of {CARRIED}; without a network, copy them into {cache}"
+            )
         for wheel in Path(folder).glob("*.whl"):
             os.replace(wheel, cache / wheel.name)
 

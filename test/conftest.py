@@ -1,4 +1,5 @@
 """What holds for every test."""
+
 import fcntl
 import gc
 import os
@@ -31,10 +32,11 @@ gc.set_threshold(20000)
 @pytest.hookimpl(tryfirst=True)
 def pytest_configure(config: pytest.Config) -> None:
     if config.getoption("--target") == "local":
-        return                          # a Solaris host has neither the lab's libraries nor hypothesis
+        return  # a Solaris host has neither the lab's libraries nor hypothesis
     from hypothesis import HealthCheck, settings
 
     from lab import isolation
+
     config.pluginmanager.register(isolation)
     # How long an example takes says more of the machine's load than of the code.
     settings.register_profile("explore", deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -46,10 +48,18 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("conformance")
-    group.addoption("--target", choices=("lab", "local"), default="lab",
-                    help="conformance: a lab host, or this very Solaris host (as root)")
-    parser.addoption("--shuffle", type=int, metavar="SEED",
-                     help="run the tests in a random order; those of a file stay together, except conformance cases")
+    group.addoption(
+        "--target",
+        choices=("lab", "local"),
+        default="lab",
+        help="conformance: a lab host, or this very Solaris host (as root)",
+    )
+    parser.addoption(
+        "--shuffle",
+        type=int,
+        metavar="SEED",
+        help="run the tests in a random order; those of a file stay together, except conformance cases",
+    )
 
 
 @pytest.hookimpl(hookwrapper=True)
@@ -70,8 +80,10 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     seed = config.getoption("--shuffle")
     if seed is not None:
         items.sort(key=lambda item: shuffled_place(item, seed))
-    ranks = {path: next((at for at, part in enumerate(ORDER) if HERE / part in path.parents), 0)
-             for path in {item.path for item in items}}
+    ranks = {
+        path: next((at for at, part in enumerate(ORDER) if HERE / part in path.parents), 0)
+        for path in {item.path for item in items}
+    }
     items.sort(key=lambda item: ranks[item.path])
 
 
@@ -82,8 +94,11 @@ def shuffled_place(item: pytest.Item, seed: int) -> tuple[float, ...]:
     """
     file = "" if HERE / "conformance" in item.path.parents else item.nodeid.partition("::")[0]
     call = getattr(item, "callspec", None)
-    shared = [] if call is None else [(name, index) for name, index in call.indices.items()
-                                      if call._arg2scope[name].value != "function"]
+    shared = (
+        []
+        if call is None
+        else [(name, index) for name, index in call.indices.items() if call._arg2scope[name].value != "function"]
+    )
     return tuple(random.Random(f"{seed} {part}").random() for part in (file, shared, item.nodeid))
 
 

@@ -7,6 +7,7 @@ before it restarts the daemons, and removes that byte code again when the packag
 Every file holds the hash of its source (PEP 552), which Python checks on import. Stale byte code is therefore never
 used, whatever the times of the files are. Standard library only: this file runs as a script, also on the build host.
 """
+
 import importlib.util
 import os
 import py_compile
@@ -38,8 +39,13 @@ def compile_library(library: Path) -> int:
         if is_current(source, compiled):
             continue
         # quiet=2 skips a file with a syntax error: a carried library may have a module for later Pythons only.
-        py_compile.compile(str(source), str(compiled), str(INSTALLED / source.relative_to(library)), quiet=2,
-                           invalidation_mode=py_compile.PycInvalidationMode.CHECKED_HASH)
+        py_compile.compile(
+            str(source),
+            str(compiled),
+            str(INSTALLED / source.relative_to(library)),
+            quiet=2,
+            invalidation_mode=py_compile.PycInvalidationMode.CHECKED_HASH,
+        )
         count += 1
     return count
 

@@ -1,4 +1,5 @@
 """The errors that an operator reads: what happened, on which object, what to do about it."""
+
 from __future__ import annotations
 
 TYPE_CHECKING = False
@@ -15,11 +16,19 @@ class SundogError(Exception):
     Programs decide by `code` and `fields`, never by the sentence. A class gives its errors a code, and a single error
     may have a more exact one. Codes are fixed for ever (docs/reference/control.md); fields hold JSON values.
     """
+
     code = "failed"
     fields: Mapping[str, Any] = {}
 
-    def __init__(self, what: str, remedy: str = "", said: str | None = None, *, code: str = "",
-                 fields: Mapping[str, Any] | None = None) -> None:
+    def __init__(
+        self,
+        what: str,
+        remedy: str = "",
+        said: str | None = None,
+        *,
+        code: str = "",
+        fields: Mapping[str, Any] | None = None,
+    ) -> None:
         super().__init__(what)
         self.what = what
         self.remedy = remedy
@@ -45,11 +54,13 @@ class SundogError(Exception):
 
 class ConfigProblem(SundogError):
     """The configuration is wrong: retrying cannot help (SMF exit status 96)."""
+
     code = "invalid"
 
 
 class NotPermitted(SundogError):
     """The cluster has not given this node the right to start the group (SMF exit status 95)."""
+
     code = "not-permitted"
 
 

@@ -3,6 +3,7 @@
 illumos allows a dot in an instance name only before a comma (uu_check_name). Sundog 0.1 wrote GROUP.RESOURCE, which
 Solaris accepts, and a host that has such instances keeps that form. Names of groups and resources contain neither.
 """
+
 from __future__ import annotations
 
 RESOURCES = "svc:/system/sundog/resource/"
@@ -20,7 +21,7 @@ def parts(fmri: str) -> tuple[str, str, str]:
     """Type, group and resource, from either form; all empty if the FMRI is not that of a resource."""
     if not fmri.startswith(RESOURCES):
         return "", "", ""
-    type_name, _, name = fmri[len(RESOURCES):].partition(":")
+    type_name, _, name = fmri[len(RESOURCES) :].partition(":")
     group, _, resource = name.partition(separator_of(fmri))
     return type_name, group, resource
 

@@ -3,6 +3,7 @@
 The mode of a socket protects nothing on illumos, and any user who can open a file can lock it. So sockets and locks
 that are for root alone are kept in a folder that only root can enter.
 """
+
 import os
 import stat
 
@@ -41,7 +42,7 @@ def make_files_private(folder: str) -> None:
             if entry.is_file(follow_symlinks=False) and entry.stat().st_mode & 0o077:
                 os.chmod(entry.path, 0o600)
         except FileNotFoundError:
-            continue                    # a temporary file of another process
+            continue  # a temporary file of another process
 
 
 def is_own_file(path: str) -> bool:

@@ -12,6 +12,7 @@ the folder, and one entry more in pkg/derived.py (its table) and test/unit/test_
 
 What the types share is here too. SMF methods import this page at every start: what is seldom needed it imports late.
 """
+
 import os
 import sys
 from enum import Enum
@@ -30,6 +31,7 @@ class Permit(NamedTuple):
 
     `known`: what tells the group's things from others of their name: "pool tank" -> its GUID.
     """
+
     epoch: int
     force: bool
     why: str
@@ -56,6 +58,7 @@ class State(NamedTuple):
     `cure`: what may help where it is not online. `warning`: it serves, and an operator should know this all the same.
     `code`: the type's own name for what was seen, where it has to tell such states apart.
     """
+
     condition: Condition
     detail: str = ""
     cure: str = RESTART
@@ -72,6 +75,7 @@ class Activity(NamedTuple):
 
     `adoptable`: the type's start would take it over as it is. `writes`: it is shared storage, open for writing.
     """
+
     what: str
     remedy: str
     adoptable: bool = False
@@ -80,6 +84,7 @@ class Activity(NamedTuple):
 
 class Problem(NamedTuple):
     """Why this node could not run a resource now, and what to do about it."""
+
     what: str
     remedy: str = ""
 
@@ -95,6 +100,7 @@ def accept() -> str:
 def own_group() -> str:
     """The group that this SMF method runs for; GROUP in any other process."""
     from sundog import fmris
+
     _, group, _ = fmris.parts(os.environ.get("SMF_FMRI", ""))
     return group or "GROUP"
 
@@ -102,6 +108,7 @@ def own_group() -> str:
 def defect(name: str, error: BaseException) -> SundogError:
     """What a type has raised and should not, with the line that did."""
     from traceback import extract_tb
+
     places = [(one.filename, one.lineno) for one in extract_tb(error.__traceback__)]
     if isinstance(error, SyntaxError) and error.filename:
         places.append((error.filename, error.lineno))
@@ -132,8 +139,9 @@ class ByType(Mapping[str, Part]):
             try:
                 self._made[name] = self._make(name)
             except (TypeError, NameError, AttributeError, SyntaxError) as error:
-                raise SundogError(f"type {name} is defective: {error}",
-                                  f"see the class Params in {name.replace('-', '_')}.py") from error
+                raise SundogError(
+                    f"type {name} is defective: {error}", f"see the class Params in {name.replace('-', '_')}.py"
+                ) from error
         return self._made[name]
 
 
@@ -169,7 +177,7 @@ class Family:
             try:
                 found = _imported(path)
             except (Exception, SystemExit) as error:
-                if type(error) in (OSError, MemoryError):       # the host is short of something: no fault of the type
+                if type(error) in (OSError, MemoryError):  # the host is short of something: no fault of the type
                     raise
                 if not isinstance(error, ModuleNotFoundError) or error.name != path:
                     raise defect(name, error) from error
@@ -177,8 +185,10 @@ class Family:
                 if hasattr(found, "Params"):
                     return found
                 if not hasattr(found, "__path__"):
-                    raise ConfigProblem(f"{found.__file__} is among the {self.called} types and has no Params",
-                                        "give it that class, or move it into parts/")
+                    raise ConfigProblem(
+                        f"{found.__file__} is among the {self.called} types and has no Params",
+                        "give it that class, or move it into parts/",
+                    )
         raise ConfigProblem(f"there is no {self.called} type '{name}'", "types are " + ", ".join(self.names()))
 
     def parameters(self) -> Mapping[str, type]:
@@ -188,9 +198,14 @@ class Family:
     def having(self, thing: str) -> tuple[str, ...]:
         """The types that hold such a thing, of which there is one in the cluster: "pool" (Field.exclusive)."""
         from typing import get_type_hints
+
         hints = usable(ByType(self.names(), lambda name: get_type_hints(self.module(name).Params)))
-        return tuple(name for name in hints for hint in hints[name].values()
-                     if any(getattr(kind, "exclusive", "") == thing for kind in (hint, *get_args(hint))))
+        return tuple(
+            name
+            for name in hints
+            for hint in hints[name].values()
+            if any(getattr(kind, "exclusive", "") == thing for kind in (hint, *get_args(hint)))
+        )
 
     def trait(self, name: str, trait: str) -> Any:
         """What a type says of itself, or what holds for those that say nothing, or that this version has not."""
@@ -209,8 +224,12 @@ class Family:
         if not needs:
             return []
         from importlib.util import find_spec
-        return [Problem(f"type {name} needs the Python package {one}, which this host has not", how_to_install(one))
-                for one in needs if find_spec(one) is None]
+
+        return [
+            Problem(f"type {name} needs the Python package {one}, which this host has not", how_to_install(one))
+            for one in needs
+            if find_spec(one) is None
+        ]
 
 
 def how_to_install(package: str) -> str:
@@ -219,9 +238,13 @@ def how_to_install(package: str) -> str:
     pip would have to compile the packages named here, which the platforms deliver for each of their Pythons.
     """
     suffix = f"{package}-3{sys.version_info.minor}"
-    commands = {"oracledb": [f"on Solaris: pkg install library/python/{suffix}"],
-                "cryptography": [f"on Solaris and OpenIndiana: pkg install library/python/{suffix}",
-                                 f"on OmniOS: pkg install library/python-3/{suffix}"]}.get(package, [])
+    commands = {
+        "oracledb": [f"on Solaris: pkg install library/python/{suffix}"],
+        "cryptography": [
+            f"on Solaris and OpenIndiana: pkg install library/python/{suffix}",
+            f"on OmniOS: pkg install library/python-3/{suffix}",
+        ],
+    }.get(package, [])
     pip = f"{sys.executable} -m pip install {package}"
     return "; ".join([*commands, f"elsewhere: {pip}"]) if commands else f"install it: {pip}"
 

@@ -3,6 +3,7 @@
 `python -m` looks there first, and -P, which forbids it, is not known before Python 3.11. runpy is not used: its own
 imports take as long as Python's start.
 """
+
 import gc
 import sys
 from os.path import abspath, dirname
@@ -18,7 +19,7 @@ def run(name: str) -> None:
     vars(main).update(__file__=spec.origin, __package__=package, __spec__=spec, __loader__=spec.loader)
     sys.modules["__main__"] = main
     sys.argv[0] = str(spec.origin)
-    exec(spec.loader.get_code(name), vars(main))        # type: ignore[union-attr]
+    exec(spec.loader.get_code(name), vars(main))  # type: ignore[union-attr]
 
 
 if __name__ == "__main__":
@@ -32,4 +33,4 @@ if __name__ == "__main__":
     try:
         run(module)
     finally:
-        gc.freeze()                     # or Python searches all modules for garbage, several times, as it ends
+        gc.freeze()  # or Python searches all modules for garbage, several times, as it ends

@@ -7,6 +7,7 @@ line on stderr, which is the instance's log.
 
 Every move waits for these processes, so a group's own method imports neither typing nor the catalogue of types.
 """
+
 from __future__ import annotations
 
 import os
@@ -69,8 +70,10 @@ class Coordinator:
                 # Not there yet, or it has just been ended: the next one answers as well.
                 self.close()
                 if time.monotonic() >= deadline:
-                    raise CoordinatorSilent(f"the coordinator does not answer on {self.path}: {error}",
-                                            "svcs -x svc:/system/sundog/coordinator:default") from None
+                    raise CoordinatorSilent(
+                        f"the coordinator does not answer on {self.path}: {error}",
+                        "svcs -x svc:/system/sundog/coordinator:default",
+                    ) from None
             time.sleep(LOOK_EACH_S)
 
     def exchange(self, request: dict[str, Any]) -> dict[str, Any]:
@@ -93,7 +96,7 @@ class Method:
         self.type_name = type_name
         self.about = {"fmri": fmri, "group": given.pop("group", ""), "resource": given.pop("resource", "")}
         self.given = given
-        self.known: dict[str, str] = {}                 # by what the coordinator tells it from others of its name
+        self.known: dict[str, str] = {}  # by what the coordinator tells it from others of its name
 
     def host(self) -> Any:
         """With the group's stretch, which lies in a file because a stop works without a coordinator."""
@@ -111,8 +114,10 @@ class Method:
             raise refusal(str(answer.get("error", "no permit")), str(answer.get("remedy", "")))
         if self.type_name != "group":
             from sundog.kinds import Permit
-            permit = Permit(int(answer["epoch"]), answer["force"] is True, str(answer["why"]),
-                            answer.get("known") or {})
+
+            permit = Permit(
+                int(answer["epoch"]), answer["force"] is True, str(answer["why"]), answer.get("known") or {}
+            )
             kind = module(self.type_name)
             params = made(kind.Params, self.given)
             if hasattr(kind, "before_start"):
@@ -134,6 +139,7 @@ class Method:
 
     def is_suspended(self) -> bool:
         from sundog.solaris.holds import Holds
+
         return bool(self.about["fmri"]) and Holds(os.path.dirname(self.coordinator.path)).has(self.about["fmri"])
 
     def wait_for_dependents(self) -> None:
@@ -144,8 +150,9 @@ class Method:
         waited_for: list[str] = []
         while True:
             try:
-                answer = self.coordinator.ask({"op": "dependents", **self.about},
-                                              WAIT_FOR_COORDINATOR_S if waited_for else 0.0)
+                answer = self.coordinator.ask(
+                    {"op": "dependents", **self.about}, WAIT_FOR_COORDINATOR_S if waited_for else 0.0
+                )
             except CoordinatorSilent:
                 return
             if answer.get("ok") is not True:
@@ -160,6 +167,7 @@ class Method:
     def probe(self) -> None:
         """Print the state; raises NotOnline unless it is online, SundogError when it cannot be told."""
         from sundog.kinds import Condition
+
         kind = module(self.type_name)
         state = kind.probe(host(), made(kind.Params, self.given))
         sys.stdout.write(harmless(f"{state}\n"))
@@ -175,9 +183,18 @@ class Method:
         known = {"known": self.known} if self.known else {}
         try:
             answer = self.coordinator.ask(
-                {"op": "outcome", **self.about, "method": method, "ok": error is None,
-                 "error": error.what + said if error else "", "remedy": error.remedy if error else "",
-                 "refused": isinstance(error, NotPermitted), **known}, TELL_WITHIN_S if method == "start" else 0.0)
+                {
+                    "op": "outcome",
+                    **self.about,
+                    "method": method,
+                    "ok": error is None,
+                    "error": error.what + said if error else "",
+                    "remedy": error.remedy if error else "",
+                    "refused": isinstance(error, NotPermitted),
+                    **known,
+                },
+                TELL_WITHIN_S if method == "start" else 0.0,
+            )
         except CoordinatorSilent as silent:
             say(f"the outcome was not told: {silent}")
             return True
@@ -198,11 +215,13 @@ def identity(kind: Any, params: Any, permit: Permit) -> dict[str, str]:
 
 def module(type_name: str) -> Any:
     from sundog import resource
+
     return resource.module(type_name)
 
 
 def host() -> Any:
     from sundog.solaris.host import Host
+
     return Host()
 
 
@@ -236,6 +255,7 @@ def carry_out(method: Method, name: str) -> int:
         wrong = SundogError(f"{name} method: {error}")
     except Exception as error:  # noqa: BLE001 (the coordinator must hear of a type's defect too)
         from sundog.kinds import defect
+
         status = AGAIN
         wrong = defect(method.type_name, error)
     if wrong is not None and not isinstance(wrong, NotOnline):

@@ -3,6 +3,7 @@
 Both ends prove the cluster's key, so a request has root's rights there: the asking host checks the user's. A request is
 sent at most once. The other end is daemon/answers/relay.py.
 """
+
 import asyncio
 import hashlib
 import json
@@ -36,19 +37,26 @@ BROKEN = (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, ValueError
 
 class Unreachable(SundogError):
     """No answer came from the node. The request may have been carried out."""
+
     code = "unreachable"
 
 
 class Older(Unreachable):
     """The node runs a version that takes no requests from other nodes."""
+
     code = "older-version"
 
 
 class Peers:
     """The nodes other than `name`. `members` gives those that the ledger has as joined."""
 
-    def __init__(self, cluster: Callable[[], Cluster], name: str, key: bytes,
-                 members: Optional[Callable[[], Iterable[str]]] = None) -> None:
+    def __init__(
+        self,
+        cluster: Callable[[], Cluster],
+        name: str,
+        key: bytes,
+        members: Optional[Callable[[], Iterable[str]]] = None,
+    ) -> None:
         self.cluster = cluster
         self.name = name
         self._key = key
@@ -68,14 +76,16 @@ class Peers:
             raise Refused.from_answer(answer, f"{node}: ")
         return answer
 
-    async def ask_all(self, request: Mapping[str, Any], nodes: Optional[Iterable[str]] = None,
-                      within_s: float = WITHIN_S) -> dict[str, Answer]:
+    async def ask_all(
+        self, request: Mapping[str, Any], nodes: Optional[Iterable[str]] = None, within_s: float = WITHIN_S
+    ) -> dict[str, Answer]:
         """Each node's answer. A failure has `"ok": false`, and `unreachable` and `older` where they apply."""
         names = self.others() if nodes is None else [node for node in nodes if node != self.name]
         return dict(await asyncio.gather(*(self._outcome(node, request, within_s) for node in names)))
 
-    async def ask_any(self, request: Mapping[str, Any], good: Callable[[Answer], bool] = bool,
-                      within_s: float = WITHIN_S) -> tuple[str, Answer]:
+    async def ask_any(
+        self, request: Mapping[str, Any], good: Callable[[Answer], bool] = bool, within_s: float = WITHIN_S
+    ) -> tuple[str, Answer]:
         """The first good answer and its node. All are asked, so the request must change nothing. Raises Unreachable."""
         tasks = [asyncio.ensure_future(self._outcome(node, request, within_s)) for node in self.others()]
         said = None
@@ -109,14 +119,17 @@ def of_this_host(path: str = CLUSTER) -> Peers:
     """For root's command where no coordinator answers. Raises ConfigProblem."""
     from sundog.config.load import load
     from sundog.resource import parameters
+
     cluster = load(path, parameters())
     host = os.uname().nodename
     return Peers(lambda: cluster, host if host in cluster.nodes else host.split(".")[0], load_key(cluster.key_file))
 
 
-async def exchange(who: str, addresses: list[tuple[str, int]], key: bytes, request: Mapping[str, Any],
-                   within_s: float) -> Answer:
+async def exchange(
+    who: str, addresses: list[tuple[str, int]], key: bytes, request: Mapping[str, Any], within_s: float
+) -> Answer:
     """One request to the first of `addresses` that proves the key. Raises Unreachable."""
+
     async def talk() -> Answer:
         line, writer = await asyncio.wait_for(_as_task(_first(who, addresses, key)), _CONNECTS_WITHIN_S)
         try:
@@ -124,11 +137,13 @@ async def exchange(who: str, addresses: list[tuple[str, int]], key: bytes, reque
             return await read(line)
         finally:
             writer.close()
+
     try:
         return await asyncio.wait_for(_as_task(talk()), min(within_s, LONGEST_S))
     except BROKEN as error:
-        raise Unreachable(f"{who} does not answer: {_reason(error)}", "look at its coordinator and the network") \
-            from None
+        raise Unreachable(
+            f"{who} does not answer: {_reason(error)}", "look at its coordinator and the network"
+        ) from None
 
 
 def _as_task(work: Coroutine[Any, Any, T]) -> "asyncio.Task[T]":
@@ -152,8 +167,9 @@ async def _first(who: str, addresses: list[tuple[str, int]], key: bytes) -> Open
             if waiting:
                 tried.append(asyncio.ensure_future(_open(who, *waiting.pop(0), key)))
                 running.add(tried[-1])
-            done, running = await asyncio.wait(running, timeout=_NEXT_LINK_S if waiting else None,
-                                               return_when=asyncio.FIRST_COMPLETED)
+            done, running = await asyncio.wait(
+                running, timeout=_NEXT_LINK_S if waiting else None, return_when=asyncio.FIRST_COMPLETED
+            )
             for one in done:
                 if one.exception() is None:
                     chosen = one

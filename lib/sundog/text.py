@@ -3,6 +3,7 @@
 Text from outside is whatever Sundog did not write: a server's answer, a command's output, a user's note. Pass it
 through `clean` where it enters. Methods import this module, so `re` is imported only for text that needs it.
 """
+
 from __future__ import annotations
 
 TYPE_CHECKING = False
@@ -18,9 +19,11 @@ _LOOKAHEAD = 64 << 10
 #: A shorter part of a URL is no secret, and would mask ordinary words.
 _SHORTEST_SECRET_PART = 4
 #: ECMA-48: control sequences, control strings (a window title, a hyperlink), and character sets.
-_ESCAPE_SEQUENCE = (r"(?:\x1b\[|\x9b)[0-?]*[ -/]*[@-~]"
-                    r"|(?:\x1b[\]PX^_]|[\x90\x98\x9d\x9e\x9f])[^\x07\x1b\x90\x98\x9c-\x9f\n]*(?:\x07|\x1b\\|\x9c)"
-                    r"|\x1b[(-+][0-~]")
+_ESCAPE_SEQUENCE = (
+    r"(?:\x1b\[|\x9b)[0-?]*[ -/]*[@-~]"
+    r"|(?:\x1b[\]PX^_]|[\x90\x98\x9d\x9e\x9f])[^\x07\x1b\x90\x98\x9c-\x9f\n]*(?:\x07|\x1b\\|\x9c)"
+    r"|\x1b[(-+][0-~]"
+)
 _URL_PASSWORD = r"(://[^\s/:@]{0,256}:)[^\s/]{1,256}@"
 
 
@@ -31,7 +34,7 @@ def clean(text: str | bytes, limit: int = LONGEST, secrets: Iterable[str] = ()) 
     one. The password in any URL is masked, and so is each of `secrets`. Of a secret that is a URL, the path, the query
     and each of their parts are masked, because an error page quotes them without the host.
     """
-    start = text[:limit + _LOOKAHEAD]
+    start = text[: limit + _LOOKAHEAD]
     decoded = start.decode("utf-8", "replace") if isinstance(start, bytes) else start
     line = " ".join(printable(decoded).split())
     return shorten(masked(line, secrets), limit)
@@ -43,6 +46,7 @@ def printable(text: str, keep: str = "") -> str:
         return text
     if "\x1b" in text or not text.isascii():
         import re
+
         text = re.sub(_ESCAPE_SEQUENCE, "", text)
     return "".join(c if c.isprintable() or c in keep else " " for c in text)
 
@@ -53,6 +57,7 @@ def masked(text: str, secrets: Iterable[str] = ()) -> str:
     if not patterns and "://" not in text:
         return text
     import re
+
     if patterns:
         text = re.sub("|".join(sorted(patterns, key=len, reverse=True)), MASK, text, flags=re.IGNORECASE)
     return re.sub(_URL_PASSWORD, rf"\1{MASK}@", text)
@@ -63,6 +68,7 @@ def _patterns(secret: str) -> set[str]:
     import html
     import re
     from urllib.parse import quote, unquote
+
     wholes = [secret]
     parts = []
     url = re.fullmatch(r"\w+://(?:([^/?#]*)@)?[^/?#]*(.*)", secret, re.DOTALL)
@@ -93,7 +99,7 @@ def shorten(text: str, limit: int, ellipsis: str = ELLIPSIS) -> str:
     if len(text) <= limit:
         return text
     room = limit - len(ellipsis)
-    return _first_words(text, room) + ellipsis if room > 0 else ellipsis[:max(limit, 0)]
+    return _first_words(text, room) + ellipsis if room > 0 else ellipsis[: max(limit, 0)]
 
 
 def shorten_message(text: str, limit: int) -> str:
@@ -104,7 +110,7 @@ def shorten_message(text: str, limit: int) -> str:
         return shorten(text, limit)
     remedy = text.rpartition("; ")[2]
     end_room = len(remedy) if room // 2 < len(remedy) <= room * 3 // 4 else room // 2
-    end = _first_words(text[-end_room - 1:][::-1], end_room)[::-1]
+    end = _first_words(text[-end_room - 1 :][::-1], end_room)[::-1]
     return _first_words(text, room - len(end)) + gap + end
 
 

@@ -4,13 +4,15 @@ svc.startd puts the values in by its tokens and quotes them for the shell, excep
 expand them; those travel as %XX. An empty value means that the parameter is absent. Each item of a list ends with a
 comma, and is written so as well.
 """
+
 from __future__ import annotations
 
 from sundog.errors import ConfigProblem
 
-TYPE_CHECKING = False                   # a group's method needs `pairs` alone, and starts sooner without typing
+TYPE_CHECKING = False  # a group's method needs `pairs` alone, and starts sooner without typing
 if TYPE_CHECKING:
     from typing import Any, Mapping, Sequence, TypeVar
+
     P = TypeVar("P")
 
 EXPANDED_BY_SHELL = "%$*?[]{}~#!"
@@ -42,6 +44,7 @@ def text_of(value: Any) -> str:
 def value_of(annotation: Any, text: str) -> Any:
     """`text` as the kind of word that an annotation names: Annotated, Optional, a list. Raises ValueError."""
     from typing import get_args, get_origin
+
     within = get_args(annotation)
     if not within:
         return annotation(text)
@@ -61,8 +64,10 @@ def pairs(words: Sequence[str]) -> dict[str, str]:
             try:
                 found[name] = decoded(value)
             except ValueError:
-                raise ConfigProblem(f"{name}: its value is not written as svc.startd passes it",
-                                    "svcadm restart coordinator writes the instances anew") from None
+                raise ConfigProblem(
+                    f"{name}: its value is not written as svc.startd passes it",
+                    "svcadm restart coordinator writes the instances anew",
+                ) from None
     return found
 
 
@@ -70,12 +75,14 @@ def made(params: type[P], given: Mapping[str, str]) -> P:
     """Parameters of a type from their texts, which the configuration has checked. Raises ConfigProblem."""
     if params not in _kinds:
         from typing import get_type_hints
+
         _kinds[params] = get_type_hints(params)
     kinds = _kinds[params]
     try:
         return params(**{name: value_of(kinds[name], text) for name, text in given.items()})
     except (KeyError, TypeError):
-        raise ConfigProblem(f"parameters {', '.join(given) or 'none'} do not fit the type, which takes "
-                            + ", ".join(kinds), AGAIN) from None
+        raise ConfigProblem(
+            f"parameters {', '.join(given) or 'none'} do not fit the type, which takes " + ", ".join(kinds), AGAIN
+        ) from None
     except ValueError as error:
         raise ConfigProblem(f"parameters {', '.join(given)} do not fit the type: {error}", AGAIN) from None

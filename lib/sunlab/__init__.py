@@ -2,6 +2,7 @@
 
 Every command of a node imports this file, so it imports nothing that is not loaded already.
 """
+
 import sys
 
 #: Sub-folder -> its modules that can also be imported from the folder above.
@@ -26,6 +27,7 @@ class _Aliases:
         for folder, modules in _ALSO_ABOVE.items():
             if folder.rpartition(".")[0] == above and module in modules.split():
                 from importlib.machinery import ModuleSpec
+
                 return ModuleSpec(name, self, loader_state=f"{folder}.{module}")  # type: ignore[arg-type]
         return None
 

@@ -1,4 +1,5 @@
 """Control groups, version 2 (the kernel's cgroup-v2.rst): a node is frozen and killed by them, a contract is one."""
+
 import errno
 import os
 import time

@@ -2,6 +2,7 @@
 
 Exit status: 0 done; 1 failed; 2 usage or a wrong lab file; `exec` passes on the command's own.
 """
+
 import argparse
 import json
 import os
@@ -42,8 +43,11 @@ def the_lab(options: argparse.Namespace) -> Lab:
     if name is None:
         names = labs()
         if len(names) != 1:
-            raise LabError("there is no lab; `sunlab up FILE` makes one" if not names
-                           else f"there are several labs ({', '.join(names)}): say which with --lab NAME")
+            raise LabError(
+                "there is no lab; `sunlab up FILE` makes one"
+                if not names
+                else f"there are several labs ({', '.join(names)}): say which with --lab NAME"
+            )
         name = names[0]
     return Lab(name)
 
@@ -59,6 +63,7 @@ def demo(options: argparse.Namespace) -> int:
         raise LabError("the demo must run as root: it makes namespaces and mounts of its own")
     install_packages()
     from sunlab.demo.main import play
+
     return play(options)
 
 
@@ -124,12 +129,14 @@ def draw(options: argparse.Namespace) -> int:
         print(json.dumps({**lab.status(), "networks": dict(lab.spec.networks), "zones": zones}))
     else:
         from sunlab.picture import draw as drawn
+
         print(drawn(lab.spec, lab.status(), zones))
     return 0
 
 
 def run(options: argparse.Namespace) -> int:
     from sunlab import rehearse, scenario
+
     plan = scenario.load(Path(options.file))
 
     def tell(outcome: "rehearse.Outcome") -> None:
@@ -172,18 +179,21 @@ def on_node(name: str) -> Callable[[argparse.Namespace], int]:
     def act(options: argparse.Namespace) -> int:
         getattr(the_lab(options), name)(options.node)
         return 0
+
     return act
 
 
 def arguments() -> argparse.ArgumentParser:
     form = argparse.RawDescriptionHelpFormatter
-    parser = argparse.ArgumentParser(prog="sunlab", description=(__doc__ or "").splitlines()[0], epilog=EXAMPLE,
-                                     formatter_class=form)
+    parser = argparse.ArgumentParser(
+        prog="sunlab", description=(__doc__ or "").splitlines()[0], epilog=EXAMPLE, formatter_class=form
+    )
     parser.add_argument("--lab", help="which lab, when there are several")
     commands = parser.add_subparsers(dest="name_of_command", required=True, metavar="COMMAND")
 
-    def command(name: str, does: Callable[[argparse.Namespace], int], text: str,
-                example: str) -> argparse.ArgumentParser:
+    def command(
+        name: str, does: Callable[[argparse.Namespace], int], text: str, example: str
+    ) -> argparse.ArgumentParser:
         sub = commands.add_parser(name, help=text, description=text, epilog=f"example: {example}", formatter_class=form)
         sub.set_defaults(does=does)
         return sub
@@ -202,17 +212,23 @@ def arguments() -> argparse.ArgumentParser:
     command("shell", shell, "a login shell in a node", "sunlab shell n1").add_argument("node")
     sub = command("draw", draw, "print the topology: networks, nodes, disks, zones", "sunlab draw --json")
     sub.add_argument("--json", action="store_true")
-    sub = command("run", run, "carry out a scenario file, in a lab of its own",
-                  "sunlab run test/lab/scenario.yaml --report report.xml\n\n" + SCENARIO)
+    sub = command(
+        "run",
+        run,
+        "carry out a scenario file, in a lab of its own",
+        "sunlab run test/lab/scenario.yaml --report report.xml\n\n" + SCENARIO,
+    )
     sub.add_argument("file")
     sub.add_argument("--report", metavar="FILE", help="write JUnit's XML, a test case for each step")
     sub.add_argument("--keep", action="store_true", help="leave the lab up at the end")
     sub = command("kill", kill, "cut a node's power", "sunlab kill n1")
     sub.add_argument("node")
     sub.add_argument("--plug", action="store_true", help="and its controller's, until the node is booted again")
-    texts: dict[str, str] = {"boot": "switch a node on",
-                             "thaw": "let a frozen node go on",
-                             "freeze": "stop a node as a paused virtual machine is stopped"}
+    texts: dict[str, str] = {
+        "boot": "switch a node on",
+        "thaw": "let a frozen node go on",
+        "freeze": "stop a node as a paused virtual machine is stopped",
+    }
     for name, text in texts.items():
         command(name, on_node(name), text, f"sunlab {name} n1").add_argument("node")
     sub = command("cut", cut, "lose a node's frames", "sunlab cut n1 --network private --from n2")
@@ -220,13 +236,19 @@ def arguments() -> argparse.ArgumentParser:
     sub.add_argument("--network", help="on this network only")
     sub.add_argument("--from", dest="peer", help="to and from this node only")
     sub.add_argument("--one-way", action="store_true", help="lose only what the node sends")
-    for name, text in (("unplug", "pull the cable out of a node's interface: its link goes down (bmc: controller)"),
-                       ("plug", "put the cable back")):
+    for name, text in (
+        ("unplug", "pull the cable out of a node's interface: its link goes down (bmc: controller)"),
+        ("plug", "put the cable back"),
+    ):
         sub = command(name, unplug, text, f"sunlab {name} n1 net0")
         sub.add_argument("node")
         sub.add_argument("interface")
-    sub = command("disk", disk, "make a shared disk slow, hang or fail for one node, or ok again",
-                  "sunlab disk n1 c0t1d0s0 slow 200\n         sunlab disk n1 c0t1d0s0 ok")
+    sub = command(
+        "disk",
+        disk,
+        "make a shared disk slow, hang or fail for one node, or ok again",
+        "sunlab disk n1 c0t1d0s0 slow 200\n         sunlab disk n1 c0t1d0s0 ok",
+    )
     sub.add_argument("node")
     sub.add_argument("disk")
     sub.add_argument("fault", nargs="+", metavar="FAULT", help=FORM)

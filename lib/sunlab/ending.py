@@ -1,4 +1,5 @@
 """The end of a boot: what halt(8), reboot(8), uadmin(8) and init(8) do to a node's processes and file systems."""
+
 from __future__ import annotations
 
 import contextlib
@@ -10,13 +11,13 @@ from sunlab import linux
 from sunlab.smf import client
 from sunlab.storage.mounts import Served
 
-KERNEL = ("zfs-fuse", "sunlab-disks", "sunlab-nfs")      # stands for what is in the kernel on Solaris
-TERM_S = 5.0                # halt.c gives processes so long after SIGTERM
-WRITE_S = 2.0               # and a disk that hangs does not keep the host from its end for longer
-RESETTING = "/etc/svc/volatile/resetting"       # there from before anybody is killed (halt.c, uadmin.c)
-ATTACHING = "/run/sunlab-attaching"             # while it is there a driver's attach(9E) is under way
-FREEZES_WITHIN = 3                              # seconds that mdboot() waits for that (devcfg.c, devtree_freeze)
-NOSYNC = "/run/sunlab-nosync"                   # uadmin(A_DUMP, AD_NOSYNC) has been called since the boot
+KERNEL = ("zfs-fuse", "sunlab-disks", "sunlab-nfs")  # stands for what is in the kernel on Solaris
+TERM_S = 5.0  # halt.c gives processes so long after SIGTERM
+WRITE_S = 2.0  # and a disk that hangs does not keep the host from its end for longer
+RESETTING = "/etc/svc/volatile/resetting"  # there from before anybody is killed (halt.c, uadmin.c)
+ATTACHING = "/run/sunlab-attaching"  # while it is there a driver's attach(9E) is under way
+FREEZES_WITHIN = 3  # seconds that mdboot() waits for that (devcfg.c, devtree_freeze)
+NOSYNC = "/run/sunlab-nosync"  # uadmin(A_DUMP, AD_NOSYNC) has been called since the boot
 
 
 def others() -> list[int]:
@@ -29,7 +30,7 @@ def others() -> list[int]:
                     text = file.read()
             except OSError:
                 continue
-            comm = text[text.index("(") + 1:text.rindex(")")]
+            comm = text[text.index("(") + 1 : text.rindex(")")]
             state = text[text.rindex(")") + 2]
             if comm not in KERNEL and state != "Z":
                 found.append(int(name))
@@ -42,9 +43,9 @@ def kill_all(asked: bool = True) -> None:
     Nobody's stop method runs, and nothing starts again.
     """
     client.call("ending", [])
-    with contextlib.suppress(OSError):                  # a zone has no such folder
+    with contextlib.suppress(OSError):  # a zone has no such folder
         os.close(os.open(RESETTING, os.O_WRONLY | os.O_CREAT, 0o755))
-    for number, wait_s in ((signal.SIGTERM, TERM_S), (signal.SIGKILL, 1.0))[0 if asked else 1:]:
+    for number, wait_s in ((signal.SIGTERM, TERM_S), (signal.SIGKILL, 1.0))[0 if asked else 1 :]:
         for pid in others():
             try:
                 os.kill(pid, number)
@@ -58,7 +59,7 @@ def kill_all(asked: bool = True) -> None:
 def flush() -> None:
     """Write everything that file systems still hold, by unmounting those of ZFS and UFS; a zone's are its host's."""
     disks = ufs()
-    for place in disks:                                 # sync(2) would write those of every other node and lab too
+    for place in disks:  # sync(2) would write those of every other node and lab too
         with contextlib.suppress(OSError):
             linux.syncfs(place)
     if os.path.exists("/run/zonename"):

@@ -1,4 +1,5 @@
 """Gives lab hosts the fork of illumos, which waits for threads in disk I/O: see holdlwps.c."""
+
 import os
 import shutil
 import subprocess
@@ -12,8 +13,9 @@ def add_fork_model(image: Path) -> None:
     """Build the library and have every process of a node load it. Without a compiler nodes keep the fork of Linux."""
     if not shutil.which("gcc") or not os.path.exists("/usr/include/stdio.h"):
         return
-    subprocess.run(["gcc", "-shared", "-fPIC", "-O2", "-Wall", "-o", str(image / LIBRARY), str(SOURCE), "-ldl"],
-                   check=True)
+    subprocess.run(
+        ["gcc", "-shared", "-fPIC", "-O2", "-Wall", "-o", str(image / LIBRARY), str(SOURCE), "-ldl"], check=True
+    )
     (image / "etc").mkdir(exist_ok=True)
     with open(image / "etc/ld.so.preload", "a", encoding="ascii") as preloaded:
         preloaded.write(f"/{LIBRARY}\n")

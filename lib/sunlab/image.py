@@ -2,6 +2,7 @@
 
 The product is what pkg/build lays out, so a file or library that the package forgets is missing in the lab too.
 """
+
 import contextlib
 import fcntl
 import functools
@@ -42,16 +43,61 @@ DEBIAN_PACKAGES = "usr/lib/python3/dist-packages"
 SITE_PACKAGES = "usr/local/lib/python{}.{}/dist-packages".format(*sys.version_info)
 
 #: Where each command of the lab is found in a node, and the module of sunlab.commands that is it.
-COMMANDS = {f"usr/sbin/{name}": name for name in ("svcadm", "svccfg", "ipadm", "dladm", "ifconfig", "ipmpstat", "route",
-                                                   "ping", "arp", "zoneadm",
-                                                   "zonecfg", "zlogin", "zpool", "uadmin", "reboot", "halt",
-                                                   "poweroff", "init", "shutdown", "fmadm", "fmdump",
-                                                   "syslogd", "fuser", "dumpadm")}
-COMMANDS.update({f"usr/bin/{name}": name for name in ("svcs", "svcprop", "netstat", "hostid", "uname", "zonename",
-                                                     "auths", "profiles", "pfexec", "ctstat", "priocntl", "pkill")})
+COMMANDS = {
+    f"usr/sbin/{name}": name
+    for name in (
+        "svcadm",
+        "svccfg",
+        "ipadm",
+        "dladm",
+        "ifconfig",
+        "ipmpstat",
+        "route",
+        "ping",
+        "arp",
+        "zoneadm",
+        "zonecfg",
+        "zlogin",
+        "zpool",
+        "uadmin",
+        "reboot",
+        "halt",
+        "poweroff",
+        "init",
+        "shutdown",
+        "fmadm",
+        "fmdump",
+        "syslogd",
+        "fuser",
+        "dumpadm",
+    )
+}
+COMMANDS.update(
+    {
+        f"usr/bin/{name}": name
+        for name in (
+            "svcs",
+            "svcprop",
+            "netstat",
+            "hostid",
+            "uname",
+            "zonename",
+            "auths",
+            "profiles",
+            "pfexec",
+            "ctstat",
+            "priocntl",
+            "pkill",
+        )
+    }
+)
 COMMANDS["usr/sbin/zonename"] = "zonename"
-COMMANDS.update({f"usr/sbin/{name}": name for name in ("mount", "umount", "mountall", "fsck", "newfs", "fstyp",
-                                                           "df", "share", "unshare")})
+COMMANDS.update(
+    {
+        f"usr/sbin/{name}": name
+        for name in ("mount", "umount", "mountall", "fsck", "newfs", "fstyp", "df", "share", "unshare")
+    }
+)
 COMMANDS.update({"usr/bin/df": "df", "usr/bin/kstat": "kstat", "usr/bin/pgrep": "pgrep", "usr/sbin/swap": "swap"})
 COMMANDS.update({"usr/sbin/stmfadm": "stmfadm", "usr/sbin/itadm": "itadm", "usr/lib/sunlab/zfs-fuse/zvol": "zvol"})
 COMMANDS.update({f"usr/sbin/{name}": "useradd" for name in ("useradd", "usermod", "roleadd", "rolemod")})
@@ -89,7 +135,7 @@ def build(image: Path, preinstalled: bool = True) -> None:
     archive = _archive(install_product if preinstalled else None)
     subprocess.run(["tar", "-xp", "-C", str(image)], input=archive, check=True)
     (image / DEBIAN_PACKAGES).parent.mkdir(parents=True, exist_ok=True)
-    os.mknod(image / DEBIAN_PACKAGES, stat.S_IFCHR, os.makedev(0, 0))       # a whiteout of the overlay
+    os.mknod(image / DEBIAN_PACKAGES, stat.S_IFCHR, os.makedev(0, 0))  # a whiteout of the overlay
 
 
 @functools.lru_cache(maxsize=None)
@@ -158,8 +204,9 @@ def add_platform(platform: str, layer: Path) -> None:
 def add_sgio(image: Path) -> None:
     """sg_persist and sg_raw of the host (sg3-utils), with their commands going to the node's disk driver."""
     library = image / "usr/lib/sunlab/sgio.so"
-    subprocess.run(["gcc", "-shared", "-fPIC", "-O2", "-Wall", "-o", str(library), str(HERE / "disks/sgio.c"), "-ldl"],
-                   check=True)
+    subprocess.run(
+        ["gcc", "-shared", "-fPIC", "-O2", "-Wall", "-o", str(library), str(HERE / "disks/sgio.c"), "-ldl"], check=True
+    )
     for name in ("sg_persist", "sg_raw"):
         script(image / f"usr/sbin/{name}", f'#!/bin/sh\nLD_PRELOAD=/usr/lib/sunlab/sgio.so exec /usr/bin/{name} "$@"\n')
 
@@ -173,13 +220,15 @@ def script(path: Path, text: str) -> None:
 @functools.lru_cache(maxsize=None)
 def compile_source(python: str, folder: Path) -> None:
     """Once for all labs, where that can be: what is compiled is copied along, and good by the time of its source."""
-    subprocess.run([python, "-m", "compileall", "-qq", str(folder)], check=False,
-                   env={**os.environ, "PYTHONDONTWRITEBYTECODE": ""})
+    subprocess.run(
+        [python, "-m", "compileall", "-qq", str(folder)], check=False, env={**os.environ, "PYTHONDONTWRITEBYTECODE": ""}
+    )
 
 
 def precompile(python: str, folder: Path) -> None:
-    subprocess.run([python, "-m", "compileall", "-q", str(folder)], check=True,
-                   env={**os.environ, "PYTHONDONTWRITEBYTECODE": ""})
+    subprocess.run(
+        [python, "-m", "compileall", "-q", str(folder)], check=True, env={**os.environ, "PYTHONDONTWRITEBYTECODE": ""}
+    )
 
 
 def install_product(image: Path) -> None:
@@ -195,7 +244,7 @@ def install_product(image: Path) -> None:
                 version = runpy.run_path(str(HERE.parent / "sundog/version.py"))["VERSION"]
                 release = layout.Release(version, "lab", time.strftime("%Y-%m-%d"))
                 actions = layout.lay_out(source, release, carried, [SYSTEM_PYTHON], PROTO)
-            else:                       # the tree of release 0.1.0, whose package had no byte code
+            else:  # the tree of release 0.1.0, whose package had no byte code
                 libraries = [item for wheel in carried for item in layout.from_wheel(wheel)]
                 actions = layout.write([*layout.from_tree(source), *libraries], PROTO)
         except FileNotFoundError as problem:
@@ -234,9 +283,10 @@ def add_python_packages(image: Path, names: Sequence[str]) -> None:
             distribution = importlib.metadata.distribution(name)
         except importlib.metadata.PackageNotFoundError:
             if name in names:
-                raise ImageError(f"python-packages: {name} is not installed: {sys.executable} -m pip install {name}") \
-                    from None
-            continue                    # required on another platform only
+                raise ImageError(
+                    f"python-packages: {name} is not installed: {sys.executable} -m pip install {name}"
+                ) from None
+            continue  # required on another platform only
         if distribution.metadata["Name"] in copied:
             continue
         copied.add(distribution.metadata["Name"])

@@ -2,6 +2,7 @@
 
 `prepare` runs before the program is replaced, on the host's Python; `main` afterwards, inside the node's own root.
 """
+
 import os
 import socket
 import struct
@@ -22,16 +23,22 @@ CACHE = "/var/lib/zfs/zpool.cache"
 BOOT = "import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); from sunlab.init import main; main()"
 
 
-def prepare(node: str, folder: Path, image: Path, disks: Mapping[str, Path], contracts: Path,
-            driver: Callable[[str], None], lines: Mapping[str, str]) -> None:
+def prepare(
+    node: str,
+    folder: Path,
+    image: Path,
+    disks: Mapping[str, Path],
+    contracts: Path,
+    driver: Callable[[str], None],
+    lines: Mapping[str, str],
+) -> None:
     """Give this process (already in its own namespaces) the node's root and devices, then boot it. Never returns.
 
     `driver` starts that of the disks, told where the node's root is. `lines`: port -> terminal of its serial lines.
     """
     root = str(folder / "root")
     linux.mount("none", "/", flags=MS_REC | MS_PRIVATE)
-    linux.mount("overlay", root, "overlay",
-                options=f"lowerdir={image}:/,upperdir={folder}/upper,workdir={folder}/work")
+    linux.mount("overlay", root, "overlay", options=f"lowerdir={image}:/,upperdir={folder}/upper,workdir={folder}/work")
     for place in ("proc", "run", "tmp", "dev", "system/contract"):
         os.makedirs(f"{root}/{place}", exist_ok=True)
     linux.mount("proc", f"{root}/proc", "proc")
@@ -48,8 +55,11 @@ def prepare(node: str, folder: Path, image: Path, disks: Mapping[str, Path], con
     linux.umount("/run/old", linux.MNT_DETACH)
     os.rmdir("/run/old")
     linux.sethostname(node)
-    os.execve("/usr/bin/python3", ["svc.startd", "-IS", "-c", BOOT],
-              {"PATH": "/usr/sbin:/usr/bin", "LC_ALL": "C", "HOME": "/root"})
+    os.execve(
+        "/usr/bin/python3",
+        ["svc.startd", "-IS", "-c", BOOT],
+        {"PATH": "/usr/sbin:/usr/bin", "LC_ALL": "C", "HOME": "/root"},
+    )
 
 
 def make_devices(dev: str) -> None:
@@ -63,8 +73,13 @@ def make_devices(dev: str) -> None:
         os.mkdir(f"{dev}/{folder}")
     linux.mount("devpts", f"{dev}/pts", "devpts", options="newinstance,ptmxmode=0666")
     linux.mount("tmpfs", f"{dev}/shm", "tmpfs")
-    for name, target in (("ptmx", "pts/ptmx"), ("fd", "/proc/self/fd"), ("stdin", "fd/0"), ("stdout", "fd/1"),
-                         ("stderr", "fd/2")):
+    for name, target in (
+        ("ptmx", "pts/ptmx"),
+        ("fd", "/proc/self/fd"),
+        ("stdin", "fd/0"),
+        ("stdout", "fd/1"),
+        ("stderr", "fd/2"),
+    ):
         os.symlink(target, f"{dev}/{name}")
 
 
@@ -94,12 +109,13 @@ def main() -> None:
     for folder in ("/run/zfs", "/run/lock/zfs", "/var/lib/zfs", "/etc/zfs", "/run/svc/volatile", "/etc/svc"):
         os.makedirs(folder, exist_ok=True)
     if not os.path.lexists("/etc/svc/volatile"):
-        os.symlink("/run/svc/volatile", "/etc/svc/volatile")        # a tmpfs on Solaris, too
+        os.symlink("/run/svc/volatile", "/etc/svc/volatile")  # a tmpfs on Solaris, too
     start_zfs()
-    if os.path.exists(CACHE):       # its pools are imported by now; svc:/system/filesystem/local mounts them on Solaris
+    if os.path.exists(CACHE):  # its pools are imported by now; svc:/system/filesystem/local mounts them on Solaris
         subprocess.run(["/usr/sbin/zfs", "mount", "-a"], check=False)
         subprocess.run(["/usr/sbin/zpool", "sunlab-after-boot"], check=False)
     from sunlab.smf import startd
+
     startd.run()
 
 
@@ -107,9 +123,12 @@ def start_zfs() -> None:
     """zfs-fuse is the node's ZFS; on Solaris it is in the kernel. Returns when it takes commands."""
     log = os.open("/var/log/zfs-fuse.log", os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
     null = os.open("/dev/null", os.O_RDONLY)
-    os.posix_spawn("/usr/sbin/zfs-fuse", ["zfs-fuse", "--no-daemon"], dict(os.environ),
-                   file_actions=[(os.POSIX_SPAWN_DUP2, null, 0), (os.POSIX_SPAWN_DUP2, log, 1),
-                                 (os.POSIX_SPAWN_DUP2, log, 2)])
+    os.posix_spawn(
+        "/usr/sbin/zfs-fuse",
+        ["zfs-fuse", "--no-daemon"],
+        dict(os.environ),
+        file_actions=[(os.POSIX_SPAWN_DUP2, null, 0), (os.POSIX_SPAWN_DUP2, log, 1), (os.POSIX_SPAWN_DUP2, log, 2)],
+    )
     os.close(log)
     os.close(null)
     deadline = time.monotonic() + 20
@@ -144,8 +163,11 @@ def set_addresses(pid: int, addresses: Mapping[str, str], kept: str) -> None:
     for number, address in enumerate(addresses.values()):
         nodad = " nodad" if ":" in address else ""
         lines.append(f"link set net{number} up")
-        if any(line.split()[1].startswith(f"net{number}/") and line.split()[2:] == ["static", address, "up", "-"]
-               for line in kept.splitlines()):
+        if any(
+            line.split()[1].startswith(f"net{number}/") and line.split()[2:] == ["static", address, "up", "-"]
+            for line in kept.splitlines()
+        ):
             lines.append(f"address add {address} dev net{number}{nodad}")
-    subprocess.run(["nsenter", "-t", str(pid), "-n", "ip", "-batch", "-"], input="\n".join(lines) + "\n", text=True,
-                   check=True)
+    subprocess.run(
+        ["nsenter", "-t", str(pid), "-n", "ip", "-batch", "-"], input="\n".join(lines) + "\n", text=True, check=True
+    )

@@ -2,6 +2,7 @@
 
 Every call works on the lab as it stands on the host, so that `sunlab` and several programs can use the same lab.
 """
+
 import contextlib
 import os
 import shutil
@@ -96,8 +97,9 @@ class Lab:
     def __enter__(self) -> "Lab":
         return self
 
-    def __exit__(self, kind: Optional[type[BaseException]], error: Optional[BaseException],
-                 trace: Optional[TracebackType]) -> None:
+    def __exit__(
+        self, kind: Optional[type[BaseException]], error: Optional[BaseException], trace: Optional[TracebackType]
+    ) -> None:
         self.down()
 
     # ---- what runs in it
@@ -111,18 +113,49 @@ class Lab:
         if cgroups.frozen(self.places.cgroup(where)):
             raise LabError(f"node {where} is frozen; `sunlab thaw {where}` lets it go on")
         procs = self.places.cgroup(where) / "kernel/cgroup.procs"
-        return [*ENTER, str(procs), "-t", str(pid), "-m", "-u", "-i", "-n", "-p", "-r", "-w", "--",
-                "/usr/bin/setpriv", "--pdeathsig", "KILL", "--", *argv]
+        return [
+            *ENTER,
+            str(procs),
+            "-t",
+            str(pid),
+            "-m",
+            "-u",
+            "-i",
+            "-n",
+            "-p",
+            "-r",
+            "-w",
+            "--",
+            "/usr/bin/setpriv",
+            "--pdeathsig",
+            "KILL",
+            "--",
+            *argv,
+        ]
 
-    def exec(self, where: str, argv: Sequence[str], *, input: Optional[str] = None, check: bool = True,
-             timeout: Optional[float] = 60) -> "subprocess.CompletedProcess[str]":
+    def exec(
+        self,
+        where: str,
+        argv: Sequence[str],
+        *,
+        input: Optional[str] = None,
+        check: bool = True,
+        timeout: Optional[float] = 60,
+    ) -> "subprocess.CompletedProcess[str]":
         """Run a command to its end; its output as text. `timeout` in seconds.
 
         Raises CommandFailed (a LabError) when `check` and its status is not 0, TimeoutExpired.
         """
-        done = subprocess.run(self.argv(where, argv), input=input, capture_output=True, text=True, check=False,
-                              stdin=None if input is not None else subprocess.DEVNULL,
-                              timeout=timeout, env=self.environment(where))
+        done = subprocess.run(
+            self.argv(where, argv),
+            input=input,
+            capture_output=True,
+            text=True,
+            check=False,
+            stdin=None if input is not None else subprocess.DEVNULL,
+            timeout=timeout,
+            env=self.environment(where),
+        )
         done.args = list(argv)
         if check and done.returncode != 0:
             raise CommandFailed(where, done)
@@ -144,8 +177,7 @@ class Lab:
     def pid(self, node: str) -> int:
         """Raises LabError when the node is off or unknown."""
         if node not in self.spec.nodes:
-            raise LabError(f"lab {self.spec.lab} has no node or client {node!r}; it has "
-                           f"{', '.join(self.spec.hosts)}")
+            raise LabError(f"lab {self.spec.lab} has no node or client {node!r}; it has {', '.join(self.spec.hosts)}")
         pid = power.pid_of(self.places, node)
         if not pid:
             raise LabError(f"node {node} is off; `sunlab boot {node}` switches it on")
@@ -185,11 +217,14 @@ class Lab:
         pid = power.pid_of(self.places, node)
         if not pid:
             return False
-        self.argv(node, ())             # a frozen one would not answer
+        self.argv(node, ())  # a frozen one would not answer
         try:
-            said = call("svcs", ["-H", "-o", "state", "svc:/milestone/multi-user-server:default"],
-                        door=f"/proc/{pid}/root/run/svc/door")
-        except (OSError, ValueError):   # switched off meanwhile
+            said = call(
+                "svcs",
+                ["-H", "-o", "state", "svc:/milestone/multi-user-server:default"],
+                door=f"/proc/{pid}/root/run/svc/door",
+            )
+        except (OSError, ValueError):  # switched off meanwhile
             return False
         return ("out", "online\n") in (said or [])
 
@@ -223,11 +258,12 @@ class Lab:
 
     def _pause(self, node: str, paused: bool) -> None:
         network.pause(self.spec, self.places, node, paused)
-        with contextlib.suppress(OSError):                      # between two boots it has no group
+        with contextlib.suppress(OSError):  # between two boots it has no group
             cgroups.freeze(self.places.cgroup(node), paused)
 
-    def cut(self, node: str, network_name: Optional[str] = None, peer: Optional[str] = None,
-            one_way: bool = False) -> None:
+    def cut(
+        self, node: str, network_name: Optional[str] = None, peer: Optional[str] = None, one_way: bool = False
+    ) -> None:
         """Lose the node's frames: see network.cut."""
         for name in (node, *([peer] if peer else [])):
             if name not in self.spec.nodes and name not in self.spec.nas:
@@ -257,8 +293,9 @@ class Lab:
             fault_of(fault)
         except ValueError as problem:
             raise LabError(str(problem)) from problem
-        drives.set_fault(self.places, node, disk, fault, power.pid_of(self.places, node),
-                         self.spec.nodes[node].seen(disk))
+        drives.set_fault(
+            self.places, node, disk, fault, power.pid_of(self.places, node), self.spec.nodes[node].seen(disk)
+        )
 
     def set_clock(self, node: str, offset_s: float) -> None:
         """Set the wall clock of the product's processes on a node. It concerns those started after the first call."""
@@ -293,13 +330,29 @@ class Lab:
             pid = power.pid_of(self.places, name)
             group = self.places.cgroup(name)
             frozen = bool(pid) and cgroups.frozen(group)
-            nodes[name] = {"power": "on" if pid else "off", "pid": pid or None, "frozen": frozen,
-                           "addresses": dict(node.addresses), "faults": drives.faults(self.places, name),
-                           "bmc": "".join(node.bmc.addresses.values()).partition("/")[0] if node.bmc else None}
-        servers = {name: {"power": "on" if nas.is_on(self.places, name) else "off", "addresses": dict(one.addresses),
-                          "exports": list(one.exports)} for name, one in self.spec.nas.items()}
-        return {"lab": self.spec.lab, "nodes": nodes, "nas": servers, "clients": list(self.spec.clients),
-                "disks": dict(self.spec.disks)}
+            nodes[name] = {
+                "power": "on" if pid else "off",
+                "pid": pid or None,
+                "frozen": frozen,
+                "addresses": dict(node.addresses),
+                "faults": drives.faults(self.places, name),
+                "bmc": "".join(node.bmc.addresses.values()).partition("/")[0] if node.bmc else None,
+            }
+        servers = {
+            name: {
+                "power": "on" if nas.is_on(self.places, name) else "off",
+                "addresses": dict(one.addresses),
+                "exports": list(one.exports),
+            }
+            for name, one in self.spec.nas.items()
+        }
+        return {
+            "lab": self.spec.lab,
+            "nodes": nodes,
+            "nas": servers,
+            "clients": list(self.spec.clients),
+            "disks": dict(self.spec.disks),
+        }
 
     def down(self) -> None:
         take_down(self.spec.lab)
@@ -314,7 +367,7 @@ def _claim(places: Places) -> None:
         except FileExistsError as problem:
             raise LabError(f"lab {places.lab!r} exists already; `sunlab down {places.lab}` removes it") from problem
         except FileNotFoundError:
-            continue        # the end of another lab, the last, took away the folder of all labs just now
+            continue  # the end of another lab, the last, took away the folder of all labs just now
 
 
 def _build(spec: Spec, places: Places) -> None:
@@ -369,26 +422,25 @@ def take_down(name: str) -> None:
     serial.end(places)
     for folder in places.top.glob("nodes/*"):
         bmc.end(places, folder.name)
-        power.end_supply(folder)        # first, or it would boot again what is being taken down
+        power.end_supply(folder)  # first, or it would boot again what is being taken down
     inits = [power.pid_of(places, folder.name) for folder in places.top.glob("nodes/*")]
     cgroups.kill(group)
     for pid in filter(None, inits):
-        power.wait_gone(pid)            # an init is there until the last process of its node is reaped
+        power.wait_gone(pid)  # an init is there until the last process of its node is reaped
     if group.exists():
         cgroups.remove(group)
     network.remove(places)
     if places.top.exists():
-        for _ in range(8):      # a mount upon a mount, if an attempt before this one was interrupted
+        for _ in range(8):  # a mount upon a mount, if an attempt before this one was interrupted
             try:
                 linux.umount(str(places.top), linux.MNT_DETACH)
             except OSError:
                 break
         shutil.rmtree(places.top, ignore_errors=True)
-    with contextlib.suppress(OSError):      # there are other labs
+    with contextlib.suppress(OSError):  # there are other labs
         BASE.rmdir()
 
 
 def labs() -> list[str]:
     """The names of the labs of this host."""
     return sorted(path.name for path in BASE.glob("*") if (path / "spec").is_file()) if BASE.exists() else []
-

@@ -2,6 +2,7 @@
 
 Sources: unshare(2), setns(2), mount(2), umount2(2), pivot_root(2), reboot(2), sethostname(2).
 """
+
 import contextlib
 import ctypes
 import os
@@ -56,8 +57,10 @@ class in_network:
 
 
 def mount(source: str, target: str, kind: str = "", flags: int = 0, options: str = "") -> None:
-    _checked(_libc.mount(source.encode(), target.encode(), kind.encode(), ctypes.c_ulong(flags), options.encode()),
-             f"mount {source} on {target}")
+    _checked(
+        _libc.mount(source.encode(), target.encode(), kind.encode(), ctypes.c_ulong(flags), options.encode()),
+        f"mount {source} on {target}",
+    )
 
 
 def umount(target: str, flags: int = 0) -> None:

@@ -3,6 +3,7 @@
 Nothing here is visible on the host's own network. Cutting is done by nftables in the lab's namespace, on the bridges,
 so that an interface stays up while its frames are lost, as behind a failed switch.
 """
+
 import subprocess
 from pathlib import Path
 from typing import Iterable, Mapping, Optional, Sequence
@@ -12,7 +13,7 @@ from sunlab.spec import Spec
 
 TABLE = "bridge sunlab"
 NEIGHBOURS = tuple(Path(f"/proc/sys/net/{family}/neigh/default") for family in ("ipv4", "ipv6"))
-_ROOM = (2, 3, 4)                       # gc_thresh1, 2 and 3, of what the hosts need: below the first nothing expires
+_ROOM = (2, 3, 4)  # gc_thresh1, 2 and 3, of what the hosts need: below the first nothing expires
 
 
 class CommandFailed(Exception):
@@ -68,10 +69,12 @@ def build(spec: Spec, places: Places) -> None:
         name = bridge(spec, network)
         lines += [f"link add {name} type bridge forward_delay 0 mcast_snooping 0", f"link set {name} up"]
     batch(places.netns, lines)
-    run(["ip", "netns", "exec", places.netns, "nft", "-f", "-"],
+    run(
+        ["ip", "netns", "exec", places.netns, "nft", "-f", "-"],
         f"table {TABLE} {{\n set paused {{ type ifname; }}\n"
         " chain pauses { type filter hook forward priority -1; iifname @paused drop; oifname @paused drop; }\n"
-        " chain cuts { type filter hook forward priority 0; policy accept; }\n}\n")
+        " chain cuts { type filter hook forward priority 0; policy accept; }\n}\n",
+    )
     for client, addresses in {**spec.clients, **bmcs(spec)}.items():
         build_host(spec, places, client, addresses)
 
@@ -107,9 +110,10 @@ def connect(spec: Spec, places: Places, name: str, addresses: Mapping[str, str],
     lines: list[str] = []
     for number, network in enumerate(addresses):
         end = cable(name, number)
-        lines += [f"link add {end} type veth peer name net{number} netns {netns} address {mac(spec, name, number)}",
-                  f"link set {end} master {bridge(spec, network)}"
-                  f" {'down' if unplugged(places, end).exists() else 'up'}"]
+        lines += [
+            f"link add {end} type veth peer name net{number} netns {netns} address {mac(spec, name, number)}",
+            f"link set {end} master {bridge(spec, network)} {'down' if unplugged(places, end).exists() else 'up'}",
+        ]
     batch(places.netns, lines)
 
 
@@ -158,7 +162,7 @@ def unplug(places: Places, node: str, number: Optional[int], out: bool) -> None:
     else:
         mark.unlink(missing_ok=True)
     there = subprocess.run(["ip", "-n", places.netns, "link", "show", end], capture_output=True, check=False)
-    if there.returncode == 0:           # else the node is off
+    if there.returncode == 0:  # else the node is off
         run(["ip", "-n", places.netns, "link", "set", end, "down" if out else "up"])
 
 

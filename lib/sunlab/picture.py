@@ -1,4 +1,5 @@
 """A lab's topology as text: networks and who is on them, nodes with their power, disks and zones. Pure."""
+
 from typing import Any, Mapping
 
 from sunlab.spec import Spec
@@ -30,8 +31,9 @@ def draw(spec: Spec, status: Mapping[str, Any], zones: Mapping[str, list[str]]) 
         lines.append(f"[{name}]  {power}, {node.platform}, hostid {node.hostid:08x}")
         if node.disks:
             faults = known["faults"]
-            lines.append("  disks  " + " ".join(f"{disk} ({faults[disk]})" if disk in faults else disk
-                                                for disk in node.disks))
+            lines.append(
+                "  disks  " + " ".join(f"{disk} ({faults[disk]})" if disk in faults else disk for disk in node.disks)
+            )
         lines += [f"  zone   {zone}" for zone in zones.get(name, [])]
     for disk, size in spec.disks.items():
         users = [name for name, node in spec.nodes.items() if disk in node.disks]

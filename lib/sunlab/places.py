@@ -1,4 +1,5 @@
 """Where a lab keeps its things on the host, and what its network namespaces and control groups are called."""
+
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -32,7 +33,7 @@ class Places:
         return f"sunlab-{self.lab}"
 
     def client_netns(self, client: str) -> str:
-        return f"{self.netns}.{client}"       # no name holds a dot
+        return f"{self.netns}.{client}"  # no name holds a dot
 
     def client_cgroup(self, client: str) -> Path:
         return self.cgroup(f"client.{client}")

@@ -3,6 +3,7 @@
 How the node's init ended tells what happened to it (reboot(2) in a pid namespace, pid_namespaces(7)): SIGHUP is a
 reset, SIGINT a halt, anything else a power cut. After a reset it is booted again; otherwise the supply ends.
 """
+
 import os
 import select
 import signal
@@ -16,7 +17,7 @@ from sunlab.places import Places
 from sunlab.spec import NodeSpec, Spec
 from sunlab.zones.registry import alive
 
-_NAMESPACES = (linux.CLONE_NEWNS | linux.CLONE_NEWUTS | linux.CLONE_NEWIPC | linux.CLONE_NEWPID | linux.CLONE_NEWNET)
+_NAMESPACES = linux.CLONE_NEWNS | linux.CLONE_NEWUTS | linux.CLONE_NEWIPC | linux.CLONE_NEWPID | linux.CLONE_NEWNET
 _GONE_WITHIN_S = 10.0
 
 
@@ -88,7 +89,7 @@ def _one_boot(spec: Spec, places: Places, node: NodeSpec, tell: int) -> int:
     group = places.cgroup(node.name)
     cgroups.kill(group)
     cgroups.remove(group)
-    network.pause(spec, places, node.name, False)       # the boot before may have been frozen when it ended
+    network.pause(spec, places, node.name, False)  # the boot before may have been frozen when it ended
     contracts = cgroups.make(group / "contracts")
     cgroups.make(group / "kernel")
     from_child, to_parent = os.pipe()
@@ -96,7 +97,7 @@ def _one_boot(spec: Spec, places: Places, node: NodeSpec, tell: int) -> int:
     middle = os.fork()
     if middle == 0:
         if tell >= 0:
-            os.close(tell)              # or the one who waits for it would wait for the node's end
+            os.close(tell)  # or the one who waits for it would wait for the node's end
         _middle(spec, places, node, (from_parent, to_parent), contracts)
     os.close(to_parent)
     os.close(from_parent)
@@ -107,7 +108,7 @@ def _one_boot(spec: Spec, places: Places, node: NodeSpec, tell: int) -> int:
     init.set_addresses(pid, node.addresses, (folder / "upper/etc/ipadm/ipadm.conf").read_text(encoding="ascii"))
     os.write(to_child, b"go")
     os.close(to_child)
-    os.read(from_child, 1)      # ends when the init reaches its program: only then may its root be entered
+    os.read(from_child, 1)  # ends when the init reaches its program: only then may its root be entered
     os.close(from_child)
     (folder / "pid.new").write_text(str(pid))
     os.replace(folder / "pid.new", folder / "pid")
@@ -147,8 +148,15 @@ def _init(spec: Spec, places: Places, node: NodeSpec, from_parent: int, contract
         if os.read(from_parent, 2) == b"go":
             os.close(from_parent)
             disks = {node.seen(name): places.disks / name for name in node.disks if name not in spec.faulty}
-            init.prepare(node.name, places.node(node.name), places.image, disks, contracts,
-                         lambda root: drives.start(spec, places, node, root), serial.ends(places, node.name))
+            init.prepare(
+                node.name,
+                places.node(node.name),
+                places.image,
+                disks,
+                contracts,
+                lambda root: drives.start(spec, places, node, root),
+                serial.ends(places, node.name),
+            )
     except Exception:  # noqa: BLE001 - as above
         _say(traceback.format_exc())
     finally:
@@ -205,7 +213,7 @@ def cut(places: Places, node: str) -> None:
     cgroups.kill(places.cgroup(node))
     if pid:
         wait_gone(pid)
-        await_off(places, node)         # the kernel answers for its addresses until the supply has removed the cables
+        await_off(places, node)  # the kernel answers for its addresses until the supply has removed the cables
 
 
 def wait_gone(pid: int) -> None:

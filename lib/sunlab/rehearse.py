@@ -1,4 +1,5 @@
 """Carrying out a scenario: its steps upon a real lab, what was seen, and a report in JUnit's XML."""
+
 import re
 import subprocess
 import time
@@ -17,7 +18,7 @@ EXEC_WITHIN_S = 120.0
 class Outcome:
     step: Step
     seconds: float
-    wrong: Optional[str] = None         # what was seen instead; None: it went as the scenario says
+    wrong: Optional[str] = None  # what was seen instead; None: it went as the scenario says
     skipped: bool = False
 
 
@@ -93,7 +94,7 @@ def carry_out(scenario: Scenario, *, keep: bool, tell: Callable[[Outcome], None]
                     for node in lab.spec.nodes:
                         lab.wait_booted(node)
                 else:
-                    assert lab is not None      # the first step is up
+                    assert lab is not None  # the first step is up
                     wrong = act(lab, step)
             except (LabError, CommandFailed, RuntimeError, OSError) as problem:
                 wrong = str(problem)
@@ -107,13 +108,23 @@ def carry_out(scenario: Scenario, *, keep: bool, tell: Callable[[Outcome], None]
 
 def report(scenario: Scenario, outcomes: list[Outcome]) -> str:
     """JUnit's XML: a test case for each step. Pure."""
-    suite = ElementTree.Element("testsuite", name=scenario.name, tests=str(len(outcomes)), errors="0",
-                                failures=str(sum(o.wrong is not None for o in outcomes)),
-                                skipped=str(sum(o.skipped for o in outcomes)),
-                                time=f"{sum(o.seconds for o in outcomes):.3f}")
+    suite = ElementTree.Element(
+        "testsuite",
+        name=scenario.name,
+        tests=str(len(outcomes)),
+        errors="0",
+        failures=str(sum(o.wrong is not None for o in outcomes)),
+        skipped=str(sum(o.skipped for o in outcomes)),
+        time=f"{sum(o.seconds for o in outcomes):.3f}",
+    )
     for number, outcome in enumerate(outcomes, 1):
-        case = ElementTree.SubElement(suite, "testcase", classname=scenario.name, time=f"{outcome.seconds:.3f}",
-                                      name=f"{number} {outcome.step.name}")
+        case = ElementTree.SubElement(
+            suite,
+            "testcase",
+            classname=scenario.name,
+            time=f"{outcome.seconds:.3f}",
+            name=f"{number} {outcome.step.name}",
+        )
         if outcome.skipped:
             ElementTree.SubElement(case, "skipped")
         elif outcome.wrong is not None:

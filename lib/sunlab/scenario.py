@@ -7,6 +7,7 @@ steps:
   - kill: n1
   - expect: {on: n2, run: svcs -Ho state web, output: online, within: 20}
 """
+
 import re
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -19,10 +20,12 @@ from sunlab.spec import Reader, Spec, SpecError, read
 
 ON_NODE = ("kill", "boot", "freeze", "thaw", "wait-booted")
 COMMANDS = ("exec", "expect")
-KEYS: dict[str, tuple[str, ...]] = {"exec": ("on", "run", "status", "output"),
-                                    "expect": ("on", "run", "status", "output", "within"),
-                                    "cut": ("node", "network", "from", "one-way"),
-                                    "disk": ("node", "disk", "fault")}
+KEYS: dict[str, tuple[str, ...]] = {
+    "exec": ("on", "run", "status", "output"),
+    "expect": ("on", "run", "status", "output", "within"),
+    "cut": ("node", "network", "from", "one-way"),
+    "disk": ("node", "disk", "fault"),
+}
 KINDS = ("up", *ON_NODE, "cut", "heal", "disk", *COMMANDS, "sleep")
 WITHIN_S = 30.0
 

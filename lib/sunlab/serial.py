@@ -4,6 +4,7 @@ usage: python -m sunlab.serial LAB; prints `ready` when the lines stand.
 A node has its end as /dev/term/PORT and /dev/cua/PORT (cu(1)). What nobody takes is lost, as in a receiver that
 overruns. The speed is that of the machine, and there are no modem lines: carrier is always there (as -crtscts clocal).
 """
+
 import errno
 import os
 import select
@@ -24,9 +25,15 @@ _LIB = Path(__file__).resolve().parent.parent
 def start(places: Places) -> None:
     """Raises RuntimeError when the lines cannot be made."""
     with open(places.top / "serial.log", "ab") as log:
-        relay = subprocess.Popen([sys.executable, "-m", "sunlab.serial", places.lab], cwd="/", stderr=log,
-                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, start_new_session=True,
-                                 env={**os.environ, "PYTHONPATH": str(_LIB)})
+        relay = subprocess.Popen(
+            [sys.executable, "-m", "sunlab.serial", places.lab],
+            cwd="/",
+            stderr=log,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            start_new_session=True,
+            env={**os.environ, "PYTHONPATH": str(_LIB)},
+        )
     assert relay.stdout is not None
     with relay.stdout as pipe:
         if pipe.readline() != b"ready\n":
@@ -42,6 +49,7 @@ def end(places: Places) -> None:
         return
     if b"sunlab.serial" in words:
         from sunlab import power  # which asks us for a node's ends
+
         os.kill(pid, signal.SIGKILL)
         power.wait_gone(pid)
 
@@ -59,7 +67,7 @@ def cable(node: str, port: str) -> str:
 class Relay:
     def __init__(self, places: Places, spec: Spec) -> None:
         self.places = places
-        self.others: dict[int, tuple[int, list[Path]]] = {}     # master -> the other one, and both ends' marks
+        self.others: dict[int, tuple[int, list[Path]]] = {}  # master -> the other one, and both ends' marks
         folder = places.top / "serial"
         folder.mkdir(exist_ok=True)
         for line in spec.serial:
@@ -70,7 +78,7 @@ class Relay:
 
     def make(self, link: Path) -> int:
         master, slave = os.openpty()
-        tty.setraw(slave)               # it stays open: else a master whose node is off would be at its end
+        tty.setraw(slave)  # it stays open: else a master whose node is off would be at its end
         os.symlink(os.ttyname(slave), link)
         os.set_blocking(master, False)
         return master

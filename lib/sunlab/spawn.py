@@ -1,13 +1,22 @@
 """Running another command from a small one, without the cost of importing subprocess."""
+
 import os
 
 
 def run(argv: list[str]) -> tuple[int, str]:
     """Exit status (128 + signal when killed) and everything the command printed, on either output."""
     ours, theirs = os.pipe()
-    pid = os.posix_spawnp(argv[0], argv, dict(os.environ), file_actions=[
-        (os.POSIX_SPAWN_DUP2, theirs, 1), (os.POSIX_SPAWN_DUP2, theirs, 2),
-        (os.POSIX_SPAWN_CLOSE, theirs), (os.POSIX_SPAWN_CLOSE, ours)])
+    pid = os.posix_spawnp(
+        argv[0],
+        argv,
+        dict(os.environ),
+        file_actions=[
+            (os.POSIX_SPAWN_DUP2, theirs, 1),
+            (os.POSIX_SPAWN_DUP2, theirs, 2),
+            (os.POSIX_SPAWN_CLOSE, theirs),
+            (os.POSIX_SPAWN_CLOSE, ours),
+        ],
+    )
     os.close(theirs)
     parts = []
     while True:

@@ -2,6 +2,7 @@
 
 Form: see docs/developer/lab.md. Reading never touches the machine.
 """
+
 import ipaddress
 import json
 import re
@@ -19,7 +20,7 @@ CONTROLLER = re.compile(r"^c\d+$")
 EXPORTED = re.compile(r"^(/[A-Za-z0-9][A-Za-z0-9._-]*)+$")
 PORT = re.compile(r"^[a-z]$")
 SIZE = re.compile(r"^(\d+)([KMG])$")
-LOGIN = re.compile(r"^[A-Za-z0-9._@%+=:,/-]{1,16}$")     # what IPMI 1.5 keeps of a user and a password, without quoting
+LOGIN = re.compile(r"^[A-Za-z0-9._@%+=:,/-]{1,16}$")  # what IPMI 1.5 keeps of a user and a password, without quoting
 UNITS = {"K": 1 << 10, "M": 1 << 20, "G": 1 << 30}
 
 
@@ -34,7 +35,8 @@ class SpecError(Exception):
 @dataclass(frozen=True)
 class BmcSpec:
     """A node's baseboard management controller."""
-    addresses: Mapping[str, str]            # network -> address/prefix; one
+
+    addresses: Mapping[str, str]  # network -> address/prefix; one
     user: str
     password: str
 
@@ -42,30 +44,30 @@ class BmcSpec:
 @dataclass(frozen=True)
 class NodeSpec:
     name: str
-    addresses: Mapping[str, str]            # network -> address/prefix, in the order of the interfaces net0, net1, …
+    addresses: Mapping[str, str]  # network -> address/prefix, in the order of the interfaces net0, net1, …
     hostid: int
     disks: tuple[str, ...]
     platform: str = "illumos"
     bmc: Optional[BmcSpec] = None
-    controllers: Mapping[str, str] = field(default_factory=dict)    # c0 of the lab file -> its name there, c3
+    controllers: Mapping[str, str] = field(default_factory=dict)  # c0 of the lab file -> its name there, c3
 
     def seen(self, disk: str) -> str:
         """What the node calls a disk: each host numbers its controllers by itself."""
-        controller = disk[:disk.index("t")]
-        return self.controllers.get(controller, controller) + disk[len(controller):]
+        controller = disk[: disk.index("t")]
+        return self.controllers.get(controller, controller) + disk[len(controller) :]
 
 
 @dataclass(frozen=True)
 class NasSpec:
     name: str
     addresses: Mapping[str, str]
-    exports: tuple[str, ...]                # paths
+    exports: tuple[str, ...]  # paths
 
 
 @dataclass(frozen=True)
 class FileSpec:
-    source: str                             # absolute
-    target: str                             # on each node
+    source: str  # absolute
+    target: str  # on each node
     mode: int
 
 
@@ -73,23 +75,26 @@ class FileSpec:
 class Spec:
     lab: str
     networks: Mapping[str, str]
-    disks: Mapping[str, int]                # name -> bytes
+    disks: Mapping[str, int]  # name -> bytes
     nodes: Mapping[str, NodeSpec]
     clients: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     files: tuple[FileSpec, ...] = ()
-    switches: Mapping[str, str] = field(default_factory=dict)       # network -> the one on whose switch it is too
-    faulty: tuple[str, ...] = ()            # disks that can be given faults
+    switches: Mapping[str, str] = field(default_factory=dict)  # network -> the one on whose switch it is too
+    faulty: tuple[str, ...] = ()  # disks that can be given faults
     nas: Mapping[str, NasSpec] = field(default_factory=dict)
-    serial: tuple[Mapping[str, str], ...] = ()      # of each line, node -> port at both ends
-    arrays: Mapping[str, str] = field(default_factory=dict)         # disk -> the client that serves it by iSCSI
-    preinstalled: bool = True               # the nodes have Sundog's package
-    python_packages: tuple[str, ...] = ()   # distributions for the site-packages of the nodes' Python
+    serial: tuple[Mapping[str, str], ...] = ()  # of each line, node -> port at both ends
+    arrays: Mapping[str, str] = field(default_factory=dict)  # disk -> the client that serves it by iSCSI
+    preinstalled: bool = True  # the nodes have Sundog's package
+    python_packages: tuple[str, ...] = ()  # distributions for the site-packages of the nodes' Python
 
     @property
     def hosts(self) -> dict[str, Mapping[str, str]]:
         """Whatever has cables -> its addresses; in an order that stays."""
-        return {**{name: node.addresses for name, node in self.nodes.items()}, **self.clients,
-                **{name: nas.addresses for name, nas in self.nas.items()}}
+        return {
+            **{name: node.addresses for name, node in self.nodes.items()},
+            **self.clients,
+            **{name: nas.addresses for name, nas in self.nas.items()},
+        }
 
     def dump(self) -> str:
         """As text, for a lab that stands to remember what it was built from."""
@@ -99,13 +104,25 @@ class Spec:
     def load(cls, text: str) -> "Spec":
         """What dump() wrote."""
         facts = json.loads(text)
-        nodes = {name: NodeSpec(**{**node, "disks": tuple(node["disks"]),
-                                   "bmc": BmcSpec(**node["bmc"]) if node["bmc"] else None})
-                 for name, node in facts["nodes"].items()}
+        nodes = {
+            name: NodeSpec(
+                **{**node, "disks": tuple(node["disks"]), "bmc": BmcSpec(**node["bmc"]) if node["bmc"] else None}
+            )
+            for name, node in facts["nodes"].items()
+        }
         files = tuple(FileSpec(**file) for file in facts["files"])
         nas = {name: NasSpec(**{**one, "exports": tuple(one["exports"])}) for name, one in facts["nas"].items()}
-        return cls(**{**facts, "nodes": nodes, "files": files, "faulty": tuple(facts["faulty"]), "nas": nas,
-                      "serial": tuple(facts["serial"]), "python_packages": tuple(facts.get("python_packages", ()))})
+        return cls(
+            **{
+                **facts,
+                "nodes": nodes,
+                "files": files,
+                "faulty": tuple(facts["faulty"]),
+                "nas": nas,
+                "serial": tuple(facts["serial"]),
+                "python_packages": tuple(facts.get("python_packages", ())),
+            }
+        )
 
 
 class Reader:
@@ -114,7 +131,7 @@ class Reader:
     def __init__(self, name: str) -> None:
         self.name = name
         self.problems: list[str] = []
-        self.taken: set[tuple[Any, str]] = set()        # address and subnet
+        self.taken: set[tuple[Any, str]] = set()  # address and subnet
 
     def wrong(self, node: Any, text: str) -> None:
         mark = node.start_mark
@@ -203,8 +220,10 @@ def parse(text: str, name: str, folder: Path) -> Spec:
 
 
 def _spec(reader: Reader, tree: Any, folder: Path) -> Spec:
-    top = reader.mapping(tree, ("lab", "networks", "disks", "nodes", "clients", "nas", "serial", "files",
-                                "preinstalled", "python-packages"))
+    top = reader.mapping(
+        tree,
+        ("lab", "networks", "disks", "nodes", "clients", "nas", "serial", "files", "preinstalled", "python-packages"),
+    )
     for key in ("lab", "networks", "nodes"):
         if key not in top:
             reader.wrong(tree, f"{key!r} is missing")
@@ -213,23 +232,41 @@ def _spec(reader: Reader, tree: Any, folder: Path) -> Spec:
         reader.wrong(top["lab"], "a lab's name is up to 11 of a-z, 0-9 and -, beginning with a letter")
     networks, switches = _networks(reader, _section(reader, top, "networks"))
     disks, faulty, arrays = _disks(reader, _section(reader, top, "disks"))
-    nodes = {key: _node(reader, key, value, networks, disks, number)
-             for number, (key, value) in enumerate(_section(reader, top, "nodes").items(), 1)}
-    clients = {key: _client(reader, key, value, networks, nodes)
-               for key, value in _section(reader, top, "clients").items()}
+    nodes = {
+        key: _node(reader, key, value, networks, disks, number)
+        for number, (key, value) in enumerate(_section(reader, top, "nodes").items(), 1)
+    }
+    clients = {
+        key: _client(reader, key, value, networks, nodes) for key, value in _section(reader, top, "clients").items()
+    }
     for disk, (mark, array) in arrays.items():
         if array not in clients:
             reader.wrong(mark, f"disk {disk} is on array {array!r}, which is not in `clients`")
-    nas = {key: _nas(reader, key, value, networks, {**nodes, **clients})
-           for key, value in _section(reader, top, "nas").items()}
+    nas = {
+        key: _nas(reader, key, value, networks, {**nodes, **clients})
+        for key, value in _section(reader, top, "nas").items()
+    }
     files = tuple(_file(reader, key, value, folder) for key, value in _section(reader, top, "files").items())
     serial = _serial(reader, top["serial"], nodes) if "serial" in top else ()
     preinstalled = reader.text(top["preinstalled"]) if "preinstalled" in top else "true"
     if preinstalled not in ("true", "false"):
         reader.wrong(top["preinstalled"], "preinstalled is true or false")
     python_packages = _python_packages(reader, top["python-packages"]) if "python-packages" in top else ()
-    return Spec(name, networks, disks, nodes, clients, files, switches, faulty, nas, serial,
-                {disk: array for disk, (_, array) in arrays.items()}, preinstalled == "true", python_packages)
+    return Spec(
+        name,
+        networks,
+        disks,
+        nodes,
+        clients,
+        files,
+        switches,
+        faulty,
+        nas,
+        serial,
+        {disk: array for disk, (_, array) in arrays.items()},
+        preinstalled == "true",
+        python_packages,
+    )
 
 
 def _python_packages(reader: Reader, section: Any) -> tuple[str, ...]:
@@ -260,8 +297,9 @@ def _serial(reader: Reader, section: Any, nodes: Mapping[str, NodeSpec]) -> tupl
     return tuple(lines)
 
 
-def _disks(reader: Reader, section: Mapping[str, Any]) -> tuple[dict[str, int], tuple[str, ...],
-                                                               dict[str, tuple[Any, str]]]:
+def _disks(
+    reader: Reader, section: Mapping[str, Any]
+) -> tuple[dict[str, int], tuple[str, ...], dict[str, tuple[Any, str]]]:
     """Each disk's size; those that can be given faults; and of those of an array, where that is named, and its name."""
     sizes: dict[str, int] = {}
     faulty: list[str] = []
@@ -302,8 +340,9 @@ def _section(reader: Reader, top: Mapping[str, Any], key: str) -> dict[str, Any]
     return reader.mapping(top[key]) if key in top else {}
 
 
-def _node(reader: Reader, name: str, node: Any, networks: Mapping[str, str], disks: Mapping[str, int],
-          number: int) -> NodeSpec:
+def _node(
+    reader: Reader, name: str, node: Any, networks: Mapping[str, str], disks: Mapping[str, int], number: int
+) -> NodeSpec:
     if not NAME.match(name):
         reader.wrong(node, f"a node's name is up to 11 of a-z, 0-9 and -, not {name!r}")
     own = reader.mapping(node, ("addresses", "hostid", "disks", "platform", "bmc", "controllers"))
@@ -339,8 +378,9 @@ def _bmc(reader: Reader, node: Any, networks: Mapping[str, str]) -> BmcSpec:
     return BmcSpec(addresses, words["user"], words["password"])
 
 
-def _client(reader: Reader, name: str, node: Any, networks: Mapping[str, str],
-            nodes: Mapping[str, NodeSpec]) -> dict[str, str]:
+def _client(
+    reader: Reader, name: str, node: Any, networks: Mapping[str, str], nodes: Mapping[str, NodeSpec]
+) -> dict[str, str]:
     if not NAME.match(name) or name in nodes:
         reader.wrong(node, f"a client's name is up to 11 of a-z, 0-9 and -, and no node's, not {name!r}")
     return _addresses(reader, reader.mapping(node, ("addresses",)).get("addresses"), networks)

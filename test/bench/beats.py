@@ -4,6 +4,7 @@ usage: python test/bench/beats.py [--nodes 2 8 32 64] [--json FILE]. All nodes' 
 on a virtual clock; each one's CPU time is counted for itself (clock_gettime(2), CLOCK_THREAD_CPUTIME_ID), so a busy
 machine changes little. The kernel's part, sending and receiving, is not in it, nor is the event loop's.
 """
+
 import argparse
 import asyncio
 import json
@@ -50,14 +51,15 @@ class Wire:
         self.cluster = cluster
         self.now = 100.0
         self.loop = asyncio.new_event_loop()
-        self.loop.time = lambda: self.now              # type: ignore[method-assign]
+        self.loop.time = lambda: self.now  # type: ignore[method-assign]
         self.queue: list[tuple[str, str, tuple[str, int], bytes]] = []
         self.names = {address: name for name, spec in cluster.nodes.items() for address in spec.addresses}
         self.cost_s = dict.fromkeys(cluster.nodes, 0.0)
         self.frames = dict.fromkeys(cluster.nodes, 0)
-        self.cores = {name: Node(cluster, name, Boot(f"boot-{name}", 1, f"host-{name}"),
-                               Stored(life=f"{name}.1"))
-                      for name in cluster.nodes}
+        self.cores = {
+            name: Node(cluster, name, Boot(f"boot-{name}", 1, f"host-{name}"), Stored(life=f"{name}.1"))
+            for name in cluster.nodes
+        }
         self.lans = {name: self.lan(name) for name in cluster.nodes}
         for name, lan in self.lans.items():
             for link in cluster.links:
@@ -65,10 +67,17 @@ class Wire:
             self.happen(name, Adopted({}))
 
     def lan(self, name: str) -> Lan:
-        lan = Lan(self.loop, self.cluster, name, (f"boot-{name}", 1), _KEY,
-                  lambda *events: self.happen(name, *events), lambda code, severity, text: None)
+        lan = Lan(
+            self.loop,
+            self.cluster,
+            name,
+            (f"boot-{name}", 1),
+            _KEY,
+            lambda *events: self.happen(name, *events),
+            lambda code, severity, text: None,
+        )
         for link, (own, _) in paths.seats(self.cluster, name).items():
-            lan._sockets[link] = Socket(self, link, own)     # type: ignore[assignment]
+            lan._sockets[link] = Socket(self, link, own)  # type: ignore[assignment]
         return lan
 
     def happen(self, name: str, *events: Event) -> None:
@@ -119,10 +128,17 @@ def measure(count: int, seconds: float) -> dict[str, Any]:
         if name != leader:
             roles["vote holder" if spec.votes else "follower"].append(name)
     wire.loop.close()
-    return {"nodes": count, "roles": {
-        role: {"cpu_percent": round(100 * sum(wire.cost_s[name] for name in names) / len(names) / seconds, 2),
-               "received_per_s": round(sum(wire.frames[name] for name in names) / len(names) / seconds, 1)}
-        for role, names in roles.items() if names}}
+    return {
+        "nodes": count,
+        "roles": {
+            role: {
+                "cpu_percent": round(100 * sum(wire.cost_s[name] for name in names) / len(names) / seconds, 2),
+                "received_per_s": round(sum(wire.frames[name] for name in names) / len(names) / seconds, 1),
+            }
+            for role, names in roles.items()
+            if names
+        },
+    }
 
 
 def main() -> int:

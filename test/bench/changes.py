@@ -3,6 +3,7 @@
 Times run from typing `sundog apply --yes`: until the last host has the configuration in force, by its journal, and
 until the command has returned, which waits for all that it has restarted or added to be online.
 """
+
 import argparse
 import os
 import tempfile
@@ -18,18 +19,21 @@ from sunlab.measure import cost
 APP = "type: exec, start: /usr/bin/sleep 100000 &, watch: {every: 10m}"
 WATCHED = APP.replace("10m", "20m")
 #: What each change does -> the resources of every group after it.
-CHANGES = {"settings": f"app: {{{WATCHED}}}",
-           "extend": f"app: {{{WATCHED}}}, more: {{{APP}}}",
-           "replace": f"app: {{{WATCHED.replace('100000', '200000')}}}"}
+CHANGES = {
+    "settings": f"app: {{{WATCHED}}}",
+    "extend": f"app: {{{WATCHED}}}, more: {{{APP}}}",
+    "replace": f"app: {{{WATCHED.replace('100000', '200000')}}}",
+}
 
 
 def groups(nodes, options, resources):
     count = options.groups
     start = "manual" if options.offline else "automatic"
-    orders = (nodes[number % len(nodes):] + nodes[:number % len(nodes)] for number in range(count))
-    return "groups:\n" + "".join(f"  g{number}: {{nodes: [{', '.join(order)}], start: {start}, "
-                                 f"resources: {{{resources}}}}}\n"
-                                 for number, order in enumerate(orders))
+    orders = (nodes[number % len(nodes) :] + nodes[: number % len(nodes)] for number in range(count))
+    return "groups:\n" + "".join(
+        f"  g{number}: {{nodes: [{', '.join(order)}], start: {start}, resources: {{{resources}}}}}\n"
+        for number, order in enumerate(orders)
+    )
 
 
 def cpu_s(site):
@@ -50,8 +54,14 @@ def at_rest(site, offline):
 
 def in_force_at(site, node, version):
     """By the wall clock, which the lab's hosts share; None: not yet."""
-    return next((seconds(entry["time"]) for entry in site.control(node).log(1000, False)
-                 if f"configuration {version} is in force here" in entry["text"]), None)
+    return next(
+        (
+            seconds(entry["time"])
+            for entry in site.control(node).log(1000, False)
+            if f"configuration {version} is in force here" in entry["text"]
+        ),
+        None,
+    )
 
 
 def measure(site, what, text):
@@ -66,8 +76,11 @@ def measure(site, what, text):
     over_s = time.time() - began_at
     used_s = cpu_s(site) - used_s
     in_force_s = max(in_force_at(site, node, version) for node in site.nodes) - began_at
-    print(f"{what}: in force after {in_force_s:.1f} s, over after {over_s:.1f} s; {used_s:.1f} s of CPU on all hosts "
-          f"({os.cpu_count()} cores, load {load:.1f} before)", flush=True)
+    print(
+        f"{what}: in force after {in_force_s:.1f} s, over after {over_s:.1f} s; {used_s:.1f} s of CPU on all hosts "
+        f"({os.cpu_count()} cores, load {load:.1f} before)",
+        flush=True,
+    )
 
 
 def main():

@@ -4,6 +4,7 @@ usage: python test/bench/database_load.py [--minutes 30] [--clients 16] [--idle]
 Watch, monitor and recovery have their defaults, with level write: two hangs end in a restart, the third in a move.
 Each host has its own copy of the data.
 """
+
 import argparse
 import json
 import os
@@ -41,8 +42,10 @@ def main():
     subprocess.run([TOP / "lib/sunlab/packages", "test", "postgresql"], check=True)
     programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
     # A smart shutdown waits for every client, so it shows that the monitor gives up its connection.
-    server = (f"exec, user: postgres, start: {programs}/pg_ctl -D {DATA} -l {DATA}/log -o '-k /tmp' start, "
-              f"stop: {programs}/pg_ctl -D {DATA} -m smart stop")
+    server = (
+        f"exec, user: postgres, start: {programs}/pg_ctl -D {DATA} -l {DATA}/log -o '-k /tmp' start, "
+        f"stop: {programs}/pg_ctl -D {DATA} -m smart stop"
+    )
     with tempfile.TemporaryDirectory() as folder:
         file = layout(Path(folder), "pg", 171, NODES, server=server, more=MONITOR)
         cluster = Path(folder, "cluster.yaml")
@@ -65,10 +68,19 @@ def main():
 
 
 def create_database(lab, node, programs):
-    lab.exec(node, ["/bin/sh", "-ec", f"""echo secret > /tmp/password; chmod 644 /tmp/password
+    lab.exec(
+        node,
+        [
+            "/bin/sh",
+            "-ec",
+            f"""echo secret > /tmp/password; chmod 644 /tmp/password
         install -m 600 /tmp/password /etc/sundog/db-password; install -d -o postgres {DATA}; cd /
         setpriv --reuid=postgres --regid=postgres --clear-groups {programs}/initdb -D {DATA} --no-sync \\
-            --auth-local=trust --auth-host=scram-sha-256 --pwfile=/tmp/password"""], check=True, timeout=180)
+            --auth-local=trust --auth-host=scram-sha-256 --pwfile=/tmp/password""",
+        ],
+        check=True,
+        timeout=180,
+    )
 
 
 def answer(site, node):
@@ -85,10 +97,13 @@ def load(site, owner, programs, options):
     started = site.sh(owner, f"head -3 {DATA}/postmaster.pid")
     seen = Counter()
     loads = []
-    run = site.lab.popen(owner, [*pgbench, "-n", "-c", str(options.clients), "-j", "2", "-T",
-                                 str(int(options.minutes * 60))], stdout=subprocess.PIPE)
+    run = site.lab.popen(
+        owner,
+        [*pgbench, "-n", "-c", str(options.clients), "-j", "2", "-T", str(int(options.minutes * 60))],
+        stdout=subprocess.PIPE,
+    )
     with ExitStack() as stack:
-        tasks = options.clients + 2     # a backend for each client, and pgbench's threads
+        tasks = options.clients + 2  # a backend for each client, and pgbench's threads
         lower = stack.enter_context(idle_weight(site.lab.pid(owner), tasks)) if options.idle else lambda: None
         while run.poll() is None:
             time.sleep(2)
@@ -99,8 +114,13 @@ def load(site, owner, programs, options):
                 print(time.strftime("%T"), said, flush=True)
             seen[said] += 1
             loads.append(os.getloadavg()[0])
-    print(os.fsdecode(run.stdout.read()), f"mean load average {sum(loads) / len(loads):.0f}; status every 2 s:",
-          json.dumps(seen, indent=1), answer(site, owner).get("warning", ""), flush=True)
+    print(
+        os.fsdecode(run.stdout.read()),
+        f"mean load average {sum(loads) / len(loads):.0f}; status every 2 s:",
+        json.dumps(seen, indent=1),
+        answer(site, owner).get("warning", ""),
+        flush=True,
+    )
     assert site.owner(owner) == owner and site.sh(owner, f"head -3 {DATA}/postmaster.pid") == started, site.told(owner)
     assert run.returncode == 0
     print(f"{options.minutes:g} min of pgbench: no restart, no move", flush=True)
@@ -115,10 +135,13 @@ def idle_weight(host_pid, tasks):
     def lower():
         for process in Path("/proc").glob("[0-9]*"):
             with suppress(OSError):
-                if (process / "comm").read_text() in ("postgres\n", "pgbench\n") \
-                        and os.readlink(process / "ns/net") == host \
-                        and group.name not in (process / "cgroup").read_text():
+                if (
+                    (process / "comm").read_text() in ("postgres\n", "pgbench\n")
+                    and os.readlink(process / "ns/net") == host
+                    and group.name not in (process / "cgroup").read_text()
+                ):
                     (group / "cgroup.procs").write_text(process.name)
+
     group.mkdir()
     try:
         (group / "cpu.shares").write_text(str(IDLE_WEIGHT * tasks))
@@ -132,7 +155,7 @@ def idle_weight(host_pid, tasks):
 
 
 def planned_move(site, owner):
-    other, = set(NODES[:2]) - {owner}
+    (other,) = set(NODES[:2]) - {owner}
     wait_good(site, owner)
     began_at = time.monotonic()
     site.lab.exec(owner, ["sundog", "group", "online", "tcp", "--node", other], check=True, timeout=120)
@@ -145,16 +168,20 @@ def planned_move(site, owner):
 
 def hang(site, owner, kind, moves):
     """The host that serves afterwards."""
-    home, = set(NODES[:2]) - {owner} if moves else {owner}
+    (home,) = set(NODES[:2]) - {owner} if moves else {owner}
     pid = site.sh(owner, f"head -1 {DATA}/postmaster.pid").strip()
     site.sh(owner, HANGS[kind].format(pid=pid))
     began_at = time.monotonic()
-    site.until("the hung server has ended", lambda: not os.path.exists(f"/proc/{site.lab.pid(owner)}/root/proc/{pid}"),
-               300)
+    site.until(
+        "the hung server has ended", lambda: not os.path.exists(f"/proc/{site.lab.pid(owner)}/root/proc/{pid}"), 300
+    )
     ended_s = time.monotonic() - began_at
     wait_good(site, home)
-    print(f"{kind} hung: ended after {ended_s:.0f} s, {'moved' if moves else 'restarted'}, a good answer on {home} "
-          f"after {time.monotonic() - began_at:.0f} s", flush=True)
+    print(
+        f"{kind} hung: ended after {ended_s:.0f} s, {'moved' if moves else 'restarted'}, a good answer on {home} "
+        f"after {time.monotonic() - began_at:.0f} s",
+        flush=True,
+    )
     assert home != owner or site.sh(owner, f"head -1 {DATA}/postmaster.pid").strip() != pid, site.told(owner)
     return home
 

@@ -3,6 +3,7 @@
 usage: python test/bench/failover.py [--rounds N] [--json FILE]. As root. Each figure is the median of the rounds, with
 the smallest and the largest; a client polls every 10 ms, so no figure is finer than that.
 """
+
 import argparse
 import json
 import shutil
@@ -43,6 +44,7 @@ class Bench:
             if at is not None:
                 found.append(at)
             return at is not None
+
         wait_for("an answer", look, 30)
         return found[0]
 
@@ -75,7 +77,7 @@ class Bench:
 
     def power_cut(self, owner: str, others: list[str]) -> None:
         cut = time.time()
-        self.lab.kill(owner)        # which may answer a poll that is sent before it is dead
+        self.lab.kill(owner)  # which may answer a poll that is sent before it is dead
         self.figures["power_cut_s"].append(self.answered_after(time.time()) - cut)
         wait_for("takeover", lambda: self.owner(others[0]) in others, 30)
         self.lab.boot(owner)
@@ -87,14 +89,25 @@ class Bench:
         """Of sundogd and failfast together, per node: resident memory as the kernel counts it."""
         for node in NODES:
             listing = self.lab.exec(node, ["ps", "-eo", "rss=,args="]).stdout
-            kilobytes = sum(int(line.split()[0]) for line in listing.splitlines()
-                            if any(f"-m sundog.{part}." in line for part in ("daemon", "failfast")))
+            kilobytes = sum(
+                int(line.split()[0])
+                for line in listing.splitlines()
+                if any(f"-m sundog.{part}." in line for part in ("daemon", "failfast"))
+            )
             self.figures["resident_mb"].append(kilobytes / 1024)
 
 
 def summary(figures: dict[str, list[float]]) -> dict[str, Any]:
-    return {name: {"median": round(statistics.median(values), 3), "min": round(min(values), 3),
-                   "max": round(max(values), 3), "peer": PEER[name]} for name, values in figures.items() if values}
+    return {
+        name: {
+            "median": round(statistics.median(values), 3),
+            "min": round(min(values), 3),
+            "max": round(max(values), 3),
+            "peer": PEER[name],
+        }
+        for name, values in figures.items()
+        if values
+    }
 
 
 def lay_out(folder: Path) -> Path:
@@ -115,8 +128,19 @@ def main() -> int:
         start_cluster(lab)
         wait_for("the group online", lambda: "tcp" in groups_online(lab, "n3"), 60)
         polls = Path(place, "polls")
-        client = lab.popen("client", [sys.executable, "-m", "sunlab.measure.poller", "--write-each", "1000000", "--out",
-                                      str(polls), "tcp=10.78.0.100:7000"])
+        client = lab.popen(
+            "client",
+            [
+                sys.executable,
+                "-m",
+                "sunlab.measure.poller",
+                "--write-each",
+                "1000000",
+                "--out",
+                str(polls),
+                "tcp=10.78.0.100:7000",
+            ],
+        )
         try:
             wait_for("the poller", polls.exists, 30)
             bench = Bench(lab, polls)
@@ -127,8 +151,10 @@ def main() -> int:
             client.wait(10)
     found = summary(bench.figures)
     for name, row in found.items():
-        print(f"{name:<14} median {row['median']:>8.3f}  min {row['min']:>8.3f}  max {row['max']:>8.3f}  "
-              f"Pacemaker+Corosync {row['peer']:>8.3f}")
+        print(
+            f"{name:<14} median {row['median']:>8.3f}  min {row['min']:>8.3f}  max {row['max']:>8.3f}  "
+            f"Pacemaker+Corosync {row['peer']:>8.3f}"
+        )
     if options.json:
         Path(options.json).write_text(json.dumps(found, indent=2) + "\n", encoding="utf-8")
     return 0

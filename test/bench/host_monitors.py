@@ -4,6 +4,7 @@ usage: python test/bench/host_monitors.py cost     CPU time of 200 monitors at 1
        python test/bench/host_monitors.py ping     a target that is down for both hosts, then for the owner alone
        python test/bench/host_monitors.py reset    a single host whose disk fails resets itself once
 """
+
 import os
 import sys
 import tempfile
@@ -51,8 +52,14 @@ def cost(folder):
 
 def ping(folder):
     target = f"10.{NET}.0.200"
-    plan = lay_out(folder, f"ping{os.getpid()}", NET, {"db": {"server": "type: exec, start: /usr/bin/sleep 9999 &"}},
-                   watch="", monitors={"db": {"router": f"type: ping, targets: [{target}], every: 3s"}})
+    plan = lay_out(
+        folder,
+        f"ping{os.getpid()}",
+        NET,
+        {"db": {"server": "type: exec, start: /usr/bin/sleep 9999 &"}},
+        watch="",
+        monitors={"db": {"router": f"type: ping, targets: [{target}], every: 3s"}},
+    )
     with Lab.up(plan) as lab:
         site = Watched(lab, NET)
         for node in site.nodes:
@@ -71,12 +78,19 @@ def ping(folder):
         site.until("it answers again, and nothing has moved", lambda: router(here).get("state") == "good", 60)
         lab.unplug(here, "net0")
         site.until("it has moved", lambda: router(other).get("state") == "good", 90)
-        print(f"down for {here} alone:", *(site.sh(here, f"sundog monitor {words}") for words in (
-            "list", "answers router --since 5m --points 10", "replay router --tries 5")), sep="\n")
+        print(
+            f"down for {here} alone:",
+            *(
+                site.sh(here, f"sundog monitor {words}")
+                for words in ("list", "answers router --since 5m --points 10", "replay router --tries 5")
+            ),
+            sep="\n",
+        )
 
 
 def reset(folder):
     with single_host(folder, lambda text: text.replace(" disk,", " disk, every: 2s, start_wait: 1s,")) as site:
+
         def boot():
             return site.status("n1").get("nodes", {}).get("office", {}).get("boot_id")
 

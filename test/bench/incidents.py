@@ -1,4 +1,5 @@
 """How long `sundog incident list` takes, by the number of incidents: python test/bench/incidents.py [COUNT...]"""
+
 import json
 import sys
 import tempfile
@@ -8,17 +9,27 @@ from pathlib import Path
 from sundog.incident import queries
 from sundog.incident.story import instant
 
-FAILOVER = (("MOVE", "n1", "moves from n1 to n2"), ("ASSIGNED", "n2", "goes to n2"),
-            ("GROUP-ONLINE", "n2", "is online on n2"))
+FAILOVER = (
+    ("MOVE", "n1", "moves from n1 to n2"),
+    ("ASSIGNED", "n2", "goes to n2"),
+    ("GROUP-ONLINE", "n2", "is online on n2"),
+)
 
 
 def write_chronicle(folder: Path, count: int) -> None:
     with open(folder / "chronicle", "w", encoding="utf-8") as file:
         for number in range(count):
             for step, (code, node, text) in enumerate(FAILOVER):
-                entry = {"time": instant(1.7e9 + 100 * number + step), "code": code, "severity": "notice",
-                         "group": "db", "node": node, "text": f"group db {text}: ill on n1: sql: no answer",
-                         "ledger": 3 * number + step, **({} if step else {"was": "n1"})}
+                entry = {
+                    "time": instant(1.7e9 + 100 * number + step),
+                    "code": code,
+                    "severity": "notice",
+                    "group": "db",
+                    "node": node,
+                    "text": f"group db {text}: ill on n1: sql: no answer",
+                    "ledger": 3 * number + step,
+                    **({} if step else {"was": "n1"}),
+                }
                 file.write(json.dumps(entry) + "\n")
 
 

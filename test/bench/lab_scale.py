@@ -4,6 +4,7 @@ usage: python test/bench/lab_scale.py [--nodes N] [--instances N] [--idle SECOND
 machine. CPU time is of the lab's control group; memory is the proportional set size (PSS) of its processes. Exit 1
 when a bound is missed: up in 20 s, idle under 5 % of one core in all.
 """
+
 import argparse
 import json
 import os
@@ -32,9 +33,12 @@ def plan(nodes: int, instances: int, folder: Path) -> dict[str, Any]:
     services = "".join(SERVICE.format(number=number) for number in range(instances))
     manifest = folder / "scale.xml"
     manifest.write_text(f"{DOCTYPE}<service_bundle type='manifest' name='scale'>{services}</service_bundle>")
-    return {"lab": f"sz{os.getpid() % 100000}", "networks": {"public": {"subnet": "10.0.0.0/24"}},
-            "nodes": {f"n{i}": {"addresses": {"public": f"10.0.0.{i}/24"}} for i in range(1, nodes + 1)},
-            "files": {"/lib/svc/manifest/site/scale.xml": str(manifest)}}
+    return {
+        "lab": f"sz{os.getpid() % 100000}",
+        "networks": {"public": {"subnet": "10.0.0.0/24"}},
+        "nodes": {f"n{i}": {"addresses": {"public": f"10.0.0.{i}/24"}} for i in range(1, nodes + 1)},
+        "files": {"/lib/svc/manifest/site/scale.xml": str(manifest)},
+    }
 
 
 def online(lab: Lab, node: str) -> int:
@@ -74,8 +78,13 @@ def measure(nodes: int, instances: int, idle_s: float) -> dict[str, float]:
             since = time.monotonic()
             time.sleep(idle_s)
             percent = 100 * (cpu_s(lab) - used) / (time.monotonic() - since)
-            return {"nodes": nodes, "instances": instances, "up_s": round(up_s, 2), "idle_percent": round(percent, 2),
-                    "mb_per_node": round(resident_mb(lab) / nodes, 1)}
+            return {
+                "nodes": nodes,
+                "instances": instances,
+                "up_s": round(up_s, 2),
+                "idle_percent": round(percent, 2),
+                "mb_per_node": round(resident_mb(lab) / nodes, 1),
+            }
 
 
 def main() -> int:
@@ -86,9 +95,11 @@ def main() -> int:
     parser.add_argument("--json", metavar="FILE")
     options = parser.parse_args()
     found = measure(options.nodes, options.instances, options.idle)
-    print(f"{options.nodes} nodes with {options.instances} instances each: up in {found['up_s']} s (bound {UP_S:g}), "
-          f"idle {found['idle_percent']} % of one core in all (bound {IDLE_PERCENT:g}), "
-          f"{found['mb_per_node']} MB a node")
+    print(
+        f"{options.nodes} nodes with {options.instances} instances each: up in {found['up_s']} s (bound {UP_S:g}), "
+        f"idle {found['idle_percent']} % of one core in all (bound {IDLE_PERCENT:g}), "
+        f"{found['mb_per_node']} MB a node"
+    )
     if options.json:
         Path(options.json).write_text(json.dumps(found) + "\n")
     return 0 if found["up_s"] < UP_S and found["idle_percent"] < IDLE_PERCENT else 1

@@ -2,14 +2,23 @@
 
 usage: python test/bench/libraries.py [MODULE…]         pip install those that Sundog does not use
 """
+
 import statistics
 import subprocess
 import sys
 
-MODULES = ("rich.style",
-           "pg8000.native", "pymysql", "smb.SMBConnection", "sundog.monitor.parts.smb3_session", "oracledb",
-           "pyodbc", "ldap3", "dns.query",
-           "pysnmp.hlapi.v3arch.asyncio")
+MODULES = (
+    "rich.style",
+    "pg8000.native",
+    "pymysql",
+    "smb.SMBConnection",
+    "sundog.monitor.parts.smb3_session",
+    "oracledb",
+    "pyodbc",
+    "ldap3",
+    "dns.query",
+    "pysnmp.hlapi.v3arch.asyncio",
+)
 MEASURE = """import resource, sys, time, sundog.monitor
 def used():
     return time.process_time() * 1000, int(open("/proc/self/statm").read().split()[1]) * resource.getpagesize() / 2**20

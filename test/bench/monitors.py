@@ -2,6 +2,7 @@
 
 usage: python test/bench/monitors.py --many N        as root
 """
+
 import os
 import sys
 import tempfile
@@ -28,11 +29,19 @@ def cost(count: int) -> None:
     """The server is another process, so what this one needs is the monitor's."""
     from sundog.monitord import coordinator
     from sundog.monitord.rounds import Rounds
+
     coordinator.GONE_S = float("inf")
     with running(SERVERS["http"]) as server, tempfile.TemporaryDirectory() as nowhere:
         url = {"url": f"http://127.0.0.1:{server.port}/", **server.params(SERVERS["http"].params)}
-        one = {"type": "http", "params": url, "every_s": 10.0, "within_s": WITHIN_S, "needs": [], "tries": 2,
-               "start_wait_s": 30.0}
+        one = {
+            "type": "http",
+            "params": url,
+            "every_s": 10.0,
+            "within_s": WITHIN_S,
+            "needs": [],
+            "tries": 2,
+            "start_wait_s": 30.0,
+        }
         rounds = Rounds(os.pipe()[1], f"{nowhere}/control", f"{nowhere}/route")
         group = {"epoch": 1, "run": 1, "resources": {}, "monitors": {f"m{number}": one for number in range(count)}}
         rounds._hear(False, {"groups": {"web": group}})

@@ -10,6 +10,7 @@ meanwhile: the status, what a leader tells of standbys, and its routine, of whic
 machine. Into a pipe it writes a line for each group; at a terminal colours, and what fits 50 lines. On a host that does
 not lead it would also wait for one frame to the leader and back.
 """
+
 import asyncio
 import compileall
 import os
@@ -46,14 +47,18 @@ PLACEMENT_MS = 50
 STATUS_MS = 200
 _RUNS = 15
 _STARTS_WITHIN_S = 200
-_GROUP = ("{nodes: any, uses: {cpu: 1}, monitors: {port: {type: tcp, port: 80, resource: app}}, resources: "
-          "{data: {type: task, start: x}, ip: {type: task, start: x}, app: {type: task, start: x}}}")
+_GROUP = (
+    "{nodes: any, uses: {cpu: 1}, monitors: {port: {type: tcp, port: 80, resource: app}}, resources: "
+    "{data: {type: task, start: x}, ip: {type: task, start: x}, app: {type: task, start: x}}}"
+)
 
 
 def shares_ms(work):
     """Medians: of this process and its children together, and of the children."""
+
     def used():
         return time.process_time(), sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+
     took = []
     for _ in range(_RUNS):
         began = used()
@@ -80,12 +85,21 @@ def configuration(folder):
         port = free.getsockname()[1]
     write_key(folder)
     (folder / "key").chmod(0o600)
-    return "\n".join([
-        "cluster: large", f"key_file: {folder}/key", "timing: {timeout: 30s}",
-        f"links: {{lan: {{type: lan, network: 127.0.249.0/24, port: {port}}}}}", "nodes:",
-        *(f"  {name}: {{addresses: [127.0.249.{number}], votes: {int(number == 1)}, capacity: {{cpu: 256}}}}"
-          for number, name in enumerate(large.HOSTS, 1)), "groups:",
-        *(f"  g{number}: {_GROUP}" for number in range(large.GROUPS))])
+    return "\n".join(
+        [
+            "cluster: large",
+            f"key_file: {folder}/key",
+            "timing: {timeout: 30s}",
+            f"links: {{lan: {{type: lan, network: 127.0.249.0/24, port: {port}}}}}",
+            "nodes:",
+            *(
+                f"  {name}: {{addresses: [127.0.249.{number}], votes: {int(number == 1)}, capacity: {{cpu: 256}}}}"
+                for number, name in enumerate(large.HOSTS, 1)
+            ),
+            "groups:",
+            *(f"  g{number}: {_GROUP}" for number in range(large.GROUPS)),
+        ]
+    )
 
 
 async def other_hosts(daemon):
@@ -100,11 +114,31 @@ async def other_hosts(daemon):
             seq = seq + 1
             told = ledger
             next_at = now + daemon.cluster.timing.beat_s
-            daemon.happen(*(Heard("lan", name, f"boot of {name}", 1, Heartbeat(
-                seq, now, ledger.version, f"{number:08x}",
-                tuple(GroupReport(group, one.epoch, "online") for group, one in ledger.groups.items()
-                      if one.owner == name), formats.SHOWN, daemon.cluster.digest,
-                ballot=daemon.node.voting.writer.ballot)) for number, name in enumerate(large.HOSTS[1:], 2)))
+            daemon.happen(
+                *(
+                    Heard(
+                        "lan",
+                        name,
+                        f"boot of {name}",
+                        1,
+                        Heartbeat(
+                            seq,
+                            now,
+                            ledger.version,
+                            f"{number:08x}",
+                            tuple(
+                                GroupReport(group, one.epoch, "online")
+                                for group, one in ledger.groups.items()
+                                if one.owner == name
+                            ),
+                            formats.SHOWN,
+                            daemon.cluster.digest,
+                            ballot=daemon.node.voting.writer.ballot,
+                        ),
+                    )
+                    for number, name in enumerate(large.HOSTS[1:], 2)
+                )
+            )
         await asyncio.sleep(0.2)
 
 
@@ -122,7 +156,7 @@ def at_a_terminal(command):
     screen, line = pty.openpty()
     with subprocess.Popen(command, stdout=line, env={"TERM": "xterm", "COLUMNS": "120", "LINES": "50"}) as typed:
         os.close(line)
-        with suppress(OSError):         # how Linux tells the end
+        with suppress(OSError):  # how Linux tells the end
             while os.read(screen, 65536):
                 pass
     os.close(screen)
@@ -131,7 +165,7 @@ def at_a_terminal(command):
 
 async def status_ms(folder):
     """The daemon's function alone; and the whole command with the daemon's work for it, into a pipe and in colour."""
-    daemon_main.reset = lambda _: sys.exit("a lease has run out: this machine is too busy")     # never end this host
+    daemon_main.reset = lambda _: sys.exit("a lease has run out: this machine is too busy")  # never end this host
     machine = Machine(str(folder), large.HOSTS[0], configuration(folder))
     machine.boot()
     await asyncio.sleep(0)
@@ -145,17 +179,27 @@ async def status_ms(folder):
                 sys.exit(f"only {sum(hosts)} groups have come online, on {len(hosts)} hosts")
             await asyncio.sleep(1)
         print(f"{sum(hosts)} groups are online on {len(hosts)} hosts, {min(hosts)} to {max(hosts)} on each", flush=True)
-        command = [sys.executable, "-I", TOP / "lib/sundog/launch.py", "-m", "sundog.cli.main",
-                   "--control", machine.smf.control, "status"]
-        return [cpu_ms(daemon.status), *[await asyncio.to_thread(shares_ms, partial(shown, command))
-                                         for shown in (into_a_pipe, at_a_terminal)]]
+        command = [
+            sys.executable,
+            "-I",
+            TOP / "lib/sundog/launch.py",
+            "-m",
+            "sundog.cli.main",
+            "--control",
+            machine.smf.control,
+            "status",
+        ]
+        return [
+            cpu_ms(daemon.status),
+            *[await asyncio.to_thread(shares_ms, partial(shown, command)) for shown in (into_a_pipe, at_a_terminal)],
+        ]
     finally:
         others.cancel()
         await machine.kill()
 
 
 def main():
-    compileall.compile_dir(TOP / "lib" / "sundog", quiet=2)         # as in an installed package
+    compileall.compile_dir(TOP / "lib" / "sundog", quiet=2)  # as in an installed package
     cluster = large.cluster()
     running = large.running(cluster)
     first = placement_ms(cluster, large.empty(cluster))

@@ -4,6 +4,7 @@ usage: python test/bench/protection.py [--timeout 2s] [--rounds 5] [--seconds 30
 of sundogd to the end of the node's init, in seconds; CPU in percent of one core by proc(5), memory resident and in
 proportional shares, in MB. The watchdog is that of a simulated controller over the network (lanplus).
 """
+
 import argparse
 import json
 import os
@@ -34,9 +35,11 @@ def lay_out(folder: Path, nodes: list[str], timeout: str) -> Path:
     lab["lab"] = f"prot{os.getpid() % 100000}"
     addresses = ", ".join(f"{node}: 192.168.79.10{n}" for n, node in enumerate(nodes, 1))
     config = folder / "cluster.yaml"
-    config.write_text(config.read_text() + "protection:\n  watchdog: {type: ipmi, interface: lanplus, user: admin, "
-                      "password_file: /etc/sundog/bmc, cipher: 3, timeout: 20s, interrupt: message, "
-                      f"addresses: {{{addresses}}}}}\n")
+    config.write_text(
+        config.read_text() + "protection:\n  watchdog: {type: ipmi, interface: lanplus, user: admin, "
+        "password_file: /etc/sundog/bmc, cipher: 3, timeout: 20s, interrupt: message, "
+        f"addresses: {{{addresses}}}}}\n"
+    )
     (folder / "bmc").write_text(PASSWORD)
     lab["files"]["/etc/sundog/bmc"] = {"from": "bmc", "mode": "0600"}
     for n, node in enumerate(nodes, 1):
@@ -51,7 +54,7 @@ def owner(lab: Lab, nodes: list[str]) -> str:
         try:
             group = status(lab, node).get("groups", {}).get("tcp", {})
         except LabError:
-            continue                    # off, on its way to the next boot
+            continue  # off, on its way to the next boot
         if group.get("state") == "online":
             return str(group["owner"])
     return ""
@@ -64,8 +67,14 @@ def cost(lab: Lab, node: str, seconds: float) -> dict[str, Any]:
     began = time.monotonic()
     time.sleep(seconds)
     took = time.monotonic() - began
-    rows = {name: {"cpu_percent": 100 * (cpu_s(pid) - before[name]) / took, "resident_mb": resident_mb(pid),
-                   "share_mb": memory_mb(pid, "Pss:")} for name, pid in pids.items()}
+    rows = {
+        name: {
+            "cpu_percent": 100 * (cpu_s(pid) - before[name]) / took,
+            "resident_mb": resident_mb(pid),
+            "share_mb": memory_mb(pid, "Pss:"),
+        }
+        for name, pid in pids.items()
+    }
     rows["ipmitool"] = {"cpu_percent": 100 * (children_cpu_s(pids["failfast"]) - strokes) / took}
     return rows
 
@@ -95,22 +104,30 @@ def main() -> int:
     parser.add_argument("--json", metavar="FILE")
     options = parser.parse_args()
     nodes = ["n1", "n2", "n3"]
-    with tempfile.TemporaryDirectory(prefix="sundog-protection-") as folder, \
-            Lab.up(lay_out(Path(folder), nodes, options.timeout)) as lab:
+    with (
+        tempfile.TemporaryDirectory(prefix="sundog-protection-") as folder,
+        Lab.up(lay_out(Path(folder), nodes, options.timeout)) as lab,
+    ):
         for node in nodes:
             lab.wait_booted(node, 60)
-            lab.exec(node, ["svcadm", "enable", "svc:/system/sundog/failfast:default",
-                            "svc:/system/sundog/coordinator:default"])
+            lab.exec(
+                node,
+                ["svcadm", "enable", "svc:/system/sundog/failfast:default", "svc:/system/sundog/coordinator:default"],
+            )
         wait_for("the group online", lambda: owner(lab, nodes) != "", 60)
-        time.sleep(5)               # what the start brings about is over
+        time.sleep(5)  # what the start brings about is over
         rows = cost(lab, owner(lab, nodes), options.seconds)
         for name, row in rows.items():
-            print(f"{name:<17} {row['cpu_percent']:6.2f} % of a core" + (
-                f" {row['resident_mb']:7.1f} MB, {row['share_mb']:.1f} MB in shares" if "share_mb" in row else ""),
-                flush=True)
+            print(
+                f"{name:<17} {row['cpu_percent']:6.2f} % of a core"
+                + (f" {row['resident_mb']:7.1f} MB, {row['share_mb']:.1f} MB in shares" if "share_mb" in row else ""),
+                flush=True,
+            )
         ends = [stop_and_wait(lab, nodes) for _ in range(options.rounds)]
-    print(f"SIGSTOP to reset, timeout {options.timeout}: median {statistics.median(ends):.2f} s "
-          f"({min(ends):.2f}-{max(ends):.2f}, {len(ends)} rounds)")
+    print(
+        f"SIGSTOP to reset, timeout {options.timeout}: median {statistics.median(ends):.2f} s "
+        f"({min(ends):.2f}-{max(ends):.2f}, {len(ends)} rounds)"
+    )
     if options.json:
         Path(options.json).write_text(json.dumps({"cost": rows, "reset_s": ends}, indent=2) + "\n", encoding="utf-8")
     return 0

@@ -6,6 +6,7 @@ have a disk for the third vote. CPU is percent of one core from proc(5), memory 
 the record that each survivor has on disk shows the dead out, the cluster when it also shows every group online on
 somebody alive: the times are those of the writes. Exit 1 when a bound of the design is missed.
 """
+
 import argparse
 import json
 import os
@@ -30,14 +31,14 @@ from sunlab.lab import Lab, LabError  # noqa: E402
 from sunlab.measure.cost import cpu_s, resident_mb  # noqa: E402
 
 TIMEOUT_S = 2.0
-BEYOND_S = 0.3                          # after L membership is settled
+BEYOND_S = 0.3  # after L membership is settled
 RESIDENT_MB = 40.0
 CPU_PERCENT = {2: 1.5, 32: 5.0}
-GROUPS = 12                             # at most
-_CANDIDATES = (0, 1, 3, 7, 12, 18)      # where a group may run: so many nodes further; one more than die at once
+GROUPS = 12  # at most
+_CANDIDATES = (0, 1, 3, 7, 12, 18)  # where a group may run: so many nodes further; one more than die at once
 _POLL_S = 0.01
 _SETTLES_WITHIN_S = 60.0
-_STARTS_WITHIN_S = 600.0               # 32 hosts boot on two cores
+_STARTS_WITHIN_S = 600.0  # 32 hosts boot on two cores
 
 
 def voters(count: int) -> int:
@@ -47,26 +48,39 @@ def voters(count: int) -> int:
 def lay_out(folder: Path, count: int) -> Path:
     names = [f"n{number}" for number in range(1, count + 1)]
     config = ["cluster: scale", "key_file: /etc/sundog/key", f"timing: {{timeout: {TIMEOUT_S:g}s}}", "nodes:"]
-    config += [f"  n{n}: {{addresses: [10.83.0.{n}, 192.168.83.{n}], votes: {int(n <= voters(count))}}}"
-               for n in range(1, count + 1)]
-    config += ["links:", "  private: {type: lan, network: 192.168.83.0/24}",
-               "  public: {type: lan, network: 10.83.0.0/24}"]
+    config += [
+        f"  n{n}: {{addresses: [10.83.0.{n}, 192.168.83.{n}], votes: {int(n <= voters(count))}}}"
+        for n in range(1, count + 1)
+    ]
+    config += [
+        "links:",
+        "  private: {type: lan, network: 192.168.83.0/24}",
+        "  public: {type: lan, network: 10.83.0.0/24}",
+    ]
     if count == 2:
         config += ["quorum:", "  holders: {disk1: {type: disk, device: /dev/rdsk/c0t1d0s0}}"]
     config += ["groups:"]
     for number in range(min(count, GROUPS)):
         home = number * count // min(count, GROUPS)
         order = list(dict.fromkeys(names[(home + step) % count] for step in _CANDIDATES))
-        config += [f"  g{number + 1}:", f"    nodes: [{', '.join(order)}]", "    resources:",
-                   f"      ip: {{type: floating-ip, address: 10.83.0.{101 + number}/24}}"]
+        config += [
+            f"  g{number + 1}:",
+            f"    nodes: [{', '.join(order)}]",
+            "    resources:",
+            f"      ip: {{type: floating-ip, address: 10.83.0.{101 + number}/24}}",
+        ]
     (folder / "cluster.yaml").write_text("\n".join(config) + "\n")
     write_key(folder)
     lab: dict[str, Any] = {
-        "lab": f"sc{os.getpid() % 10_000_000}", "disks": {"c0t1d0s0": {"size": "8M"}} if count == 2 else {},
+        "lab": f"sc{os.getpid() % 10_000_000}",
+        "disks": {"c0t1d0s0": {"size": "8M"}} if count == 2 else {},
         "networks": {"public": {"subnet": "10.83.0.0/24"}, "private": {"subnet": "192.168.83.0/24"}},
-        "nodes": {name: {"addresses": {"public": f"10.83.0.{n}/24", "private": f"192.168.83.{n}/24"}}
-                  for n, name in enumerate(names, 1)},
-        "files": {"/etc/sundog/cluster.yaml": "cluster.yaml", "/etc/sundog/key": {"from": "key", "mode": "0600"}}}
+        "nodes": {
+            name: {"addresses": {"public": f"10.83.0.{n}/24", "private": f"192.168.83.{n}/24"}}
+            for n, name in enumerate(names, 1)
+        },
+        "files": {"/etc/sundog/cluster.yaml": "cluster.yaml", "/etc/sundog/key": {"from": "key", "mode": "0600"}},
+    }
     (folder / "lab.yaml").write_text(json.dumps(lab))
     return folder / "lab.yaml"
 
@@ -97,9 +111,9 @@ class Record:
 
     def __init__(self, path: Path) -> None:
         self.path = path
-        self.written_at = 0.0           # seconds since the epoch, by the file's own time stamp
+        self.written_at = 0.0  # seconds since the epoch, by the file's own time stamp
         self.ledger = Ledger()
-        self.out_at = 0.0               # when it first showed the nodes out that are waited for
+        self.out_at = 0.0  # when it first showed the nodes out that are waited for
         self._seen = 0
 
     def look(self) -> None:
@@ -124,19 +138,21 @@ def are_out(ledger: Ledger, dead: set[str]) -> bool:
 
 
 def is_settled(ledger: Ledger, alive: set[str], dead: set[str]) -> bool:
-    return are_out(ledger, dead) and all(entry.state == "online" and entry.owner in alive
-                                         for entry in ledger.groups.values())
+    return are_out(ledger, dead) and all(
+        entry.state == "online" and entry.owner in alive for entry in ledger.groups.values()
+    )
 
 
 class Scale:
     def __init__(self, lab: Lab) -> None:
         self.lab = lab
         self.nodes = list(lab.spec.nodes)
-        self.voters = set(self.nodes[:voters(len(self.nodes))])
+        self.voters = set(self.nodes[: voters(len(self.nodes))])
         self.records = {node: Record(lab.path(node, "/var/sundog/ledger")) for node in self.nodes}
 
-    def until_settled(self, alive: set[str], dead: set[str],
-                      within_s: float = _SETTLES_WITHIN_S) -> tuple[float, float]:
+    def until_settled(
+        self, alive: set[str], dead: set[str], within_s: float = _SETTLES_WITHIN_S
+    ) -> tuple[float, float]:
         """Wait until every survivor's record is as it should be; when the last of them showed the dead out, and the
         groups online too.
         """
@@ -158,15 +174,19 @@ class Scale:
             if time.monotonic() > deadline:
                 raise TimeoutError(f"{', '.join(sorted(waiting))}: not settled within {within_s:g} s")
             time.sleep(_POLL_S)
-        return tuple(max(getattr(self.records[node], what) for node in alive)    # type: ignore[return-value]
-                     for what in ("out_at", "written_at"))
+        return tuple(
+            max(getattr(self.records[node], what) for node in alive)  # type: ignore[return-value]
+            for what in ("out_at", "written_at")
+        )
 
     def start(self) -> None:
         for node in self.nodes:
             self.lab.wait_booted(node, 300)
         for node in self.nodes:
-            self.lab.exec(node, ["svcadm", "enable", "svc:/system/sundog/failfast:default",
-                                 "svc:/system/sundog/coordinator:default"])
+            self.lab.exec(
+                node,
+                ["svcadm", "enable", "svc:/system/sundog/failfast:default", "svc:/system/sundog/coordinator:default"],
+            )
         self.until_settled(set(self.nodes), set(), _STARTS_WITHIN_S)
 
     def leader(self) -> str:
@@ -177,6 +197,7 @@ class Scale:
             leader = next((seen for seen in (ask(self.lab, node).get("leader") for node in on) if seen), None)
             found[:] = [leader] if leader else []
             return bool(found)
+
         wait_for("a leader", look, 30)
         return found[0]
 
@@ -185,7 +206,7 @@ class Scale:
 
     def idle(self, seconds: float) -> dict[str, Any]:
         """What each role costs with nothing to do."""
-        time.sleep(5)                   # what the start brings about is over
+        time.sleep(5)  # what the start brings about is over
         leader = self.leader()
         pids = {node: pid_of_daemon(self.lab, node) for node in self.nodes}
         frames = {node: ask(self.lab, node)["counters"] for node in self.nodes}
@@ -197,20 +218,26 @@ class Scale:
         later = {node: ask(self.lab, node)["counters"] for node in self.nodes}
         rows: dict[str, dict[str, list[float]]] = {}
         for node in self.nodes:
-            row = rows.setdefault(self.role(node, leader), {"cpu_percent": [], "resident_mb": [], "received_per_s": [],
-                                                            "sent_per_s": []})
+            row = rows.setdefault(
+                self.role(node, leader), {"cpu_percent": [], "resident_mb": [], "received_per_s": [], "sent_per_s": []}
+            )
             row["cpu_percent"].append(used[node])
             row["resident_mb"].append(resident_mb(pids[node]))
             row["received_per_s"].append((later[node]["frames"] - frames[node]["frames"]) / took)
             row["sent_per_s"].append((later[node]["sent"] - frames[node]["sent"]) / took)
-        return {role: {name: {"median": round(statistics.median(values), 2), "max": round(max(values), 2)}
-                       for name, values in row.items()} for role, row in rows.items()}
+        return {
+            role: {
+                name: {"median": round(statistics.median(values), 2), "max": round(max(values), 2)}
+                for name, values in row.items()
+            }
+            for role, row in rows.items()
+        }
 
     def death(self, dead: list[str]) -> tuple[float, float]:
         """Cut the power of these nodes; seconds until membership, and all, is settled. Then they come back."""
         alive = set(self.nodes) - set(dead)
         for node in dead:
-            cut = time.time()           # of the last one: it takes a while to cut five
+            cut = time.time()  # of the last one: it takes a while to cut five
             self.lab.kill(node)
         out_at, settled_at = self.until_settled(alive, set(dead))
         for node in dead:
@@ -227,6 +254,7 @@ class Scale:
             self.records[witness].look()
             members = self.records[witness].ledger.members
             return all(node in members and members[node].joined for node in nodes)
+
         wait_for("the dead are back", joined, 60)
         time.sleep(2 * TIMEOUT_S)
 
@@ -235,13 +263,15 @@ class Scale:
         leader = self.leader()
         owners = {entry.owner for entry in self.records[leader].ledger.groups.values()}
         can_vote = [node for node in self.nodes if node in self.voters and node != leader and node in owners]
-        others = sorted((node for node in self.nodes if node not in self.voters and node != leader),
-                        key=lambda node: node not in owners)
+        others = sorted(
+            (node for node in self.nodes if node not in self.voters and node != leader),
+            key=lambda node: node not in owners,
+        )
         spare = (len(self.voters) - 1) // 2 if len(self.nodes) > 2 else 1
-        votes = can_vote[:min(spare, max(1, count // 2))]
+        votes = can_vote[: min(spare, max(1, count // 2))]
         if count == 1:
             return (others or can_vote or [node for node in self.nodes if node != leader])[:1]
-        return (others[:count - len(votes)] + votes)[:count]
+        return (others[: count - len(votes)] + votes)[:count]
 
 
 def measure(count: int, seconds: float, rounds: int) -> dict[str, Any]:
@@ -251,17 +281,25 @@ def measure(count: int, seconds: float, rounds: int) -> dict[str, Any]:
         with Lab.up(lay_out(folder, count)) as lab:
             scale = Scale(lab)
             scale.start()
-            found: dict[str, Any] = {"nodes": count, "votes": voters(count), "online_s": time.monotonic() - began,
-                                     "roles": scale.idle(seconds), "membership_beyond_s": {},
-                                     "settled_beyond_s": {}}
+            found: dict[str, Any] = {
+                "nodes": count,
+                "votes": voters(count),
+                "online_s": time.monotonic() - began,
+                "roles": scale.idle(seconds),
+                "membership_beyond_s": {},
+                "settled_beyond_s": {},
+            }
             kinds = ["follower", "leader"] + (["five"] if count >= 8 else [])
             for kind in kinds * rounds:
                 dead = [scale.leader()] if kind == "leader" else scale.followers(5 if kind == "five" else 1)
                 membership, settled = (took - TIMEOUT_S for took in scale.death(dead))
                 found["membership_beyond_s"].setdefault(kind, []).append(round(membership, 3))
                 found["settled_beyond_s"].setdefault(kind, []).append(round(settled, 3))
-                print(f"  {count} nodes: {', '.join(dead)} ({kind}) dead, membership settled L {membership:+.3f} s, "
-                      f"all L {settled:+.3f} s", flush=True)
+                print(
+                    f"  {count} nodes: {', '.join(dead)} ({kind}) dead, membership settled L {membership:+.3f} s, "
+                    f"all L {settled:+.3f} s",
+                    flush=True,
+                )
             return found
     finally:
         shutil.rmtree(folder)
@@ -278,6 +316,7 @@ def _virtual_death(world: World, dead: list[str]) -> tuple[float, float]:
     def everywhere(holds: Callable[[Ledger], bool]) -> bool:
         nodes = [world.machines[name].node for name in alive]
         return all(node is not None and holds(node.ledger) for node in nodes)
+
     world.run(until=lambda: everywhere(lambda ledger: are_out(ledger, gone)))
     membership = world.now - cut - TIMEOUT_S
     world.run(until=lambda: everywhere(lambda ledger: is_settled(ledger, alive, gone)))
@@ -313,8 +352,9 @@ def misses(found: dict[str, Any]) -> list[str]:
     for kind, values in found["membership_beyond_s"].items():
         median = statistics.median(values)
         if median > BEYOND_S:
-            wrong.append(f"{count} nodes: membership settled {median:.3f} s beyond L after the death of {kind} "
-                         f"({BEYOND_S:g} s)")
+            wrong.append(
+                f"{count} nodes: membership settled {median:.3f} s beyond L after the death of {kind} ({BEYOND_S:g} s)"
+            )
     bound: Optional[float] = CPU_PERCENT.get(count)
     for role, row in found.get("roles", {}).items():
         if bound is not None and row["cpu_percent"]["median"] > bound:
@@ -326,21 +366,29 @@ def misses(found: dict[str, Any]) -> list[str]:
 
 def table(results: list[dict[str, Any]]) -> list[str]:
     """The figures as rows of markdown."""
-    lines = ["| nodes | role | CPU, % of a core | resident, MB | frames received, a second | sent |",
-             "| --- | --- | --- | --- | --- | --- |"]
+    lines = [
+        "| nodes | role | CPU, % of a core | resident, MB | frames received, a second | sent |",
+        "| --- | --- | --- | --- | --- | --- |",
+    ]
     for found in results:
         for role, row in sorted(found.get("roles", {}).items()):
             cpu = row["cpu_percent"]
-            lines.append(f"| {found['nodes']} | {role} | {cpu['median']} ({cpu['max']}) | "
-                         f"{row['resident_mb']['median']} | {row['received_per_s']['median']} | "
-                         f"{row['sent_per_s']['median']} |")
-    lines += ["", "| nodes | death of | membership settled, s beyond L | groups online, s beyond L |",
-              "| --- | --- | --- | --- |"]
+            lines.append(
+                f"| {found['nodes']} | {role} | {cpu['median']} ({cpu['max']}) | "
+                f"{row['resident_mb']['median']} | {row['received_per_s']['median']} | "
+                f"{row['sent_per_s']['median']} |"
+            )
+    lines += [
+        "",
+        "| nodes | death of | membership settled, s beyond L | groups online, s beyond L |",
+        "| --- | --- | --- | --- |",
+    ]
     for found in results:
         for kind, values in found["settled_beyond_s"].items():
             both = (", ".join(f"{value:.3f}" for value in one) for one in (found["membership_beyond_s"][kind], values))
-            lines.append(f"| {found['nodes']}{' simulated' if 'step_us' in found else ''} | {kind} | "
-                         f"{' | '.join(both)} |")
+            lines.append(
+                f"| {found['nodes']}{' simulated' if 'step_us' in found else ''} | {kind} | {' | '.join(both)} |"
+            )
     return lines
 
 

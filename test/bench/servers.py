@@ -4,6 +4,7 @@ usage: python test/bench/servers.py [NAME…]        as root, after bin/bootstra
 It installs Debian's servers without starting them as services, and runs each on a private loopback.
 The exit status is 1 if an answer is not the expected one.
 """
+
 import signal
 import statistics
 import subprocess
@@ -25,8 +26,15 @@ WITHIN_S = 5.0
 HUNG_WITHIN_S = 1.0
 STARTS_S = 180.0
 SHORT = {Condition.ONLINE: "good", Condition.FAILED: "bad", Condition.UNKNOWN: "unknown"}
-EXPECTED = {"started": "good", "healthy": "good", "healthy, by zlogin": "good", "refusing": "unknown",
-            "hung": "unknown", "hung, long look": "bad", "stopped": "bad"}
+EXPECTED = {
+    "started": "good",
+    "healthy": "good",
+    "healthy, by zlogin": "good",
+    "refusing": "unknown",
+    "hung": "unknown",
+    "hung, long look": "bad",
+    "stopped": "bad",
+}
 
 
 def main():
@@ -63,13 +71,14 @@ def states(server):
     def look(within_s=WITHIN_S, **changed):
         began_at = time.monotonic()
         return server.look(within_s, **changed), time.monotonic() - began_at
+
     yield from starting(server)
     reserve = Reserve()
     inside.ZLOGIN = zlogin(server.top)
     looks = [look(reserve=reserve) for _ in range(11)]
     yield "healthy", looks[-1][0], statistics.median(took_s for _, took_s in looks)
     yield "healthy, by zlogin", *look(zone="web1")
-    yield "refusing", *look(STARTS_S, **server.real.wrong)      # Tomcat compiles its error page first
+    yield "refusing", *look(STARTS_S, **server.real.wrong)  # Tomcat compiles its error page first
     server.signal(signal.SIGSTOP)
     yield "hung", *look(HUNG_WITHIN_S, reserve=reserve)
     yield "hung, long look", *look(HUNG_WITHIN_S, again=True)

@@ -3,6 +3,7 @@
 usage: python test/bench/shapes.py [--timeout 3s] [SHAPE ...]. As root. A cell has the groups that moved, and the
 seconds until the fault was noticed and all were online. Exit 1 when a shape does not survive.
 """
+
 import argparse
 import sys
 import tempfile

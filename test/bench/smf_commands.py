@@ -3,6 +3,7 @@
 usage: python test/bench/smf_commands.py [--instances 2000] [--rounds 20] [--json FILE]. As root. Milliseconds, measured
 inside the host by a shell, so without what it costs to enter it.
 """
+
 import argparse
 import json
 import os
@@ -18,8 +19,14 @@ from sunlab.lab import Lab  # noqa: E402
 
 DTD = "/usr/share/lib/xml/dtd/service_bundle.dtd.1"
 ZONES = "svc:/system/zones:default"
-COMMANDS = (f"svcs {ZONES}", "svcs -a", f"svcprop -p restarter/state {ZONES}", f"svcprop {ZONES}",
-            f"svcadm refresh {ZONES}", f"svcs -x {ZONES}")
+COMMANDS = (
+    f"svcs {ZONES}",
+    "svcs -a",
+    f"svcprop -p restarter/state {ZONES}",
+    f"svcprop {ZONES}",
+    f"svcadm refresh {ZONES}",
+    f"svcs -x {ZONES}",
+)
 TIMER = """import os, sys, time
 for _ in range(int(sys.argv[1])):
     began = time.perf_counter()
@@ -39,11 +46,13 @@ def measure(lab: Lab, command: str, rounds: int) -> list[float]:
 
 def many(instances: int) -> str:
     found = "".join(f"<instance name='i{number}' enabled='false'/>" for number in range(instances))
-    return (f"<!DOCTYPE service_bundle SYSTEM '{DTD}'>"
-            "<service_bundle type='manifest' name='many'><service name='site/many' type='service' version='1'>"
-            "<exec_method type='method' name='start' exec=':true' timeout_seconds='10'/>"
-            f"<exec_method type='method' name='stop' exec=':true' timeout_seconds='10'/>{found}</service>"
-            "</service_bundle>")
+    return (
+        f"<!DOCTYPE service_bundle SYSTEM '{DTD}'>"
+        "<service_bundle type='manifest' name='many'><service name='site/many' type='service' version='1'>"
+        "<exec_method type='method' name='start' exec=':true' timeout_seconds='10'/>"
+        f"<exec_method type='method' name='stop' exec=':true' timeout_seconds='10'/>{found}</service>"
+        "</service_bundle>"
+    )
 
 
 def main() -> int:
@@ -53,8 +62,13 @@ def main() -> int:
     parser.add_argument("--json", metavar="FILE")
     options = parser.parse_args()
     found: dict[str, dict[str, float]] = {}
-    with Lab.up({"lab": f"smf{os.getpid() % 10000}", "networks": {"public": {"subnet": "10.88.0.0/24"}},
-                 "nodes": {"n1": {"addresses": {"public": "10.88.0.1/24"}}}}) as lab:
+    with Lab.up(
+        {
+            "lab": f"smf{os.getpid() % 10000}",
+            "networks": {"public": {"subnet": "10.88.0.0/24"}},
+            "nodes": {"n1": {"addresses": {"public": "10.88.0.1/24"}}},
+        }
+    ) as lab:
         lab.wait_booted("n1", 60)
 
         def note(label: str, times: list[float]) -> None:

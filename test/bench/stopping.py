@@ -4,6 +4,7 @@ usage: python test/bench/stopping.py [--rounds N] [--json FILE]. As root. Three 
 process; each figure is the median of the rounds, with the smallest and the largest. svcs is asked every 0.1 s. The
 status is 1 when a host was reset meanwhile.
 """
+
 import argparse
 import json
 import statistics
@@ -20,9 +21,15 @@ from lab.site import COORDINATOR, Site, layout  # noqa: E402
 from sunlab.lab import Lab  # noqa: E402
 
 NODES = ("n1", "n2", "n3")
-FIGURES = {"stop": "sundog cluster stop", "start": "sundog cluster start", "first": "the first coordinator is disabled",
-           "second": "the second, whose vote is needed", "last": "the last, which runs the group",
-           "back": "all are enabled, to the group online", "at_once": "all three are disabled at once"}
+FIGURES = {
+    "stop": "sundog cluster stop",
+    "start": "sundog cluster start",
+    "first": "the first coordinator is disabled",
+    "second": "the second, whose vote is needed",
+    "last": "the last, which runs the group",
+    "back": "all are enabled, to the group online",
+    "at_once": "all three are disabled at once",
+}
 
 
 class Bench(Site):
@@ -41,17 +48,27 @@ class Bench(Site):
 
     def settled(self) -> str:
         """The owner, when all vote."""
-        self.until("all vote", lambda: all(one["votes"] for one in json.loads(
-            self.sh("n1", "sundog quorum status --json", check=False) or "{}").get("holders", {"": {"votes": False}})
-            .values()), 60)
-        return self.until("the group is online", lambda: self.owner("n1"), 60)              # type: ignore[no-any-return]
+        self.until(
+            "all vote",
+            lambda: all(
+                one["votes"]
+                for one in json.loads(self.sh("n1", "sundog quorum status --json", check=False) or "{}")
+                .get("holders", {"": {"votes": False}})
+                .values()
+            ),
+            60,
+        )
+        return self.until("the group is online", lambda: self.owner("n1"), 60)  # type: ignore[no-any-return]
 
     def disable(self, *nodes: str) -> None:
         for node in nodes:
             self.sh(node, f"svcadm disable {COORDINATOR}")
         for node in nodes:
-            self.until(f"{node} has ended", lambda node=node: self.state(node, COORDINATOR) == "disabled",  # type: ignore
-                       60)
+            self.until(
+                f"{node} has ended",
+                lambda node=node: self.state(node, COORDINATOR) == "disabled",  # type: ignore
+                60,
+            )
 
     def round(self) -> None:
         self.settled()
@@ -60,7 +77,7 @@ class Bench(Site):
         last = self.settled()
         first, second = (node for node in NODES if node != last)
         for figure, node in (("first", first), ("second", second), ("last", last)):
-            self.take(figure, lambda node=node: self.disable(node))                         # type: ignore[misc]
+            self.take(figure, lambda node=node: self.disable(node))  # type: ignore[misc]
         self.take("back", self.up)
         self.settled()
         self.take("at_once", lambda: self.disable(*NODES))

@@ -3,6 +3,7 @@
 usage: python test/bench/upkeep.py. As root. Three lab hosts, one group with a web server. The lab has neither pkg nor
 ssh: the package's files are unpacked by `sunlab exec`. The status is 1 when an answer was missed or a claim fails.
 """
+
 import os
 import subprocess
 import sys
@@ -23,27 +24,42 @@ NET = 132
 NODES = ("n1", "n2", "n3")
 L = 3.0
 NEWER = "99.0"
-INSTALL = ("tar -xf /var/tmp/newer.tar --no-same-owner --keep-directory-symlink -C / && "
-           "find /usr/lib/sundog/lib -name 'version.*.pyc' -delete && "
-           f"svcadm restart {FAILFAST} {COORDINATOR}")
+INSTALL = (
+    "tar -xf /var/tmp/newer.tar --no-same-owner --keep-directory-symlink -C / && "
+    "find /usr/lib/sundog/lib -name 'version.*.pyc' -delete && "
+    f"svcadm restart {FAILFAST} {COORDINATOR}"
+)
 
 
 def hand_out_package(site, folder):
     image.install_product(folder / "package")
     version = folder / "package/usr/lib/sundog/lib/sundog/version.py"
     text = version.read_text().replace(VERSION, NEWER)
-    version.unlink()                    # it may be a link to the source
+    version.unlink()  # it may be a link to the source
     version.write_text(text)
     for node in NODES:
-        subprocess.run(["tar", "-cf", f"/proc/{site.lab.pid(node)}/root/var/tmp/newer.tar", "-C", folder / "package",
-                        "."], check=True)
+        subprocess.run(
+            ["tar", "-cf", f"/proc/{site.lab.pid(node)}/root/var/tmp/newer.tar", "-C", folder / "package", "."],
+            check=True,
+        )
 
 
 def upgrade(site):
     site.sh("n2", "sundog suspend --for 1h --reason upgrade")
     tools = Path(sys.executable).parent
-    subprocess.run([tools / "sundog", "--control", site.control("n2").path, "upgrade", "--run", INSTALL, "--via",
-                    f"{tools}/sunlab --lab {site.lab.spec.lab} exec {{node}} -- /bin/sh -c"], check=True)
+    subprocess.run(
+        [
+            tools / "sundog",
+            "--control",
+            site.control("n2").path,
+            "upgrade",
+            "--run",
+            INSTALL,
+            "--via",
+            f"{tools}/sunlab --lab {site.lab.spec.lab} exec {{node}} -- /bin/sh -c",
+        ],
+        check=True,
+    )
     site.sh("n2", "sundog resume")
     assert f"version {NEWER} on all hosts" in site.sh("n3", "sundog status || true")
 
@@ -56,8 +72,15 @@ def stop_all(site):
         site.sh(node, f"svcadm disable -s {COORDINATOR} && svcadm disable -s {FAILFAST}")
     time.sleep(max(0.0, over_at - time.monotonic()))
     site.start(*reversed(NODES))
-    site.until("all are back", lambda: all(site.status(node).get("lease_s") for node in NODES)
-               and not site.status("n1")["nodes"]["n1"]["detached"] and not site.status("n1")["maintenance"], 60)
+    site.until(
+        "all are back",
+        lambda: (
+            all(site.status(node).get("lease_s") for node in NODES)
+            and not site.status("n1")["nodes"]["n1"]["detached"]
+            and not site.status("n1")["maintenance"]
+        ),
+        60,
+    )
 
 
 def unnoticed(site, work):
@@ -78,8 +101,12 @@ def owner_after_freeze(site):
 
 
 def main():
-    with tempfile.TemporaryDirectory() as top, Lab.up(layout(
-            Path(top), "upkeep", NET, NODES, server="exec, start: /usr/bin/python3 -m http.server 8000 &")) as lab:
+    with (
+        tempfile.TemporaryDirectory() as top,
+        Lab.up(
+            layout(Path(top), "upkeep", NET, NODES, server="exec, start: /usr/bin/python3 -m http.server 8000 &")
+        ) as lab,
+    ):
         site = Site(lab, NODES)
         for node in NODES:
             lab.wait_booted(node, 60)
@@ -87,15 +114,23 @@ def main():
         site.start()
         site.until("the group is online", lambda: site.owner("n2") and site.status("n2")["nodes"]["n3"]["version"], 60)
         site.bring("n1", "n2", 60)
-        site.until("it listens", lambda: ":1F40 " in Path(f"/proc/{lab.pid('n1')}/net/tcp").read_text()
-                   + Path(f"/proc/{lab.pid('n1')}/net/tcp6").read_text())
+        site.until(
+            "it listens",
+            lambda: (
+                ":1F40 "
+                in Path(f"/proc/{lab.pid('n1')}/net/tcp").read_text()
+                + Path(f"/proc/{lab.pid('n1')}/net/tcp6").read_text()
+            ),
+        )
         well = [unnoticed(site, work) for work in (upgrade, stop_all)]
         site.sh("n2", "sundog timeouts stretch 5 --for 20s")
         during = owner_after_freeze(site)
         site.until("the stretch is over", lambda: site.status("n2")["timeouts"]["wait_s"] == L, 60)
         after = owner_after_freeze(site)
-        print(f"n1 frozen for 3 L: the group is on {during} during the stretch, on {after} after it; "
-              f"load {os.getloadavg()[0]:.0f}")
+        print(
+            f"n1 frozen for 3 L: the group is on {during} during the stretch, on {after} after it; "
+            f"load {os.getloadavg()[0]:.0f}"
+        )
         return int(not all(well) or during != "n1" or after == "n1")
 
 

@@ -3,6 +3,7 @@
 usage: python test/bench/watch.py [--rounds N] [CASE…]        as root; without a CASE all of them, which takes a while
        python test/bench/watch.py --busy SECONDS              is a healthy PostgreSQL left alone whose checks time out?
 """
+
 import argparse
 import statistics
 import subprocess
@@ -28,12 +29,13 @@ SUM = "select sum(i) from generate_series(1, 1000000) i;\n"
 
 class Case(NamedTuple):
     """`cause` and `cure` are done on the host where the group is. `writes`: the client's questions are orders."""
+
     what: str
     group: str
     cause: Callable[[Watched, str], object]
     cure: Callable[[Watched, str], object] = lambda site, node: None
     writes: bool = False
-    serves: bool = False                # all the time: it is only told
+    serves: bool = False  # all the time: it is only told
 
 
 def delete_address(site: Watched, node: str) -> None:
@@ -51,19 +53,38 @@ CASES = {
     "cable": Case("the public cable is pulled", "db", lambda site, node: site.lab.unplug(node, "net0")),
     "zone": Case("zlogin web1 init 5", "shop", lambda site, node: site.sh(node, "zlogin web1 /usr/sbin/init 5")),
     "halt": Case("zoneadm -z web1 halt", "shop", lambda site, node: site.sh(node, "zoneadm -z web1 halt")),
-    "disk": Case("the pool's only disk fails for this host", "files",
-                 lambda site, node: site.lab.disk(node, "c0t2d0s0", "fail"), writes=True),
-    "refuses": Case("the server's probe command fails on this host", "db",
-                    lambda site, node: site.sh(node, "touch /var/tmp/refuse.7001"),
-                    lambda site, node: site.sh(node, "rm /var/tmp/refuse.7001"), serves=True),
-    "hangs": Case("the server's process hangs (SIGSTOP)", "db",
-                  lambda site, node: site.sh(node, "kill -STOP $(pgrep -f '[s]tore.py 7001')")),
-    "twin": Case("another machine answers for the address", "twin",
-                 lambda site, node: site.sh("client", f"ip address add 10.{NET}.0.104/24 dev net0"),
-                 lambda site, node: part(site, node), serves=True),
-    "full": Case("the pool is full", "shop", lambda site, node: site.lab.exec(
-        node, ["sh", "-c", "dd if=/dev/zero of=/shop/all bs=1024k 2> /dev/null || :"]),
-        lambda site, node: site.sh(node, "rm /shop/all"), serves=True),
+    "disk": Case(
+        "the pool's only disk fails for this host",
+        "files",
+        lambda site, node: site.lab.disk(node, "c0t2d0s0", "fail"),
+        writes=True,
+    ),
+    "refuses": Case(
+        "the server's probe command fails on this host",
+        "db",
+        lambda site, node: site.sh(node, "touch /var/tmp/refuse.7001"),
+        lambda site, node: site.sh(node, "rm /var/tmp/refuse.7001"),
+        serves=True,
+    ),
+    "hangs": Case(
+        "the server's process hangs (SIGSTOP)",
+        "db",
+        lambda site, node: site.sh(node, "kill -STOP $(pgrep -f '[s]tore.py 7001')"),
+    ),
+    "twin": Case(
+        "another machine answers for the address",
+        "twin",
+        lambda site, node: site.sh("client", f"ip address add 10.{NET}.0.104/24 dev net0"),
+        lambda site, node: part(site, node),
+        serves=True,
+    ),
+    "full": Case(
+        "the pool is full",
+        "shop",
+        lambda site, node: site.lab.exec(node, ["sh", "-c", "dd if=/dev/zero of=/shop/all bs=1024k 2> /dev/null || :"]),
+        lambda site, node: site.sh(node, "rm /shop/all"),
+        serves=True,
+    ),
 }
 
 
@@ -92,8 +113,13 @@ def once(site: Watched, name: str) -> dict[str, float]:
     case = CASES[name]
     here, other = site.places(case.group)
     site.fit(case.group, other)
-    site.until("all is well", lambda: all(
-        one["state"] == "good" and "warning" not in one for one in site.entry(case.group, here)["watch"].values()), 60)
+    site.until(
+        "all is well",
+        lambda: all(
+            one["state"] == "good" and "warning" not in one for one in site.entry(case.group, here)["watch"].values()
+        ),
+        60,
+    )
     before = time.time()
     case.cause(site, here)
     # To fill a pool, or to shut a zone down, takes its own time.
@@ -104,6 +130,7 @@ def once(site: Watched, name: str) -> dict[str, float]:
 
         def answered() -> bool:
             return bool(site.asked(case.group, next(number) if case.writes else 0))
+
         wait("an outage", lambda: None if answered() else time.time())
         figures["serves"] = wait("an answer", lambda: time.time() if answered() else None) - begun
     figures["noticed"] = wait("a word of it", lambda: noticed(site, case.group, before)) - begun
@@ -112,11 +139,20 @@ def once(site: Watched, name: str) -> dict[str, float]:
     return figures
 
 
-def build(folder: Path, wanted: Mapping[str, Mapping[str, str]], pools: Mapping[str, str], zone: str = "",
-          watch: str = "") -> Watched:
+def build(
+    folder: Path, wanted: Mapping[str, Mapping[str, str]], pools: Mapping[str, str], zone: str = "", watch: str = ""
+) -> Watched:
     """Restarts are never spent, so that each round sees the same."""
-    lab = Lab.up(lay_out(folder, f"bw{int(time.time()) % 10000}", NET, wanted, watch,
-                         more=["recovery: {restarts: 100, restart_window: 1h}"]))
+    lab = Lab.up(
+        lay_out(
+            folder,
+            f"bw{int(time.time()) % 10000}",
+            NET,
+            wanted,
+            watch,
+            more=["recovery: {restarts: 100, restart_window: 1h}"],
+        )
+    )
     try:
         for node in ("n1", "n2"):
             lab.wait_booted(node, 60)
@@ -142,8 +178,10 @@ def times(names: list[str], rounds: int) -> None:
                         figures[name][key].append(value)
     print(f"{'seconds from the cause: median (smallest to largest)':<54} {'noticed':<22} served again")
     for name, found in figures.items():
-        cells = [f"{max(0.0, statistics.median(v)):.1f} ({max(0.0, min(v)):.1f} to {max(v):.1f})" if v else "-"
-                 for v in found.values()]
+        cells = [
+            f"{max(0.0, statistics.median(v)):.1f} ({max(0.0, min(v)):.1f} to {max(v):.1f})" if v else "-"
+            for v in found.values()
+        ]
         print(f"{CASES[name].what:<54} {cells[0]:<22} {cells[1]}", flush=True)
 
 
@@ -151,22 +189,45 @@ def busy(seconds: int) -> None:
     """Each core has 16 queries to work on, so a question is not answered within the second that a look may take."""
     if not Path(POSTGRES).exists():
         subprocess.run([str(TOP / "lib/sunlab/packages"), "test", "postgresql"], check=True)
-    server = (f"type: exec, user: postgres, start: {POSTGRES}/pg_ctl -w -D /var/tmp/pg -l /var/tmp/pg.log start, "
-              f"stop: {POSTGRES}/pg_ctl -w -m fast -D /var/tmp/pg stop, "
-              f"probe: {POSTGRES}/psql -h /tmp -f /tmp/sum postgres, watch: {{every: 5s, within: 1s}}")
+    server = (
+        f"type: exec, user: postgres, start: {POSTGRES}/pg_ctl -w -D /var/tmp/pg -l /var/tmp/pg.log start, "
+        f"stop: {POSTGRES}/pg_ctl -w -m fast -D /var/tmp/pg stop, "
+        f"probe: {POSTGRES}/psql -h /tmp -f /tmp/sum postgres, watch: {{every: 5s, within: 1s}}"
+    )
     with tempfile.TemporaryDirectory(prefix="sundog-bench-") as place:
         site = build(Path(place), {"db": {"server": server}}, {})
         with site.lab:
             for node in ("n1", "n2"):
-                site.sh(node, f"su postgres -c \"{POSTGRES}/initdb -A trust -D /var/tmp/pg > /dev/null && "
-                        "echo unix_socket_directories=\\'/tmp\\' >> /var/tmp/pg/postgresql.conf\"")
+                site.sh(
+                    node,
+                    f'su postgres -c "{POSTGRES}/initdb -A trust -D /var/tmp/pg > /dev/null && '
+                    "echo unix_socket_directories=\\'/tmp\\' >> /var/tmp/pg/postgresql.conf\"",
+                )
                 site.sh(node, f"echo '{SUM}' > /tmp/sum")
             site.start()
             here, _ = site.places("db")
             before = site.sh(here, "head -1 /var/tmp/pg/postmaster.pid")
-            load = site.lab.popen(here, [
-                f"{POSTGRES}/pgbench", "-h", "/tmp", "-U", "postgres", "-n", "-c", "32", "-j", "2", "-f", "/tmp/sum",
-                "-T", str(seconds), "postgres"], stdout=-1)
+            load = site.lab.popen(
+                here,
+                [
+                    f"{POSTGRES}/pgbench",
+                    "-h",
+                    "/tmp",
+                    "-U",
+                    "postgres",
+                    "-n",
+                    "-c",
+                    "32",
+                    "-j",
+                    "2",
+                    "-f",
+                    "/tmp/sum",
+                    "-T",
+                    str(seconds),
+                    "postgres",
+                ],
+                stdout=-1,
+            )
             looks: dict[str, int] = {}
             until = time.monotonic() + seconds
             while time.monotonic() < until:

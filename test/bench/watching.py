@@ -5,6 +5,7 @@ five resources are commands with a probe, the others floating addresses. CPU is 
 in MB. The lab's commands are Python programs and dearer than a host's own, so they are counted apart. Frames are timed
 by the kernel of the other host: where none is late, the longest pause between two is L/10.
 """
+
 import argparse
 import json
 import os
@@ -67,8 +68,11 @@ def lay_out(folder: Path, count: int, timeout: str) -> Path:
 
 def monitors(lab: Lab) -> list[int]:
     """The pids of monitord's own processes and its spawner, as the host knows them."""
-    pids = [int(pid) for folder, _, _ in os.walk(lab.places.cgroup("n1"))
-            for pid in Path(folder, "cgroup.procs").read_text().split()]
+    pids = [
+        int(pid)
+        for folder, _, _ in os.walk(lab.places.cgroup("n1"))
+        for pid in Path(folder, "cgroup.procs").read_text().split()
+    ]
     own = [pid for pid in pids if "sundog.monitord" in command_line(pid)]
     spawners = [pid for pid in pids if "spawner_main.py" in command_line(pid)]
     return own + list(filter(None, (child_of(pid, spawners) for pid in own)))
@@ -91,10 +95,13 @@ def measure(lab: Lab, seconds: float) -> dict[str, Any]:
     began = time.monotonic()
     pause_s = longest_pause_s(lab, seconds)
     took_s = time.monotonic() - began
-    return {"own_percent": 100 * (sum(map(cpu_s, pids)) - own) / took_s,
-            "commands_percent": 100 * (sum(map(children_cpu_s, pids)) - others) / took_s,
-            "resident_mb": sum(map(resident_mb, pids)), "share_mb": sum(memory_mb(pid, "Pss:") for pid in pids),
-            "pause_s": pause_s}
+    return {
+        "own_percent": 100 * (sum(map(cpu_s, pids)) - own) / took_s,
+        "commands_percent": 100 * (sum(map(children_cpu_s, pids)) - others) / took_s,
+        "resident_mb": sum(map(resident_mb, pids)),
+        "share_mb": sum(memory_mb(pid, "Pss:") for pid in pids),
+        "pause_s": pause_s,
+    }
 
 
 def main() -> int:
@@ -104,22 +111,28 @@ def main() -> int:
     parser.add_argument("--timeout", default="2s")
     parser.add_argument("--json", metavar="FILE")
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="sundog-watching-") as folder, \
-            Lab.up(lay_out(Path(folder), options.resources, options.timeout)) as lab:
+    with (
+        tempfile.TemporaryDirectory(prefix="sundog-watching-") as folder,
+        Lab.up(lay_out(Path(folder), options.resources, options.timeout)) as lab,
+    ):
         for node in ("n1", "n2"):
             lab.wait_booted(node, 60)
-        lab.exec("n1", ["svcadm", "enable", "svc:/system/sundog/failfast:default",
-                        "svc:/system/sundog/coordinator:default"])
-        lab.exec("n2", ["svcadm", "enable", "svc:/system/sundog/failfast:default",
-                        "svc:/system/sundog/coordinator:default"])
+        lab.exec(
+            "n1", ["svcadm", "enable", "svc:/system/sundog/failfast:default", "svc:/system/sundog/coordinator:default"]
+        )
+        lab.exec(
+            "n2", ["svcadm", "enable", "svc:/system/sundog/failfast:default", "svc:/system/sundog/coordinator:default"]
+        )
         wait_for("all of it well", lambda: seen(lab) == ["good"] * options.resources, 300)
         found = measure(lab, options.seconds)
         lab.exec("n1", ["svcadm", "disable", "-s", MONITOR])
         found["pause_without_s"] = longest_pause_s(lab, options.seconds)
-    print(f"{options.resources} resources: monitord {found['own_percent']:.2f} % of a core, its commands "
-          f"{found['commands_percent']:.2f} %; {found['resident_mb']:.1f} MB, {found['share_mb']:.1f} MB in shares; "
-          f"longest pause between frames {1000 * found['pause_s']:.0f} ms, without it "
-          f"{1000 * found['pause_without_s']:.0f} ms, with a timeout of {options.timeout}")
+    print(
+        f"{options.resources} resources: monitord {found['own_percent']:.2f} % of a core, its commands "
+        f"{found['commands_percent']:.2f} %; {found['resident_mb']:.1f} MB, {found['share_mb']:.1f} MB in shares; "
+        f"longest pause between frames {1000 * found['pause_s']:.0f} ms, without it "
+        f"{1000 * found['pause_without_s']:.0f} ms, with a timeout of {options.timeout}"
+    )
     if options.json:
         Path(options.json).write_text(json.dumps(found, indent=2) + "\n", encoding="utf-8")
     return 0

@@ -3,6 +3,7 @@
 For each cluster a leader that writes and a follower that reads, each ten times in a timeout of 2 s, as nodes do. Then
 one leader writes as fast as it can: how long an exchange takes.
 """
+
 import argparse
 import base64
 import json
@@ -34,9 +35,11 @@ def begin(folder: Path, port: int, clusters: int) -> "subprocess.Popen[bytes]":
     lines = [f"listen: 127.0.0.1:{port}", f"directory: {folder}/store", "clusters:"]
     lines += [f"  c{number}: {{key_file: {key}}}" for number in range(clusters)]
     (folder / "witness.yaml").write_text("\n".join(lines) + "\n")
-    process = subprocess.Popen([sys.executable, "-m", "sundog.daemon.start", "--witness", "--config",
-                                str(folder / "witness.yaml")], env={**os.environ, "PYTHONPATH": str(TOP / "lib")},
-                               stderr=subprocess.PIPE)
+    process = subprocess.Popen(
+        [sys.executable, "-m", "sundog.daemon.start", "--witness", "--config", str(folder / "witness.yaml")],
+        env={**os.environ, "PYTHONPATH": str(TOP / "lib")},
+        stderr=subprocess.PIPE,
+    )
     assert process.stderr is not None
     process.stderr.readline()
     return process
@@ -61,7 +64,9 @@ def measured(port: int, pid: int, clusters: int, seconds: float) -> dict[str, fl
     until = time.monotonic() + seconds
     nodes: list[threading.Thread] = [
         threading.Thread(target=beat, args=(port, f"c{number}", name, until, name == "n1"))
-        for number in range(clusters) for name in ("n1", "n2")]
+        for number in range(clusters)
+        for name in ("n1", "n2")
+    ]
     before = cpu_s(pid)
     at = time.monotonic()
     for node in nodes:
@@ -76,9 +81,13 @@ def measured(port: int, pid: int, clusters: int, seconds: float) -> dict[str, fl
         one.exchange(block("n1", counter))
         took.append(time.monotonic() - at)
     one.close()
-    return {"clusters": clusters, "cpu_percent": round(cpu, 2), "resident_mb": round(resident_mb(pid), 1),
-            "exchange_ms_median": round(1000 * statistics.median(took), 2),
-            "exchange_ms_99": round(1000 * sorted(took)[int(len(took) * 0.99)], 2)}
+    return {
+        "clusters": clusters,
+        "cpu_percent": round(cpu, 2),
+        "resident_mb": round(resident_mb(pid), 1),
+        "exchange_ms_median": round(1000 * statistics.median(took), 2),
+        "exchange_ms_99": round(1000 * sorted(took)[int(len(took) * 0.99)], 2),
+    }
 
 
 def main() -> int:

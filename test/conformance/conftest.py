@@ -1,4 +1,5 @@
 """Fixtures of the conformance suite: the host under test, and services that are gone after the case."""
+
 import importlib
 import itertools
 import os
@@ -101,6 +102,7 @@ def service(host: Target) -> Iterator[Callable[..., str]]:
         made.append(name)
         host.load(name, body)
         return name
+
     yield make
     for name in reversed(made):
         host.unload(name)
@@ -140,10 +142,11 @@ def installed(hosts: Callable[[str], Target], zones_dataset: None) -> Iterator[C
             one.configure()
             one.adm("install")
         return made[host.platform]
+
     yield zone
     for one in made.values():
         if not isinstance(one.host, LocalTarget):
-            continue                    # it goes with its lab
+            continue  # it goes with its lab
         one.host.run(f"zoneadm -z {one.name} halt")
         one.host.do(f"zoneadm -z {one.name} uninstall -F; zonecfg -z {one.name} delete -F")
 

@@ -1,4 +1,5 @@
 """The lab hosts that the conformance cases run on by default."""
+
 import os
 from pathlib import Path
 
@@ -14,15 +15,27 @@ class build:
         self.platform = platform
 
     def __enter__(self) -> Target:
-        self.lab = Lab.up({
-            "lab": f"c{'s' if self.platform.startswith('sol') else 'i'}{os.getpid()}",
-            "networks": {"public": {"subnet": "10.86.0.0/24"}},
-            "disks": {"c0t1d0s0": {"size": "64M", "faults": True}, "c0t2d0s0": {"size": "64M"},
-                      "c0t2d0s6": {"size": "4M"}, "c0t3d0s6": {"size": "4M", "faults": True},
-                      "c4t1d0s6": {"size": "4M"}},
-            "nodes": {"n1": {"addresses": {"public": "10.86.0.1/24"}, "platform": self.platform},
-                      "n2": {"addresses": {"public": "10.86.0.2/24"}, "platform": self.platform,
-                             "controllers": {"c4": "c7"}}}})
+        self.lab = Lab.up(
+            {
+                "lab": f"c{'s' if self.platform.startswith('sol') else 'i'}{os.getpid()}",
+                "networks": {"public": {"subnet": "10.86.0.0/24"}},
+                "disks": {
+                    "c0t1d0s0": {"size": "64M", "faults": True},
+                    "c0t2d0s0": {"size": "64M"},
+                    "c0t2d0s6": {"size": "4M"},
+                    "c0t3d0s6": {"size": "4M", "faults": True},
+                    "c4t1d0s6": {"size": "4M"},
+                },
+                "nodes": {
+                    "n1": {"addresses": {"public": "10.86.0.1/24"}, "platform": self.platform},
+                    "n2": {
+                        "addresses": {"public": "10.86.0.2/24"},
+                        "platform": self.platform,
+                        "controllers": {"c4": "c7"},
+                    },
+                },
+            }
+        )
         try:
             for node in ("n1", "n2"):
                 self.lab.wait_booted(node)
@@ -43,7 +56,7 @@ def is_clean(lab: Lab) -> bool:
         try:
             services = call("svcs", ["-aHo", "fmri"], door=f"/proc/{node['pid']}/root/run/svc/door")
             mounts = Path(f"/proc/{node['pid']}/mounts").read_text()
-        except (OSError, ValueError):           # it is going down
+        except (OSError, ValueError):  # it is going down
             return False
         if services is None or any(PREFIX in text for _, text in services) or " fuse.zfs " in mounts:
             return False

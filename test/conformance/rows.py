@@ -1,4 +1,5 @@
 """How a case names the row that it holds a host to, and the platforms that it is for."""
+
 from typing import Any
 
 import pytest

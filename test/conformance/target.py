@@ -2,6 +2,7 @@
 
 A lab node, or this very host with --target local. Nothing here knows how the lab works inside.
 """
+
 import os
 import subprocess
 import time
@@ -24,10 +25,11 @@ class Said(NamedTuple):
 
 class Target:
     """`platform`: illumos or solaris11.4. `zones`: a folder that may hold zonepaths."""
+
     platform = ""
     zones = "/var/tmp/conf-zones"
-    neighbour: Optional[str] = None     # an address of another host on the first link, if there is one
-    spare_disk: Optional[str] = None    # a device that may be overwritten
+    neighbour: Optional[str] = None  # an address of another host on the first link, if there is one
+    spare_disk: Optional[str] = None  # a device that may be overwritten
 
     def run(self, command: str, text: Optional[str] = None) -> Said:
         """A command line for /bin/sh, to its end, in the C locale and without a terminal."""
@@ -78,9 +80,11 @@ class Target:
 
     def unload(self, name: str) -> None:
         """Stop and delete it, whatever state it is in."""
-        self.run(f"svcadm disable {fmri(name)}; "
-                 f"for i in 1 2 3 4 5 6 7 8 9 10; do [ \"$(svcs -Ho state {fmri(name)})\" = disabled ] && break; "
-                 f"sleep 0.2; done; svccfg delete -f {PREFIX}{name}; rm -f /var/tmp/conf-{name}.xml")
+        self.run(
+            f"svcadm disable {fmri(name)}; "
+            f'for i in 1 2 3 4 5 6 7 8 9 10; do [ "$(svcs -Ho state {fmri(name)})" = disabled ] && break; '
+            f"sleep 0.2; done; svccfg delete -f {PREFIX}{name}; rm -f /var/tmp/conf-{name}.xml"
+        )
 
     def reaches(self, name: str, state: str) -> None:
         """Wait until the service rests in that state."""
@@ -130,9 +134,15 @@ class LocalTarget(Target):
         self.zones = f"{pools[0]}/conf-zones" if pools else self.zones
 
     def run(self, command: str, text: Optional[str] = None) -> Said:
-        done = subprocess.run(["/bin/sh", "-c", command], input=text, capture_output=True, text=True, check=False,
-                              stdin=None if text is not None else subprocess.DEVNULL,
-                              env={"PATH": "/usr/sbin:/usr/bin:/sbin", "LC_ALL": "C"})
+        done = subprocess.run(
+            ["/bin/sh", "-c", command],
+            input=text,
+            capture_output=True,
+            text=True,
+            check=False,
+            stdin=None if text is not None else subprocess.DEVNULL,
+            env={"PATH": "/usr/sbin:/usr/bin:/sbin", "LC_ALL": "C"},
+        )
         return Said(done.returncode, done.stdout, done.stderr)
 
 
@@ -146,25 +156,30 @@ def fmri(name: str, instance: str = "default") -> str:
 
 
 def method(name: str, command: str, timeout_s: int = 30, inside: str = "") -> str:
-    return (f"<exec_method type='method' name={quoteattr(name)} exec={quoteattr(command)} "
-            f"timeout_seconds='{timeout_s}'>{inside}</exec_method>")
+    return (
+        f"<exec_method type='method' name={quoteattr(name)} exec={quoteattr(command)} "
+        f"timeout_seconds='{timeout_s}'>{inside}</exec_method>"
+    )
 
 
 def daemon(start: str = DAEMON, stop: str = ":kill") -> str:
     return method("start", start) + method("stop", stop)
 
 
-def depends(name: str, *entities: str, grouping: str = "require_all", restart_on: str = "none",
-            kind: str = "service") -> str:
+def depends(
+    name: str, *entities: str, grouping: str = "require_all", restart_on: str = "none", kind: str = "service"
+) -> str:
     found = "".join(f"<service_fmri value={quoteattr(one)}/>" for one in entities)
-    return (f"<dependency name='{name}' grouping='{grouping}' restart_on='{restart_on}' type='{kind}'>{found}"
-            "</dependency>")
+    return (
+        f"<dependency name='{name}' grouping='{grouping}' restart_on='{restart_on}' type='{kind}'>{found}</dependency>"
+    )
 
 
 def group(name: str, kind: str = "application", **properties: str) -> str:
     """A property group of strings."""
-    found = "".join(f"<propval name='{key}' type='astring' value={quoteattr(value)}/>"
-                    for key, value in properties.items())
+    found = "".join(
+        f"<propval name='{key}' type='astring' value={quoteattr(value)}/>" for key, value in properties.items()
+    )
     return f"<property_group name='{name}' type='{kind}'>{found}</property_group>"
 
 
@@ -174,12 +189,14 @@ def duration(kind: str) -> str:
 
 def manifest(name: str, body: str, enabled: bool = True) -> str:
     """A whole manifest; dependencies in `body` stand before methods, methods before property groups (the DTD)."""
-    return ("<?xml version='1.0'?>\n<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>\n"
-            f"<service_bundle type='manifest' name='conf-{name}'>\n"
-            f"<service name='{PREFIX}{name}' type='service' version='1'>\n"
-            f"<create_default_instance enabled='{str(enabled).lower()}'/>\n{body}\n"
-            f"<template><common_name><loctext xml:lang='C'>conformance {name}</loctext></common_name></template>\n"
-            "</service>\n</service_bundle>\n")
+    return (
+        "<?xml version='1.0'?>\n<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>\n"
+        f"<service_bundle type='manifest' name='conf-{name}'>\n"
+        f"<service name='{PREFIX}{name}' type='service' version='1'>\n"
+        f"<create_default_instance enabled='{str(enabled).lower()}'/>\n{body}\n"
+        f"<template><common_name><loctext xml:lang='C'>conformance {name}</loctext></common_name></template>\n"
+        "</service>\n</service_bundle>\n"
+    )
 
 
 def folder(name: str) -> Path:

@@ -1,4 +1,5 @@
 """How a host ends: who runs and what is written until the processors stop (uadmin(2), reboot(8))."""
+
 import time
 from typing import Iterator
 
@@ -54,7 +55,7 @@ def test_a_dump_stops_the_processors_first(writer: LabTarget) -> None:
 def test_a_dump_writes_what_ufs_holds_unless_told_not_to(lone: Target, command: str, left: str) -> None:
     assert isinstance(lone, LabTarget)
     found = []
-    while left not in found and len(found) < 10:    # anybody's sync(2) on this machine writes the file systems of all
+    while left not in found and len(found) < 10:  # anybody's sync(2) on this machine writes the file systems of all
         lone.do(f"newfs /dev/rdsk/{DISK}; mkdir -p /u; mount -F ufs /dev/dsk/{DISK} /u")
         boots(lone, f"echo late >/u/file; {command}")
         lone.do(f"mount -F ufs /dev/dsk/{DISK} /u")
@@ -67,8 +68,10 @@ def test_a_dump_writes_what_ufs_holds_unless_told_not_to(lone: Target, command: 
 def test_a_process_that_reboot_asks_to_end_can_tell_why(lone: Target) -> None:
     assert isinstance(lone, LabTarget)
     lone.do("rm -f /var/tmp/why; test ! -e /etc/svc/volatile/resetting")
-    lone.do("nohup sh -c 'trap \"ls /etc/svc/volatile/resetting >/var/tmp/why; exit\" TERM; : >/var/tmp/ready; "
-            "while :; do sleep 0.1; done' >/dev/null 2>&1 &")
+    lone.do(
+        'nohup sh -c \'trap "ls /etc/svc/volatile/resetting >/var/tmp/why; exit" TERM; : >/var/tmp/ready; '
+        "while :; do sleep 0.1; done' >/dev/null 2>&1 &"
+    )
     lone.until("test -e /var/tmp/ready")
     boots(lone, "reboot")
     assert lone.do("cat /var/tmp/why") == "/etc/svc/volatile/resetting\n"

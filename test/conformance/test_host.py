@@ -1,4 +1,5 @@
 """What a host tells of itself, and where its commands are (uname(1), hostid(1), smf(7), filesystem(7))."""
+
 import re
 
 import pytest
@@ -34,10 +35,27 @@ def test_the_hostid_is_eight_hexadecimal_digits(host: Target) -> None:
 
 @both
 @row("HOST-PATHS-01", "filesystem(7)")
-@pytest.mark.parametrize("path", ["/usr/sbin/svcadm", "/usr/sbin/svccfg", "/usr/sbin/zoneadm", "/usr/sbin/zonecfg",
-                                  "/usr/sbin/zpool", "/usr/sbin/zfs", "/usr/sbin/ipadm", "/usr/sbin/dladm",
-                                  "/usr/bin/svcs", "/usr/bin/svcprop", "/usr/bin/hostid", "/sbin/uadmin",
-                                  "/sbin/ifconfig", "/sbin/zonename", "/sbin/sh", "/lib/svc/share/smf_include.sh"])
+@pytest.mark.parametrize(
+    "path",
+    [
+        "/usr/sbin/svcadm",
+        "/usr/sbin/svccfg",
+        "/usr/sbin/zoneadm",
+        "/usr/sbin/zonecfg",
+        "/usr/sbin/zpool",
+        "/usr/sbin/zfs",
+        "/usr/sbin/ipadm",
+        "/usr/sbin/dladm",
+        "/usr/bin/svcs",
+        "/usr/bin/svcprop",
+        "/usr/bin/hostid",
+        "/sbin/uadmin",
+        "/sbin/ifconfig",
+        "/sbin/zonename",
+        "/sbin/sh",
+        "/lib/svc/share/smf_include.sh",
+    ],
+)
 def test_commands_are_where_scripts_look_for_them(host: Target, path: str) -> None:
     host.do(f"test -r {path}")
 
@@ -50,9 +68,20 @@ def test_the_hostid_of_illumos_is_kept_in_a_file(host: Target) -> None:
 
 @both
 @row("HOST-SERVICES-01", "smf(7), milestones")
-@pytest.mark.parametrize("name", ["milestone/single-user", "milestone/multi-user", "milestone/multi-user-server",
-                                  "system/svc/restarter", "system/manifest-import", "network/loopback",
-                                  "network/physical", "system/filesystem/local", "system/filesystem/root"])
+@pytest.mark.parametrize(
+    "name",
+    [
+        "milestone/single-user",
+        "milestone/multi-user",
+        "milestone/multi-user-server",
+        "system/svc/restarter",
+        "system/manifest-import",
+        "network/loopback",
+        "network/physical",
+        "system/filesystem/local",
+        "system/filesystem/root",
+    ],
+)
 def test_the_services_that_others_depend_on_are_online(host: Target, name: str) -> None:
     host.until(f"svcs -Ho state {name} | grep online")
 
@@ -62,14 +91,18 @@ def test_the_services_that_others_depend_on_are_online(host: Target, name: str) 
 def test_restarting_manifest_import_brings_a_new_manifest(host: Target) -> None:
     name = "site/conf-imported"
     host.do("mkdir -p /lib/svc/manifest/site")
-    host.put("/lib/svc/manifest/site/conf-imported.xml", (
-        "<?xml version='1.0'?><!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>"
-        "<service_bundle type='manifest' name='conf'><service name='site/conf-imported' type='service' version='1'>"
-        "<create_default_instance enabled='true'/>"
-        "<exec_method type='method' name='start' exec=':true' timeout_seconds='0'/>"
-        "<exec_method type='method' name='stop' exec=':true' timeout_seconds='0'/>"
-        "<property_group name='startd' type='framework'><propval name='duration' type='astring' value='transient'/>"
-        "</property_group></service></service_bundle>"))
+    host.put(
+        "/lib/svc/manifest/site/conf-imported.xml",
+        (
+            "<?xml version='1.0'?><!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>"
+            "<service_bundle type='manifest' name='conf'><service name='site/conf-imported' type='service' version='1'>"
+            "<create_default_instance enabled='true'/>"
+            "<exec_method type='method' name='start' exec=':true' timeout_seconds='0'/>"
+            "<exec_method type='method' name='stop' exec=':true' timeout_seconds='0'/>"
+            "<property_group name='startd' type='framework'><propval name='duration' type='astring' value='transient'/>"
+            "</property_group></service></service_bundle>"
+        ),
+    )
     try:
         host.fails(f"svcs -H {name}")
         host.do("svcadm restart manifest-import")
@@ -125,8 +158,10 @@ def test_notifications_are_kept_listed_and_deleted(host: Target, service: Make) 
     name = service(daemon())
     host.do(f"svccfg -s {fmri(name)} setnotify from-online,to-maintenance mailto:root@localhost")
     out = host.do(f"svccfg -s {fmri(name)} listnotify to-maintenance")
-    assert out == (f"    Event: to-maintenance (source: {fmri(name)})\n        Notification Type: smtp\n"
-                   "            Active: true\n            to: root@localhost\n")
+    assert out == (
+        f"    Event: to-maintenance (source: {fmri(name)})\n        Notification Type: smtp\n"
+        "            Active: true\n            to: root@localhost\n"
+    )
     assert "Event: from-online" in host.do(f"svcs -n {fmri(name)}")
     host.do(f"svccfg -s {fmri(name)} delnotify from-online,to-maintenance")
     assert host.do(f"svccfg -s {fmri(name)} listnotify") == ""

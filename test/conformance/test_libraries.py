@@ -1,4 +1,5 @@
 """The C libraries and the Python of a host, as far as Sundog depends on what is special about them."""
+
 import shlex
 from typing import Iterator
 
@@ -38,9 +39,13 @@ def test_the_headers_have_the_numbers_and_layouts_that_ctypes_relies_on(host: Ta
 @illumos
 @row("LIB-SOCKET-MODE-01", "sockfs/socksubr.c, so_ux_lookup; libsocket/socket/weaks.c, sendto")
 @pytest.mark.parametrize(("folder_mode", "outcome"), [(0o755, "sent"), (0o700, "EACCES")])
-def test_a_folder_protects_a_socket_and_the_mode_of_the_socket_does_not(host: Target, place: str, folder_mode: int,
-                                                                        outcome: str) -> None:
-    assert python(host, f"""{LIBC}import struct
+def test_a_folder_protects_a_socket_and_the_mode_of_the_socket_does_not(
+    host: Target, place: str, folder_mode: int, outcome: str
+) -> None:
+    assert (
+        python(
+            host,
+            f"""{LIBC}import struct
 path, sendto = '{place}/socket', ctypes.CDLL('libsocket.so.1', use_errno=True).sendto
 receiver, sender = (socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) for _ in range(2))
 receiver.bind(path)
@@ -48,26 +53,38 @@ os.chmod(path, 0o600)
 os.chmod('{place}', {folder_mode})
 {NOBODY}address = struct.pack('H108s', socket.AF_UNIX, path.encode())
 sent = sendto(sender.fileno(), b'x', ctypes.c_size_t(1), 0, address, len(address))
-print('sent' if sent == 1 else errno.errorcode[ctypes.get_errno()])""") == outcome
+print('sent' if sent == 1 else errno.errorcode[ctypes.get_errno()])""",
+        )
+        == outcome
+    )
 
 
 @both
 @row("LIB-SOCKET-MOVED-01", "sockfs/socksubr.c, so_ux_lookup")
 def test_a_socket_that_was_renamed_is_reached_through_a_symbolic_link(host: Target, place: str) -> None:
-    assert python(host, f"""import os, socket
+    assert (
+        python(
+            host,
+            f"""import os, socket
 receiver, sender = (socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) for _ in range(2))
 receiver.bind('{place}/old')
 os.rename('{place}/old', '{place}/new')
 os.symlink('{place}/new', '{place}/old')
 sender.sendto(b'hello', '{place}/old')
-print(receiver.recv(9).decode())""") == "hello"
+print(receiver.recv(9).decode())""",
+        )
+        == "hello"
+    )
 
 
 @illumos
 @row("LIB-UDP-EXCLUSIVE-01", "inet/udp/udp.c, udp_do_bind")
 @pytest.mark.parametrize(("exclusive", "outcome"), [(0, "bound"), (1, "EADDRINUSE")])
 def test_a_user_can_bind_a_udp_port_in_use_unless_it_is_exclusive(host: Target, exclusive: int, outcome: str) -> None:
-    assert python(host, f"""{LIBC}first = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    assert (
+        python(
+            host,
+            f"""{LIBC}first = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 first.setsockopt(socket.SOL_SOCKET, 0x1015, {exclusive})        # SO_EXCLBIND
 first.bind(('127.0.0.1', 0))
 {NOBODY}second = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -76,13 +93,19 @@ try:
     second.bind(first.getsockname())
     print('bound')
 except OSError as error:
-    print(errno.errorcode[error.errno])""") == outcome
+    print(errno.errorcode[error.errno])""",
+        )
+        == outcome
+    )
 
 
 @both
 @row("LIB-UCRED-01", "getpeerucred(3C), ucred_get(3C)")
 def test_getpeerucred_tells_the_effective_uid_and_the_zone(host: Target, place: str) -> None:
-    assert python(host, f"""{LIBC}server, client = socket.socket(socket.AF_UNIX), socket.socket(socket.AF_UNIX)
+    assert (
+        python(
+            host,
+            f"""{LIBC}server, client = socket.socket(socket.AF_UNIX), socket.socket(socket.AF_UNIX)
 server.bind('{place}/socket')
 os.chmod('{place}/socket', 0o666)
 server.listen()
@@ -91,7 +114,10 @@ client.connect('{place}/socket')
 os.seteuid(0)
 accepted, peer = server.accept()[0], ctypes.c_void_p()
 print(libc.getpeerucred(accepted.fileno(), ctypes.byref(peer)), libc.ucred_geteuid(peer), libc.ucred_getzoneid(peer))
-""") == "0 60001 0"
+""",
+        )
+        == "0 60001 0"
+    )
 
 
 @both
@@ -103,7 +129,7 @@ def test_a_user_can_create_nothing_in_var_run(host: Target) -> None:
 @both
 @row("LIB-UADMIN-01", "uadmin(2), EPERM; common/syscall/uadmin.c, kadmin")
 def test_uadmin_is_refused_to_a_user(host: Target) -> None:
-    call = "print(libc.uadmin(5, 7, None), errno.errorcode[ctypes.get_errno()])"      # AD_NOSYNC, which ends no host
+    call = "print(libc.uadmin(5, 7, None), errno.errorcode[ctypes.get_errno()])"  # AD_NOSYNC, which ends no host
     assert python(host, LIBC + NOBODY + call) == "-1 EPERM"
 
 
@@ -120,26 +146,37 @@ def test_a_zone_cannot_panic(host: Target, zone: Zone) -> None:
 @both
 @row("PYTHON-MAKEDIRS-01", "omnios-build and solaris-userland, revert-makedirs.patch")
 def test_makedirs_gives_its_mode_to_the_parents(host: Target, place: str) -> None:
-    assert python(host, f"import os\nos.makedirs('{place}/a/b', 0o700)\nprint(oct(os.stat('{place}/a').st_mode))") \
+    assert (
+        python(host, f"import os\nos.makedirs('{place}/a/b', 0o700)\nprint(oct(os.stat('{place}/a').st_mode))")
         == "0o40700"
+    )
 
 
 @both
 @row("PYTHON-FLOCK-01", "flock(3C) of illumos; solaris-userland, components/python/filelock/patches/testsuite.patch")
 def test_flock_keeps_two_descriptors_of_one_process_apart_only_on_illumos(host: Target, place: str) -> None:
-    assert python(host, f"""import fcntl
+    assert python(
+        host,
+        f"""import fcntl
 files = [open('{place}/lock', 'a+') for _ in range(2)]
 try:
     for file in files:
         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
     print('both')
 except OSError:
-    print('one')""") == ("one" if host.platform == "illumos" else "both")
+    print('one')""",
+    ) == ("one" if host.platform == "illumos" else "both")
 
 
 @both
 @row("PYTHON-LINUX-01", "omnios-build, disable_epoll.patch; sys/time_impl.h; sys/socket.h")
 def test_python_lacks_what_only_linux_has(host: Target) -> None:
-    assert python(host, """import select, socket, sys, time
+    assert (
+        python(
+            host,
+            """import select, socket, sys, time
 print(sys.platform, hasattr(select, 'epoll'), hasattr(time, 'CLOCK_BOOTTIME'), hasattr(socket, 'SO_PEERCRED'))
-""") == "sunos5 False False False"
+""",
+        )
+        == "sunos5 False False False"
+    )

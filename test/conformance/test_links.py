@@ -1,4 +1,5 @@
 """Data links, logical interfaces, routing messages and neighbours (dladm(8), ifconfig(8), route(8), arp(8))."""
+
 import re
 
 import pytest
@@ -7,7 +8,7 @@ from conformance.rows import both, illumos, row, solaris
 from conformance.target import Target
 from conformance.test_network import NUMBERS, A, interface, link, settled
 
-__all__ = ["interface", "link"]           # fixtures
+__all__ = ["interface", "link"]  # fixtures
 
 
 # ---- links
@@ -146,20 +147,30 @@ def heard(host: Target, path: str, *changes: str) -> str:
 @both
 @row("ROUTE-MONITOR-01", "route.c, rtmonitor, print_rtmsg; ip_rts.c, ip_rts_newaddrmsg")
 def test_route_monitor_tells_at_once_of_an_address_that_comes_and_goes(host: Target, interface: str) -> None:
-    said = heard(host, f"/var/tmp/conf-{interface}", f"ipadm create-addr -t -T static -a {A} {interface}/v4",
-                 f"ipadm delete-addr {interface}/v4")
+    said = heard(
+        host,
+        f"/var/tmp/conf-{interface}",
+        f"ipadm create-addr -t -T static -a {A} {interface}/v4",
+        f"ipadm delete-addr {interface}/v4",
+    )
     kinds = re.findall(r"^(RTM_\w+): address being brought (\w+) on iface: len \d+, metric \d+, flags:", said, re.M)
     assert kinds[0] == ("RTM_NEWADDR", "up") and kinds[-1] == ("RTM_DELADDR", "down")
-    assert re.search(r"^RTM_DELADDR: .*\nsockaddrs: <NETMASK,IFP,IFA,BRD>\n"
-                     rf" 255\.255\.255\.0 {interface}:[0-9a-f.]+ 192\.0\.2\.10 ", said, re.M)
+    assert re.search(
+        r"^RTM_DELADDR: .*\nsockaddrs: <NETMASK,IFP,IFA,BRD>\n"
+        rf" 255\.255\.255\.0 {interface}:[0-9a-f.]+ 192\.0\.2\.10 ",
+        said,
+        re.M,
+    )
 
 
 @row("ROUTE-MONITOR-02", "route.c, RTM_IFINFO; ip_rts.c, ip_rts_ifmsg")
 def test_route_monitor_tells_of_an_interface_that_comes_up(host: Target, link: str) -> None:
-    said = heard(host, f"/var/tmp/conf-{link}", f"ipadm create-ip -t {link}; "
-                 f"ipadm create-addr -t -T static -a {A} {link}/v4")
-    assert re.search(rf"^RTM_IFINFO: iface status change: len \d+, if# \d+, flags:<UP,.*\nsockaddrs: <IFP>\n {link}",
-                     said, re.M)
+    said = heard(
+        host, f"/var/tmp/conf-{link}", f"ipadm create-ip -t {link}; ipadm create-addr -t -T static -a {A} {link}/v4"
+    )
+    assert re.search(
+        rf"^RTM_IFINFO: iface status change: len \d+, if# \d+, flags:<UP,.*\nsockaddrs: <IFP>\n {link}", said, re.M
+    )
 
 
 # ---- arp
@@ -177,8 +188,10 @@ def test_arp_names_who_has_taken_an_address(host: Target, interface: str) -> Non
     assert host.run("arp 192.0.2.99") == (1, "192.0.2.99 (192.0.2.99) -- no entry\n", "")
     for mac in ("2:8:20:11:22:31", "2:8:20:11:22:32"):
         taker = f"confa{next(NUMBERS)}"
-        other.do(f"dladm create-vnic -t -l {over} -m {mac} {taker}; ipadm create-ip -t {taker}; "
-                 f"ipadm create-addr -t -T static -a 192.0.2.99/24 {taker}/v4")
+        other.do(
+            f"dladm create-vnic -t -l {over} -m {mac} {taker}; ipadm create-ip -t {taker}; "
+            f"ipadm create-addr -t -T static -a 192.0.2.99/24 {taker}/v4"
+        )
         settled(other, f"{taker}/v4")
         try:
             host.until("ping 192.0.2.99 1")

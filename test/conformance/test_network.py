@@ -1,4 +1,5 @@
 """Links, IP interfaces and addresses (ipadm(8), dladm(8), ifconfig(8), ipmpstat(8))."""
+
 import itertools
 import os
 import re
@@ -33,7 +34,7 @@ def interface(host: Target, link: str) -> str:
 
 def settled(host: Target, name: str) -> None:
     """Duplicate address detection is through."""
-    host.until(f"[ \"`ipadm show-addr -p -o state {name}`\" != tentative ]")
+    host.until(f'[ "`ipadm show-addr -p -o state {name}`" != tentative ]')
 
 
 def field(host: Target, name: str, column: str) -> str:
@@ -153,8 +154,10 @@ def test_local_may_be_said_of_the_address(host: Target, interface: str) -> None:
 @row("IPADM-CREATE-03", "libipadm, IPADM_ADDROBJ_EXISTS")
 def test_an_address_object_is_made_once(host: Target, interface: str) -> None:
     host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
-    assert host.fails(f"ipadm create-addr -t -T static -a 192.0.2.11/24 {interface}/v4") == \
-        "ipadm: Could not create address: Address object already exists\n"
+    assert (
+        host.fails(f"ipadm create-addr -t -T static -a 192.0.2.11/24 {interface}/v4")
+        == "ipadm: Could not create address: Address object already exists\n"
+    )
 
 
 @both
@@ -271,8 +274,9 @@ def test_an_interface_without_a_link_local_address_takes_no_other_of_ipv6(host: 
 
 @solaris
 @row("NETADM-01", "Solaris 11.4 netadm(8); nwamd of illumos, ncu_ip.c, nwamd_ncu_handle_if_state_event")
-def test_under_a_reactive_profile_an_address_of_ipadm_does_not_stay(request: pytest.FixtureRequest,
-                                                                   host: Target) -> None:
+def test_under_a_reactive_profile_an_address_of_ipadm_does_not_stay(
+    request: pytest.FixtureRequest, host: Target
+) -> None:
     assert re.search("^ncp +DefaultFixed +online", host.do("netadm list -p ncp"), re.M)
     if request.config.getoption("--target") == "local":
         pytest.skip("it would take down the network of this host")
@@ -300,6 +304,7 @@ def test_solaris_makes_a_test_address_there(host: Target, interface: str) -> Non
     def make() -> None:
         host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
         assert host.do(f"ipadm show-addrprop -c -o current -p deprecated {interface}/v4") == "on\n"
+
     in_group(host, interface, make)
 
 

@@ -1,4 +1,5 @@
 """pkg(1) and the publishing commands. Only dry runs (-n): nothing is installed on the host."""
+
 import os
 from typing import Iterator
 
@@ -18,9 +19,12 @@ def folder(host: Target) -> Iterator[str]:
     """Has the package conf-thing in the repository `repo` and the archive thing.p5p."""
     path = f"/var/tmp/conf-pkg{os.getpid()}"
     try:
-        host.do(f"mkdir {path} && cd {path} && echo text > thing && cat > thing.p5m && pkgrepo create repo && "
-                f"pkgrepo set -s repo publisher/prefix=conf && pkgsend publish -s repo -d {path} thing.p5m && "
-                f"pkgrecv -s repo -a -d {path}/thing.p5p conf-thing@1.0-0.1", MANIFEST)
+        host.do(
+            f"mkdir {path} && cd {path} && echo text > thing && cat > thing.p5m && pkgrepo create repo && "
+            f"pkgrepo set -s repo publisher/prefix=conf && pkgsend publish -s repo -d {path} thing.p5m && "
+            f"pkgrecv -s repo -a -d {path}/thing.p5p conf-thing@1.0-0.1",
+            MANIFEST,
+        )
         yield path
     finally:
         host.run(f"rm -rf {path}")
@@ -47,7 +51,8 @@ def test_a_name_that_matches_nothing_is_an_error(host: Target, folder: str) -> N
 @both
 @row("PKG-LINKED-01", "pkg5: client/linkedimage/common.py, api_recurse_init; linkedimage/zone.py")
 def test_a_temporary_origin_is_refused_beside_a_linked_zone_unless_zones_are_ignored(
-        host: Target, folder: str, zone_name: str) -> None:
+    host: Target, folder: str, zone_name: str
+) -> None:
     brand = "sparse" if host.platform == "illumos" else "solaris"
     if host.run(f"test -d /usr/lib/brand/{brand}").status:
         pytest.skip(f"this host has no brand {brand}")

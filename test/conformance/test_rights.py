@@ -1,4 +1,5 @@
 """Rights: the databases, who may do what to services, pfexec (rbac(7), smf_security(7), pfexec(1))."""
+
 import itertools
 import os
 import shlex
@@ -59,8 +60,9 @@ def test_everybody_may_look(host: Target, service: Make, user: str) -> None:
 
 @both
 @row("RIGHTS-ACTION-01", "smf_security(7), action_authorization")
-def test_its_action_authorization_lets_restart_and_temporarily_enable_a_service(host: Target, service: Make,
-                                                                                user: str) -> None:
+def test_its_action_authorization_lets_restart_and_temporarily_enable_a_service(
+    host: Target, service: Make, user: str
+) -> None:
     name = service(QUIET + group("general", "framework", action_authorization="solaris.smf.manage.conf"))
     give(host, user, "solaris.smf.manage.conf")
     host.reaches(name, "online")
@@ -109,8 +111,15 @@ def test_value_authorization_lets_change_values_and_not_add_properties(host: Tar
 
 @row("RIGHTS-VALUE-02", "svcadm.c, restarter_setup")
 def test_a_lasting_disable_takes_the_right_to_act_as_well(host: Target, service: Make, user: str) -> None:
-    name = service(QUIET + group("general", "framework", value_authorization="solaris.smf.value.conf",
-                                 action_authorization="solaris.smf.manage.conf"))
+    name = service(
+        QUIET
+        + group(
+            "general",
+            "framework",
+            value_authorization="solaris.smf.value.conf",
+            action_authorization="solaris.smf.manage.conf",
+        )
+    )
     give(host, user, "solaris.smf.value.conf")
     assert "Permission denied." in host.fails(as_user(user, f"svcadm disable {fmri(name)}"))
     give(host, user, "solaris.smf.value.conf", "solaris.smf.manage.conf")
@@ -223,6 +232,7 @@ BIND = "python3 -c \"import socket; socket.socket().bind(('127.0.0.1', 987))\""
 def test_a_login_gives_the_limits_of_the_project_and_the_default_privileges(host: Target, user: str) -> None:
     def logged_in(command: str) -> Said:
         return host.run(f"python3 - {user} {shlex.quote(command)}", LOG_IN)
+
     assert "Permission denied" in logged_in(BIND).err
     host.do(f"usermod -K defaultpriv=basic,net_privaddr {user}; cp /etc/project /etc/project.conf")
     try:

@@ -1,4 +1,5 @@
 """What starting a process does to the other threads of its caller."""
+
 import pytest
 
 from conformance.rows import illumos, row

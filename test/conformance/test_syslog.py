@@ -1,4 +1,5 @@
 """syslogd(8): what reaches /var/adm/messages, and in which form."""
+
 import re
 
 from conformance.rows import both, row
@@ -28,8 +29,10 @@ def test_an_error_is_called_error(host: Target) -> None:
 @both
 @row("SYSLOG-CONF-01", "syslog.conf(5), *.err;kern.debug;daemon.notice;mail.crit")
 def test_what_is_less_urgent_is_not(host: Target) -> None:
-    host.do("logger -p daemon.info -t conf-info quiet; logger -p user.notice -t conf-info quiet;"
-            " logger -p daemon.notice -t conf-info loud")
+    host.do(
+        "logger -p daemon.info -t conf-info quiet; logger -p user.notice -t conf-info quiet;"
+        " logger -p daemon.notice -t conf-info loud"
+    )
     host.until(f"grep 'conf-info: .*loud' {MESSAGES}")
     assert "quiet" not in host.do(f"grep conf-info {MESSAGES}")
 
@@ -39,19 +42,25 @@ def test_what_is_less_urgent_is_not(host: Target) -> None:
 def test_svc_startd_tells_of_a_failed_method_and_of_maintenance(host: Target, service: Make) -> None:
     name = service(daemon(start="sh -c 'exit 96'"))
     host.reaches(name, "maintenance")
-    failed = (r'svc.startd\[[0-9]*\]: \[ID 652011 daemon.warning\] '
-              rf'{fmri(name)}: Method ".*" failed with exit status 96.')
+    failed = (
+        r"svc.startd\[[0-9]*\]: \[ID 652011 daemon.warning\] "
+        rf'{fmri(name)}: Method ".*" failed with exit status 96.'
+    )
     host.until(f"grep '{failed}' {MESSAGES}")
-    host.until(rf"grep '\[ID 748625 daemon.error\] {fmri(name)[5:]} misconfigured: transitioned to maintenance"
-               rf" (see .svcs -xv. for details)' {MESSAGES}")
+    host.until(
+        rf"grep '\[ID 748625 daemon.error\] {fmri(name)[5:]} misconfigured: transitioned to maintenance"
+        rf" (see .svcs -xv. for details)' {MESSAGES}"
+    )
 
 
 @both
 @row("SYSLOG-SMF-02", "smf(7), svc:/system/system-log")
 def test_the_service_is_online_and_refresh_reads_the_configuration(host: Target) -> None:
     assert host.do("svcs -Ho state svc:/system/system-log:default").strip() == "online"
-    host.do("cp /etc/syslog.conf /etc/syslog.conf.conf && touch /var/log/conf-own &&"
-            " printf 'local5.info\\t/var/log/conf-own\\n' >> /etc/syslog.conf && svcadm refresh system-log")
+    host.do(
+        "cp /etc/syslog.conf /etc/syslog.conf.conf && touch /var/log/conf-own &&"
+        " printf 'local5.info\\t/var/log/conf-own\\n' >> /etc/syslog.conf && svcadm refresh system-log"
+    )
     try:
         host.until("logger -p local5.info -t conf-own here; grep here /var/log/conf-own")
     finally:

@@ -1,4 +1,5 @@
 """The zone that the cases of one host share; each takes it halted and leaves it so."""
+
 import shlex
 from contextlib import contextmanager
 from typing import Callable, Iterator

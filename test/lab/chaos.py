@@ -8,6 +8,7 @@ A host whose group has a pool is frozen for less than the timeout only: that it 
 it is reset, is the risk that `sundog check` names for pools without a fence device.
 Exit status: 0 nothing was violated; 1 something was. FOLDER has the nodes' journals and a merged timeline.
 """
+
 import argparse
 import contextlib
 import json
@@ -46,10 +47,10 @@ from sunlab.demo import shop  # noqa: E402
 from sunlab.lab import Lab, LabError  # noqa: E402
 from sunlab.measure import answers  # noqa: E402
 
-CALM_WITHIN_S = 120.0                   # from the healing until every group is online, on a busy machine too
-_PAUSE_S = (0.2, 4.0)                   # between two faults
+CALM_WITHIN_S = 120.0  # from the healing until every group is online, on a busy machine too
+_PAUSE_S = (0.2, 4.0)  # between two faults
 _NETWORKS = ("public", "private")
-_CUTS = (("private", False), (None, False), (None, True))       # which network, or both; one way only?
+_CUTS = (("private", False), (None, False), (None, True))  # which network, or both; one way only?
 _DISK_FAULTS = ("hang", "slow 100")
 
 
@@ -59,7 +60,7 @@ class Report:
     minutes: float = 0.0
     faults: dict[str, int] = field(default_factory=dict)
     storms: int = 0
-    calm_s: list[float] = field(default_factory=list)       # of each calm: from healed to all groups online
+    calm_s: list[float] = field(default_factory=list)  # of each calm: from healed to all groups online
     looks: int = 0
     activations: int = 0
     doubles: list[dict[str, Any]] = field(default_factory=list)
@@ -71,12 +72,14 @@ class Report:
     def lines(self) -> list[str]:
         faults = ", ".join(f"{count} {name}" for name, count in sorted(self.faults.items()))
         slowest = max((one["lasted_s"] for one in self.thawed), default=0.0)
-        return [f"seed {self.seed}, {self.minutes:.1f} minutes, {self.storms} storms: {faults}",
-                f"double activations {len(self.doubles)} in {self.looks} looks; {self.activations} activations; "
-                f"{len(self.thawed)} thawed beside the new owner until their reset, at most {slowest:.3f} s",
-                f"acknowledged writes {self.acknowledged}, lost {sum(map(len, self.lost.values()))}",
-                f"healed to all groups online: at most {max(self.calm_s, default=0.0):.1f} s",
-                *(f"VIOLATION: {text}" for text in self.violations)]
+        return [
+            f"seed {self.seed}, {self.minutes:.1f} minutes, {self.storms} storms: {faults}",
+            f"double activations {len(self.doubles)} in {self.looks} looks; {self.activations} activations; "
+            f"{len(self.thawed)} thawed beside the new owner until their reset, at most {slowest:.3f} s",
+            f"acknowledged writes {self.acknowledged}, lost {sum(map(len, self.lost.values()))}",
+            f"healed to all groups online: at most {max(self.calm_s, default=0.0):.1f} s",
+            *(f"VIOLATION: {text}" for text in self.violations),
+        ]
 
 
 class Storm:
@@ -88,7 +91,7 @@ class Storm:
         self.say = say
         self.count = count
         self.due: list[tuple[float, str, Callable[[], None]]] = []
-        self.busy: set[str] = set()     # nodes that are off or frozen
+        self.busy: set[str] = set()  # nodes that are off or frozen
 
     def blow(self, seconds: float) -> None:
         """The first storm of a run begins with one fault of every kind, however long that takes."""
@@ -109,9 +112,13 @@ class Storm:
         self.undo(float("inf"))
 
     def every_kind(self) -> list[Callable[[], None]]:
-        kinds = [self.kill, self.freeze, *(partial(self.cut, *kind) for kind in _CUTS),
-                 *(partial(self.disk, fault) for fault in _DISK_FAULTS),
-                 *(partial(self.daemon, name) for name in DAEMONS)]
+        kinds = [
+            self.kill,
+            self.freeze,
+            *(partial(self.cut, *kind) for kind in _CUTS),
+            *(partial(self.disk, fault) for fault in _DISK_FAULTS),
+            *(partial(self.daemon, name) for name in DAEMONS),
+        ]
         self.dice.shuffle(kinds)
         return kinds
 
@@ -140,7 +147,7 @@ class Storm:
     def boot(self, node: str) -> None:
         self.busy.discard(node)
         if node not in self.lab.init_pids():
-            with contextlib.suppress(RuntimeError):             # the calm tries again
+            with contextlib.suppress(RuntimeError):  # the calm tries again
                 self.lab.boot(node)
 
     def freeze(self) -> None:
@@ -149,7 +156,7 @@ class Storm:
             try:
                 pools = Path(f"/proc/{self.lab.pid(node)}/mounts").read_text()
                 self.lab.freeze(node)
-            except (OSError, LabError):                         # it has just reset itself
+            except (OSError, LabError):  # it has just reset itself
                 return
             self.busy.add(node)
             longest = 0.6 * TIMEOUT_S if any(f" {group.mount} " in pools for group in WRITTEN) else 3 * TIMEOUT_S
@@ -204,17 +211,33 @@ class Chaos:
 
     def run(self, minutes: float) -> Report:
         begin(self.lab)
-        watch = subprocess.Popen([sys.executable, "-m", "lab.chaos_watch", self.lab.spec.lab, str(self.watched)],
-                                 env={"PYTHONPATH": f"{TOP}/lib:{TOP}/test", "PATH": "/usr/sbin:/usr/bin"})
+        watch = subprocess.Popen(
+            [sys.executable, "-m", "lab.chaos_watch", self.lab.spec.lab, str(self.watched)],
+            env={"PYTHONPATH": f"{TOP}/lib:{TOP}/test", "PATH": "/usr/sbin:/usr/bin"},
+        )
         services = [f"{group.name}={group.address}:{group.port}" for group in GROUPS if group.port]
-        client = self.lab.popen("client", [sys.executable, "-m", "sunlab.measure.poller", "--every", "0.04",
-                                           "--write-each", "2", "--out", str(self.polls), *services])
+        client = self.lab.popen(
+            "client",
+            [
+                sys.executable,
+                "-m",
+                "sunlab.measure.poller",
+                "--every",
+                "0.04",
+                "--write-each",
+                "2",
+                "--out",
+                str(self.polls),
+                *services,
+            ],
+        )
         began = time.monotonic()
         try:
             shop.wait_for("answers", lambda: self.polls.exists() and bool(answers.read(self.polls)), 30)
             while time.monotonic() - began < 60 * minutes and not self.report.violations:
                 Storm(self.lab, self.dice, self.say, self.report.faults).blow(
-                    min(self.storm_s, max(5.0, 60 * minutes - (time.monotonic() - began))))
+                    min(self.storm_s, max(5.0, 60 * minutes - (time.monotonic() - began)))
+                )
                 self.report.storms += 1
                 self.calm()
         finally:
@@ -241,7 +264,8 @@ class Chaos:
         while not self.all_online():
             if time.monotonic() - began > CALM_WITHIN_S:
                 self.report.violations.append(
-                    f"not all groups online {CALM_WITHIN_S:g} s after healing: {self.states()}")
+                    f"not all groups online {CALM_WITHIN_S:g} s after healing: {self.states()}"
+                )
                 return
             if time.monotonic() - cleared > 5.0:
                 cleared = time.monotonic()
@@ -256,7 +280,7 @@ class Chaos:
             if node not in self.lab.init_pids():
                 try:
                     self.lab.boot(node)
-                except (LabError, RuntimeError) as problem:     # a busy machine has not cleared up its last life yet
+                except (LabError, RuntimeError) as problem:  # a busy machine has not cleared up its last life yet
                     self.say(f"{node} does not boot yet: {problem}")
 
     def states(self) -> dict[str, Any]:
@@ -309,7 +333,7 @@ class Chaos:
         if unseen:
             report.violations.append(f"the watcher has never seen {', '.join(sorted(unseen))}")
         if not self.all_online():
-            return                      # said already: what cannot be read is not counted as lost
+            return  # said already: what cannot be read is not counted as lost
         heard = answers.read(self.polls)
         for group in WRITTEN:
             owner = owners(self.lab, "n1")[group.name]
@@ -332,14 +356,23 @@ class Chaos:
         for node in NODES:
             entries = journal(self.lab, node)
             (self.folder / f"journal.{node}").write_text("".join(json.dumps(entry) + "\n" for entry in entries))
-            lines += [(datetime.fromisoformat(entry["time"].replace("Z", "+00:00")).timestamp(), node,
-                       f"{entry['code']} {entry['text']}") for entry in entries]
+            lines += [
+                (
+                    datetime.fromisoformat(entry["time"].replace("Z", "+00:00")).timestamp(),
+                    node,
+                    f"{entry['code']} {entry['text']}",
+                )
+                for entry in entries
+            ]
         for line in self.watched.read_text().splitlines() if self.watched.exists() else ():
             fact = json.loads(line)
             lines.append((fact.pop("at"), "watch", json.dumps(fact)))
-        (self.folder / "timeline").write_text("".join(
-            f"{datetime.fromtimestamp(at).strftime('%H:%M:%S.%f')[:-3]} {who:6} {text}\n" for at, who, text in
-            sorted(lines)))
+        (self.folder / "timeline").write_text(
+            "".join(
+                f"{datetime.fromtimestamp(at).strftime('%H:%M:%S.%f')[:-3]} {who:6} {text}\n"
+                for at, who, text in sorted(lines)
+            )
+        )
 
 
 def run(folder: Path, minutes: float, seed: int, storm_s: float) -> Report:

@@ -1,4 +1,5 @@
 """What chaos is made in: three hosts, four groups of four kinds, two mirrored pools whose second disks take faults."""
+
 import contextlib
 import json
 import os
@@ -23,6 +24,7 @@ DAEMONS = {"sundogd": "sundog.daemon.start", "failfast": "sundog.failfast.main"}
 @dataclass(frozen=True)
 class Kind:
     """A group, and by which of its parts it is seen from outside: addresses, mount points, listening TCP ports."""
+
     name: str
     address: str
     mount: str = ""
@@ -34,8 +36,12 @@ class Kind:
 
 
 #: A pool with a zone and an address, a pool with a service, an address alone, a service without a pool.
-GROUPS = (Kind("web", f"10.{NET}.0.101", "/shopweb", 80), Kind("db", f"10.{NET}.0.102", "/shopdb", 5432),
-          Kind("ip", f"10.{NET}.0.103"), Kind("tcp", f"10.{NET}.0.104", port=7000))
+GROUPS = (
+    Kind("web", f"10.{NET}.0.101", "/shopweb", 80),
+    Kind("db", f"10.{NET}.0.102", "/shopdb", 5432),
+    Kind("ip", f"10.{NET}.0.103"),
+    Kind("tcp", f"10.{NET}.0.104", port=7000),
+)
 #: Those whose acknowledged writes are on a pool: they must outlive everything.
 WRITTEN = tuple(group for group in GROUPS if group.mount)
 
@@ -82,15 +88,22 @@ def lay_out(folder: Path) -> Path:
     for disk in FAULTY:
         disks[disk]["faults"] = True
     lab: dict[str, Any] = {
-        "lab": f"chaos{os.getpid() % 100000}", "disks": disks,
+        "lab": f"chaos{os.getpid() % 100000}",
+        "disks": disks,
         "networks": {"public": {"subnet": f"10.{NET}.0.0/24"}, "private": {"subnet": f"192.168.{NET}.0/24"}},
-        "nodes": {node: {"addresses": {"public": f"10.{NET}.0.{n}/24", "private": f"192.168.{NET}.{n}/24"}}
-                  for n, node in enumerate(NODES, 1)},
+        "nodes": {
+            node: {"addresses": {"public": f"10.{NET}.0.{n}/24", "private": f"192.168.{NET}.{n}/24"}}
+            for n, node in enumerate(NODES, 1)
+        },
         "clients": {"client": {"addresses": {"public": f"10.{NET}.0.200/24"}}},
-        "files": {"/etc/sundog/cluster.yaml": "cluster.yaml", "/etc/sundog/key": {"from": "key", "mode": "0600"},
-                  "/etc/sundog/zones/web1.cfg": str(PARTS / "zones/web1.cfg"),
-                  "/opt/shop/store.py": {"from": str(PARTS / "store.py"), "mode": "0755"},
-                  "/opt/shop/shop.xml": str(PARTS / "shop.xml")}}
+        "files": {
+            "/etc/sundog/cluster.yaml": "cluster.yaml",
+            "/etc/sundog/key": {"from": "key", "mode": "0600"},
+            "/etc/sundog/zones/web1.cfg": str(PARTS / "zones/web1.cfg"),
+            "/opt/shop/store.py": {"from": str(PARTS / "store.py"), "mode": "0755"},
+            "/opt/shop/shop.xml": str(PARTS / "shop.xml"),
+        },
+    }
     (folder / "lab.yaml").write_text(json.dumps(lab))
     return folder / "lab.yaml"
 
@@ -126,7 +139,7 @@ def journal(lab: Lab, node: str) -> list[dict[str, Any]]:
                 try:
                     entries.append(dict(json.loads(line)))
                 except ValueError:
-                    continue            # the power went in the middle of it
+                    continue  # the power went in the middle of it
     return entries
 
 
@@ -134,7 +147,7 @@ def pids(lab: Lab, node: str, word: str) -> list[int]:
     """The host's pids of the node's processes that have `word` in their command line."""
     found = []
     for folder, _, _ in os.walk(lab.places.cgroup(node)):
-        with contextlib.suppress(OSError):          # a contract, or a process, that ends just now
+        with contextlib.suppress(OSError):  # a contract, or a process, that ends just now
             for pid in Path(folder, "cgroup.procs").read_text().split():
                 with contextlib.suppress(OSError):
                     if word in Path(f"/proc/{pid}/cmdline").read_text():
@@ -146,7 +159,7 @@ def kill_daemon(lab: Lab, node: str, name: str) -> bool:
     """Whether there was one: on a host that has just booted, or resets itself, there may be none."""
     killed = False
     for pid in pids(lab, node, DAEMONS[name]):
-        with contextlib.suppress(ProcessLookupError):       # it may end by itself just now
+        with contextlib.suppress(ProcessLookupError):  # it may end by itself just now
             os.kill(pid, signal.SIGKILL)
             killed = True
     return killed

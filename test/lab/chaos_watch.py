@@ -10,6 +10,7 @@ but it is silent (the lab drops its frames) and writes nothing: another may hold
 it is reset before it does anything; until the reset is through its kernel still shows what it had. That overlap is
 noted as `thawed` with how long it lasted, and is a double activation too when it lasts longer than THAW_S.
 """
+
 import json
 import os
 import re
@@ -33,12 +34,21 @@ _SOCK_DIAG_BY_FAMILY = 20
 _NLM_F_REQUEST_DUMP = 0x301
 _TCP_LISTEN = 10
 #: nlmsghdr and inet_diag_req_v2: all TCP sockets of IPv4 that listen (sock_diag(7)).
-_WHO_LISTENS = struct.pack("=IHHIIBBxxI48x", 72, _SOCK_DIAG_BY_FAMILY, _NLM_F_REQUEST_DUMP, 0, 0,
-                           socket.AF_INET, socket.IPPROTO_TCP, 1 << _TCP_LISTEN)
-_PORT_AT = 20                           # in an answer: after nlmsghdr, and four bytes of inet_diag_msg
+_WHO_LISTENS = struct.pack(
+    "=IHHIIBBxxI48x",
+    72,
+    _SOCK_DIAG_BY_FAMILY,
+    _NLM_F_REQUEST_DUMP,
+    0,
+    0,
+    socket.AF_INET,
+    socket.IPPROTO_TCP,
+    1 << _TCP_LISTEN,
+)
+_PORT_AT = 20  # in an answer: after nlmsghdr, and four bytes of inet_diag_msg
 WATCHED = frozenset(sign for group in GROUPS for sign in group.signs)
 
-Held = dict[str, frozenset[str]]        # node -> groups
+Held = dict[str, frozenset[str]]  # node -> groups
 
 
 def ports(pid: int) -> list[int]:
@@ -81,8 +91,8 @@ class Watch:
         self.places = places
         self.out = out
         self.last: dict[str, tuple[frozenset[str], str]] = {}
-        self.beside: set[tuple[str, str]] = set()                   # (frozen node, group) while another holds it
-        self.thawed: dict[tuple[str, str], float] = {}              # the same, since its thaw
+        self.beside: set[tuple[str, str]] = set()  # (frozen node, group) while another holds it
+        self.thawed: dict[tuple[str, str], float] = {}  # the same, since its thaw
         self.double: set[str] = set()
         self.looks = 0
         self.stopping = False
@@ -153,7 +163,7 @@ class Watch:
 
 def main(arguments: Optional[list[str]] = None) -> None:
     lab, out = arguments or sys.argv[1:]
-    os.nice(-10)                        # what it watches must not keep it from looking
+    os.nice(-10)  # what it watches must not keep it from looking
     with open(out, "w", encoding="utf-8") as file:
         watch = Watch(Places(lab), file)
         signal.signal(signal.SIGTERM, watch.stop)

@@ -1,4 +1,5 @@
 """A git checkout of this tree on a lab host, where pkg/build runs without a network."""
+
 import shutil
 import subprocess
 import sys
@@ -14,8 +15,9 @@ CHECKOUT = "/root/sundog"
 
 def git(folder: Path, *words: str) -> str:
     settings = ("-c", f"safe.directory={folder}", "-c", "user.name=lab", "-c", "user.email=lab@example.org")
-    return subprocess.run(["git", *settings, "-C", str(folder), *words], stdout=subprocess.PIPE, text=True,
-                          check=True).stdout
+    return subprocess.run(
+        ["git", *settings, "-C", str(folder), *words], stdout=subprocess.PIPE, text=True, check=True
+    ).stdout
 
 
 def commit(folder: Path) -> None:

@@ -1,4 +1,5 @@
 """A client in the lab that asks a web server without a pause, and tells each answer that it missed."""
+
 import subprocess
 from typing import Any
 
@@ -32,8 +33,13 @@ while True:
 def asking(lab: Lab, node: str, address: str, port: int, every_s: float = 0.05) -> "subprocess.Popen[Any]":
     """Begin to ask, from a node. A group is online before a server that it starts in the background listens."""
     lab.exec(node, ["/usr/bin/python3", "-IS", "-c", _UNTIL_IT_LISTENS, address, str(port)])
-    return lab.popen(node, ["/usr/bin/python3", "-c", _CLIENT, address, str(port), str(every_s)],
-                     stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    return lab.popen(
+        node,
+        ["/usr/bin/python3", "-c", _CLIENT, address, str(port), str(every_s)],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
+    )
 
 
 def missed(client: "subprocess.Popen[Any]") -> str:

@@ -1,4 +1,5 @@
 """What holds for every test in a lab."""
+
 import pytest
 
 from lab.isolation import undo_faults

@@ -1,4 +1,5 @@
 """A lab host whose process table is full, or whose memory has run out: by limits of the kernel (cgroups, version 1)."""
+
 import os
 import time
 from contextlib import suppress
@@ -9,7 +10,7 @@ import pytest
 
 from sunlab.lab import Lab
 
-_LEAVES_WITHIN_S = 10.0                # a process that ends, with all processors busy
+_LEAVES_WITHIN_S = 10.0  # a process that ends, with all processors busy
 
 
 def hierarchy(controller: str) -> Path:
@@ -25,7 +26,7 @@ def processes(lab: Lab, node: str) -> list[int]:
     """Pids on this machine of everything in the node."""
     pids: list[int] = []
     for folder, _, _ in os.walk(lab.places.cgroup(node)):
-        with suppress(OSError):         # the contract has ended meanwhile
+        with suppress(OSError):  # the contract has ended meanwhile
             pids += map(int, Path(folder, "cgroup.procs").read_text().split())
     return pids
 

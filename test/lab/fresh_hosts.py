@@ -1,4 +1,5 @@
 """Lab hosts that can be installed anew: all they had is lost, and they get another hostid."""
+
 import json
 import shutil
 import subprocess
@@ -52,7 +53,7 @@ class FreshHosts(Site):
             self.installations += 1
             shutil.rmtree(self.lab.path(node, "/"))
             subprocess.run(["cp", "-a", self.lab.places.node(node) / "installed", self.lab.path(node, "/")], check=True)
-            self.lab.path(node, "/etc/hostid").write_bytes(hostid_file(0x2a000000 + self.installations))
+            self.lab.path(node, "/etc/hostid").write_bytes(hostid_file(0x2A000000 + self.installations))
             self.lab.boot(node)
         for node in nodes:
             self.lab.wait_booted(node, 120)

@@ -3,6 +3,7 @@
 A failed test takes all shared fixtures with it, so the next test gets a new lab. So does a test that is marked
 `spoils_lab`. Any other test may leave faults behind: `undo_faults` runs before the next one.
 """
+
 import contextlib
 from typing import Generator
 
@@ -55,7 +56,7 @@ def undo_faults(lab: Lab) -> None:
         for port in pulled_cables(lab, name):
             lab.plug(name, port)
         if node["power"] == "off":
-            with contextlib.suppress(LabError):         # it was between two boots
+            with contextlib.suppress(LabError):  # it was between two boots
                 lab.boot(name)
     for name in status["nodes"]:
         lab.wait_booted(name, BOOT_S)

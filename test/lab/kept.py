@@ -2,6 +2,7 @@
 
 What a test finds in it is what happened since that test began, so each passes alone and in any order.
 """
+
 import contextlib
 import json
 import time
@@ -48,14 +49,21 @@ class Asked(Site):
 
     def all_vote(self, ask: str) -> bool:
         told = self.quorum(ask)
-        return bool(told) and not told["changing"] and all(
-            one["votes"] and one["life"] and one["state"].partition(":")[0] in ("answers", "stands by")
-            for one in told["holders"].values())
+        return (
+            bool(told)
+            and not told["changing"]
+            and all(
+                one["votes"] and one["life"] and one["state"].partition(":")[0] in ("answers", "stands by")
+                for one in told["holders"].values()
+            )
+        )
 
     def links(self, ask: str) -> dict[str, str]:
-        """"TO FROM LINK" -> state."""
-        return {f"{one['to']} {one['from']} {one['link']}": one["state"]
-                for one in self.answer(ask, "links").get("links", ())}
+        """ "TO FROM LINK" -> state."""
+        return {
+            f"{one['to']} {one['from']} {one['link']}": one["state"]
+            for one in self.answer(ask, "links").get("links", ())
+        }
 
     def explained(self, ask: str) -> str:
         """All that `sundog explain` has to make its words of."""
@@ -63,8 +71,12 @@ class Asked(Site):
 
     def said(self, code: str, *nodes: str) -> list[str]:
         """What the journals of these nodes, or of all, have under a code."""
-        return [entry["text"] for node in nodes or self.nodes for entry in journal(self.lab, node)
-                if entry["code"] == code and entry["at"] >= self.began_at]
+        return [
+            entry["text"]
+            for node in nodes or self.nodes
+            for entry in journal(self.lab, node)
+            if entry["code"] == code and entry["at"] >= self.began_at
+        ]
 
     def was_reset(self, node: str) -> bool:
         """Is it on, in another boot?"""
@@ -80,12 +92,14 @@ class Asked(Site):
 
     def request(self, ask: str, request: str, node: str = "") -> None:
         """What `sundog group REQUEST` asks for, until the leader takes it."""
+
         def taken() -> bool:
             try:
                 self.control(ask).request(request, self.group, node)
             except (LabError, SundogError):
                 return False
             return True
+
         self.until(f"the leader takes '{request} {self.group} {node}'", taken, PATIENCE_S)
 
 
@@ -140,8 +154,11 @@ class Kept(Asked):
         if {**before, **sections} != before:
             text = json.dumps({**before, **sections})
             self.control("n2").apply(text, {})
-            self.until("every node that is on has the configuration", lambda: all(
-                self.lab.path(node, CLUSTER).read_text() == text for node in self.lab.init_pids()), PATIENCE_S)
+            self.until(
+                "every node that is on has the configuration",
+                lambda: all(self.lab.path(node, CLUSTER).read_text() == text for node in self.lab.init_pids()),
+                PATIENCE_S,
+            )
 
 
 Kind = TypeVar("Kind", bound=Kept)

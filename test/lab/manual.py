@@ -1,4 +1,5 @@
 """The commands of a page of the manual, for the tests that type them."""
+
 from pathlib import Path
 
 TASKS = Path(__file__).parents[2] / "docs/tasks.md"

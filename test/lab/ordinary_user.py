@@ -1,4 +1,5 @@
 """What an ordinary user of a lab host can do with Sundog's files. It runs on the host, as that user."""
+
 import errno
 import json
 import os
@@ -13,7 +14,7 @@ def succeeds(action, *arguments):
     except PermissionError:
         return False
     except (FileNotFoundError, ConnectionRefusedError):
-        return True                     # nothing is there just now, but the user was let through
+        return True  # nothing is there just now, but the user was let through
     return True
 
 

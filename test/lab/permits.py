@@ -4,6 +4,7 @@ What is known of the group is in FORCE.known, as JSON.
 
 usage: permits.py CONTROL FORCE LOG. Requests are appended to LOG, one a line. Runs in a lab node, by its own Python.
 """
+
 import json
 import os
 import socketserver
@@ -31,7 +32,7 @@ class Conversation(socketserver.StreamRequestHandler):
             self.wfile.write(json.dumps(answer).encode() + b"\n")
 
 
-os.makedirs(os.path.dirname(CONTROL), exist_ok=True)    # gone at every boot
+os.makedirs(os.path.dirname(CONTROL), exist_ok=True)  # gone at every boot
 if os.path.exists(CONTROL):
     os.unlink(CONTROL)
 with socketserver.ThreadingUnixStreamServer(CONTROL, Conversation) as server:

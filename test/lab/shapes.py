@@ -2,6 +2,7 @@
 
 Each group has an address, and a process or a zone on its own pool. The hosts' interfaces tell where a group is.
 """
+
 import json
 import time
 from collections import Counter
@@ -27,20 +28,32 @@ def resources(group, zones):
     ip = {"type": "floating-ip", "address": address(group)}
     if not zones:
         return {"app": {"type": "exec", "start": "/usr/bin/sleep 100000 &"}, "ip": ip}
-    return {"data": {"type": "zpool", "pool": f"p{group}"},
-            "zone": {"type": "zone", "zone": group, "config": f"zones/{group}.cfg", "needs": ["data"]},
-            "ip": {**ip, "zone": group, "needs": ["zone"]}}
+    return {
+        "data": {"type": "zpool", "pool": f"p{group}"},
+        "zone": {"type": "zone", "zone": group, "config": f"zones/{group}.cfg", "needs": ["data"]},
+        "ip": {**ip, "zone": group, "needs": ["zone"]},
+    }
 
 
 def lay_out(folder: Path, shape, timeout):
     zoned = shape.groups if shape.zones else ()
     tied = len(shape.nodes) % 2 == 0
     disks = {"c0t0d0s0": {"size": "8M"}, **{f"c0t{group[1:]}d0s0": {"size": "96M"} for group in zoned}}
-    place = layout(folder, "shape", NET, shape.nodes, _VOTE if tied else "", disks=disks,
-                   files={f"/etc/sundog/zones/{group}.cfg": _ZONE.format(group) for group in zoned})
+    place = layout(
+        folder,
+        "shape",
+        NET,
+        shape.nodes,
+        _VOTE if tied else "",
+        disks=disks,
+        files={f"/etc/sundog/zones/{group}.cfg": _ZONE.format(group) for group in zoned},
+    )
     config = yaml.safe_load((folder / "cluster.yaml").read_text())
-    config.update(timing={"timeout": timeout}, recovery={"restarts": 0}, groups={
-        group: {**keys, "resources": resources(group, shape.zones)} for group, keys in shape.groups.items()})
+    config.update(
+        timing={"timeout": timeout},
+        recovery={"restarts": 0},
+        groups={group: {**keys, "resources": resources(group, shape.zones)} for group, keys in shape.groups.items()},
+    )
     for node in config["nodes"].values():
         node["capacity"] = dict(shape.capacity)
     (folder / "cluster.yaml").write_text(json.dumps(config, indent=1))
@@ -57,9 +70,14 @@ class Scenario:
         for node in self.shape.nodes:
             self.lab.wait_booted(node, WITHIN_S)
         for group in self.shape.groups if self.shape.zones else ():
-            for line in (f"zpool create -o cachefile=none p{group} /dev/dsk/c0t{group[1:]}d0s0",
-                         f"zonecfg -z {group} -f /etc/sundog/zones/{group}.cfg", f"zoneadm -z {group} install",
-                         f"zoneadm -z {group} detach", f"zonecfg -z {group} delete -F", f"zpool export p{group}"):
+            for line in (
+                f"zpool create -o cachefile=none p{group} /dev/dsk/c0t{group[1:]}d0s0",
+                f"zonecfg -z {group} -f /etc/sundog/zones/{group}.cfg",
+                f"zoneadm -z {group} install",
+                f"zoneadm -z {group} detach",
+                f"zonecfg -z {group} delete -F",
+                f"zpool export p{group}",
+            ):
                 self.site.sh("n1", line)
         self.site.start()
 
@@ -74,9 +92,11 @@ class Scenario:
         if not self.homes("n1") or not all(self.site.status(node).get("lease_s") for node in self.shape.nodes):
             return False
         control = self.site.control("n1")
-        return all(one["state"] == "answers" for one in control.ask(op="quorum")["quorum"]["holders"].values()) \
-            and all(one["verdict"].startswith(("fits", "chosen", "too little")) for group in self.shape.groups
-                    for one in control.explain(group)["candidates"])
+        return all(one["state"] == "answers" for one in control.ask(op="quorum")["quorum"]["holders"].values()) and all(
+            one["verdict"].startswith(("fits", "chosen", "too little"))
+            for group in self.shape.groups
+            for one in control.explain(group)["candidates"]
+        )
 
     def survive(self, fault):
         """How many groups moved, and the seconds until all were online."""
@@ -93,8 +113,11 @@ class Scenario:
         forecast = site.control(ask).ask(op="simulate", fail=node)["simulate"]["groups"]
         began = time.monotonic()
         self.strike(fault, node, ask)
-        site.until(f"{fault}: {hit} have left {node}", lambda: (now := self.homes(ask))
-                   and all(now[group][0] != node for group in hit), WITHIN_S)
+        site.until(
+            f"{fault}: {hit} have left {node}",
+            lambda: (now := self.homes(ask)) and all(now[group][0] != node for group in hit),
+            WITHIN_S,
+        )
         took_s = time.monotonic() - began
         after = self.homes(ask)
         owners = {group: owner for group, (owner, _) in after.items()}
@@ -105,16 +128,20 @@ class Scenario:
         self.mend(fault, node, ask)
         for host in self.shape.nodes:
             shown = site.sh(host, "ipadm show-addr")
-            assert {group for group in owners if address(group) in shown} \
-                == {group for group in owners if owners[group] == host}, shown
+            assert {group for group in owners if address(group) in shown} == {
+                group for group in owners if owners[group] == host
+            }, shown
         return len(hit), took_s
 
     def strike(self, fault, node, ask):
         if fault == "host drained":
             self.site.sh(ask, f"sundog node drain {node} --reason patching --no-wait")
         elif fault == "resource fails":
-            self.site.sh(node, "svcadm mark maintenance svc:/system/sundog/resource/"
-                         + ("zone:g1,zone" if self.shape.zones else "exec:g1,app"))
+            self.site.sh(
+                node,
+                "svcadm mark maintenance svc:/system/sundog/resource/"
+                + ("zone:g1,zone" if self.shape.zones else "exec:g1,app"),
+            )
         else:
             self.lab.kill(node)
             self.site.until(f"{node} is out", lambda: self.site.status(ask)["nodes"][node]["state"] == "out", WITHIN_S)

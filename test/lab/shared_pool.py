@@ -1,4 +1,5 @@
 """A lab of two hosts that share one disk, and a client on their network; and a zone on a pool of that disk."""
+
 import os
 from pathlib import Path
 from typing import Callable
@@ -19,8 +20,9 @@ nodes:
 clients:
   client: {{addresses: {{public: 10.79.0.200/24}}}}
 """
-CONFIGURE = ("create -b; set zonepath=/shop/web1; set autoboot=false; "
-             "add net; set physical=net0; set address=10.79.0.77/24; end")
+CONFIGURE = (
+    "create -b; set zonepath=/shop/web1; set autoboot=false; add net; set physical=net0; set address=10.79.0.77/24; end"
+)
 SERVICE = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>
 <service_bundle type='manifest' name='t'>
 <service name='site/page' type='service' version='1'><create_default_instance enabled='true'/>

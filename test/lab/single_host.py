@@ -1,4 +1,5 @@
 """One lab host in single mode, set up by the text of docs/single.md."""
+
 import json
 import os
 import re
@@ -9,10 +10,12 @@ from lab.site import Site
 from sunlab.lab import Lab
 
 DOCS = Path(__file__).parents[2] / "docs"
-SCRIPTS = {"start": "mkdir -p /var/tmp/pages\n"
-                    "/usr/bin/python3 -IS -m http.server -d /var/tmp/pages -b 127.0.0.1 8080 2> /dev/null &\n"
-                    "echo $! > /var/tmp/pid",
-           "page-operator": "cat >> /var/tmp/told"}
+SCRIPTS = {
+    "start": "mkdir -p /var/tmp/pages\n"
+    "/usr/bin/python3 -IS -m http.server -d /var/tmp/pages -b 127.0.0.1 8080 2> /dev/null &\n"
+    "echo $! > /var/tmp/pid",
+    "page-operator": "cat >> /var/tmp/told",
+}
 
 
 def blocks(page, heading):
@@ -43,12 +46,17 @@ def single_host(folder, edit):
     for name, text in SCRIPTS.items():
         (folder / name).write_text(f"#!/bin/sh\n{text}\n")
     networks = {f"lan{number}": f"10.61.{number}" for number in range(3)}
-    (folder / "lab.yaml").write_text(json.dumps({
-        "lab": f"one{os.getpid() % 100000}",
-        "networks": {name: {"subnet": f"{net}.0/24"} for name, net in networks.items()},
-        "nodes": {"n1": {"addresses": {name: f"{net}.1/24" for name, net in networks.items()}}},
-        "disks": {"c0t1d0s0": {"size": "128M"}, "c0t2d0s0": {"size": "8M", "faults": True}},
-        "files": {f"/opt/web/{name}": {"from": name, "mode": "0755"} for name in SCRIPTS}}))
+    (folder / "lab.yaml").write_text(
+        json.dumps(
+            {
+                "lab": f"one{os.getpid() % 100000}",
+                "networks": {name: {"subnet": f"{net}.0/24"} for name, net in networks.items()},
+                "nodes": {"n1": {"addresses": {name: f"{net}.1/24" for name, net in networks.items()}}},
+                "disks": {"c0t1d0s0": {"size": "128M"}, "c0t2d0s0": {"size": "8M", "faults": True}},
+                "files": {f"/opt/web/{name}": {"from": name, "mode": "0755"} for name in SCRIPTS},
+            }
+        )
+    )
     with Lab.up(folder / "lab.yaml") as lab:
         lab.wait_booted("n1", 120)
         site = Single(lab, ("n1",), "web")

@@ -1,4 +1,5 @@
 """A cluster in the lab, and what an operator would look at."""
+
 import json
 import os
 import time
@@ -16,11 +17,23 @@ FAILFAST = "svc:/system/sundog/failfast:default"
 RESTARTS_WITHIN_S = 8
 
 
-def layout(folder: Path, name: str, net: int, nodes: tuple[str, ...], quorum: str = "",
-           hostids: Optional[Mapping[str, str]] = None, disks: Optional[Mapping[str, Any]] = None,
-           server: str = "exec, start: /usr/bin/sleep 100000 &", files: Optional[Mapping[str, str]] = None,
-           links: tuple[str, ...] = (), serial: tuple[Mapping[str, str], ...] = (), ipv6: bool = False,
-           more: str = "", timeout_s: int = 3, platform: str = "") -> Path:
+def layout(
+    folder: Path,
+    name: str,
+    net: int,
+    nodes: tuple[str, ...],
+    quorum: str = "",
+    hostids: Optional[Mapping[str, str]] = None,
+    disks: Optional[Mapping[str, Any]] = None,
+    server: str = "exec, start: /usr/bin/sleep 100000 &",
+    files: Optional[Mapping[str, str]] = None,
+    links: tuple[str, ...] = (),
+    serial: tuple[Mapping[str, str], ...] = (),
+    ipv6: bool = False,
+    more: str = "",
+    timeout_s: int = 3,
+    platform: str = "",
+) -> Path:
     """Files of a lab of such hosts, on 10.NET and 192.168.NET, with one group of a server and an address: its lab file.
 
     `quorum`: a section of the configuration; `links`: more lines of its links; `serial`: lines that the lab has;
@@ -28,28 +41,44 @@ def layout(folder: Path, name: str, net: int, nodes: tuple[str, ...], quorum: st
     `server`: type and parameters of the server; `files`: more of them, place in the node -> text. The lab is named
     after this process, so that several run side by side.
     """
-    stem, subnet, bits = (f"fd00:{net}::", f"fd00:{net}::/64", 64) if ipv6 \
-        else (f"192.168.{net}.", f"192.168.{net}.0/24", 24)
+    stem, subnet, bits = (
+        (f"fd00:{net}::", f"fd00:{net}::/64", 64) if ipv6 else (f"192.168.{net}.", f"192.168.{net}.0/24", 24)
+    )
     ends = {node: (f"10.{net}.0.{number}", f"{stem}{number}") for number, node in enumerate(nodes, 1)}
     lines = ["cluster: site", "key_file: /etc/sundog/key", f"timing: {{timeout: {timeout_s}s}}", "nodes:"]
     lines += [f"  {node}: {{addresses: [{public}, '{private}']}}" for node, (public, private) in ends.items()]
-    lines += ["links:", f"  private: {{type: lan, network: '{subnet}'}}",
-              f"  public:  {{type: lan, network: 10.{net}.0.0/24}}", *(f"  {link}" for link in links),
-              quorum.rstrip("\n"), "groups:", "  tcp:",
-              f"    nodes: [{', '.join(nodes)}]", "    resources:",
-              f"      server: {{type: {server}}}",
-              f"      ip:     {{type: floating-ip, address: 10.{net}.0.100/24}}", more, ""]
+    lines += [
+        "links:",
+        f"  private: {{type: lan, network: '{subnet}'}}",
+        f"  public:  {{type: lan, network: 10.{net}.0.0/24}}",
+        *(f"  {link}" for link in links),
+        quorum.rstrip("\n"),
+        "groups:",
+        "  tcp:",
+        f"    nodes: [{', '.join(nodes)}]",
+        "    resources:",
+        f"      server: {{type: {server}}}",
+        f"      ip:     {{type: floating-ip, address: 10.{net}.0.100/24}}",
+        more,
+        "",
+    ]
     (folder / "cluster.yaml").write_text("\n".join(lines))
     write_key(folder)
-    hosts: dict[str, Any] = {node: {"addresses": {"public": f"{public}/24", "private": f"{private}/{bits}"}}
-                             for node, (public, private) in ends.items()}
+    hosts: dict[str, Any] = {
+        node: {"addresses": {"public": f"{public}/24", "private": f"{private}/{bits}"}}
+        for node, (public, private) in ends.items()
+    }
     for node in nodes if platform else ():
         hosts[node]["platform"] = platform
     for node, hostid in (hostids or {}).items():
         hosts[node]["hostid"] = hostid
-    lab = {"lab": f"{name}{os.getpid() % 100000}", "nodes": hosts, "disks": dict(disks or {}),
-           "networks": {"public": {"subnet": f"10.{net}.0.0/24"}, "private": {"subnet": subnet}},
-           "files": {"/etc/sundog/cluster.yaml": "cluster.yaml", "/etc/sundog/key": {"from": "key", "mode": "0600"}}}
+    lab = {
+        "lab": f"{name}{os.getpid() % 100000}",
+        "nodes": hosts,
+        "disks": dict(disks or {}),
+        "networks": {"public": {"subnet": f"10.{net}.0.0/24"}, "private": {"subnet": subnet}},
+        "files": {"/etc/sundog/cluster.yaml": "cluster.yaml", "/etc/sundog/key": {"from": "key", "mode": "0600"}},
+    }
     for number, (place, text) in enumerate((files or {}).items()):
         (folder / f"file{number}").write_text(text)
         lab["files"][place] = f"file{number}"
@@ -104,13 +133,16 @@ class Site:
 
     def until_fit(self, node: str, ask: str, within_s: float = 30.0) -> None:
         """Wait for the leader's own verdict: a node is "up" by any frame, and fit only after its first heartbeat."""
+
         def fits() -> bool:
             try:
                 told = self.control(ask).explain(self.group)
             except (LabError, SundogError):
                 return False
-            return bool(told["seen_by"]) and any(one["node"] == node and one["verdict"] in ("fits", "chosen")
-                                                 for one in told["candidates"])
+            return bool(told["seen_by"]) and any(
+                one["node"] == node and one["verdict"] in ("fits", "chosen") for one in told["candidates"]
+            )
+
         self.until(f"the leader would give the group to {node}", fits, within_s)
 
     def take_over(self, dead: str, by: str) -> None:
@@ -119,11 +151,12 @@ class Site:
         self.until(f"the group is online on {by}", lambda: self.owner(by) == by)
         self.lab.boot(dead)
         self.lab.wait_booted(dead, 60)
-        self.until("the dead host is back", lambda: self.status(by)["nodes"][dead]["state"] == "up"
-                   and self.owner(dead) == by)
+        self.until(
+            "the dead host is back", lambda: self.status(by)["nodes"][dead]["state"] == "up" and self.owner(dead) == by
+        )
 
     def control(self, node: str) -> Control:
-        self.lab.argv(node, [])             # neither off nor frozen
+        self.lab.argv(node, [])  # neither off nor frozen
         return Control(f"/proc/{self.lab.pid(node)}/root/run/sundog/control", 20)
 
     def status(self, node: str) -> dict[str, Any]:
@@ -150,8 +183,13 @@ class Site:
 
     def told(self, node: str) -> str:
         """What a node has to say of itself, when something has not come about."""
-        lines = (f"tail -20 $(svcs -L {COORDINATOR})", "sundog log --local -n 30", "sundog status --json",
-                 f"sundog explain {self.group}", "svcs -x")
+        lines = (
+            f"tail -20 $(svcs -L {COORDINATOR})",
+            "sundog log --local -n 30",
+            "sundog status --json",
+            f"sundog explain {self.group}",
+            "svcs -x",
+        )
         return f"---- {node}\n" + "\n".join(self.sh(node, line, check=False) for line in lines)
 
     def until(self, what: str, claim: Callable[[], Any], within_s: float = 30.0) -> Any:

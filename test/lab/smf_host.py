@@ -1,4 +1,5 @@
 """A svc.startd alone in a pid namespace, with its files in a folder of the test and its contracts in its own cgroup."""
+
 import os
 import signal
 import subprocess
@@ -21,8 +22,16 @@ Startd(Paths(repository=home + "/etc/repository", door=home + "/run/door", contr
              syslog=home + "/log/none")).serve()
 """
 LIBRARY = Path(client.__file__).parents[2]
-ORDER = ("restarter", "dependency", "dependent", "method_context", "exec_method", "property_group", "instance",
-         "template")
+ORDER = (
+    "restarter",
+    "dependency",
+    "dependent",
+    "method_context",
+    "exec_method",
+    "property_group",
+    "instance",
+    "template",
+)
 DOCTYPE = "<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>"
 
 
@@ -53,8 +62,19 @@ class Host:
         """Start svc.startd as pid 1 of a new pid namespace; returns when it answers."""
         if os.path.exists(self.door):
             os.unlink(self.door)
-        command = ["unshare", "-pf", "--kill-child", "--mount-proc", sys.executable, "-I", "-c", RUN, str(LIBRARY),
-                   str(self.home), str(self.contracts)]
+        command = [
+            "unshare",
+            "-pf",
+            "--kill-child",
+            "--mount-proc",
+            sys.executable,
+            "-I",
+            "-c",
+            RUN,
+            str(LIBRARY),
+            str(self.home),
+            str(self.contracts),
+        ]
         with open(self.home / "console", "ab") as console:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=console, stderr=console)
         self.until(lambda: client.call("svcs", ["-a"], door=self.door) is not None, "svc.startd to answer")
@@ -80,7 +100,7 @@ class Host:
     def run(self, command: str, *args: str, text: str = "") -> Said:
         answer = client.call(command, list(args), text, self.door)
         assert answer is not None, (self.home / "console").read_text()
-        pick: Callable[[str], str] = lambda key: "".join(t for k, t in answer if k == key)      # noqa: E731
+        pick: Callable[[str], str] = lambda key: "".join(t for k, t in answer if k == key)  # noqa: E731
         return Said(int(pick("exit")), pick("out"), pick("err"))
 
     def do(self, command: str, *args: str, text: str = "") -> str:
@@ -96,7 +116,8 @@ class Host:
         (self.home / "manifest" / f"{name}.xml").write_text(
             f"{DOCTYPE}<service_bundle type='manifest' name='t'>"
             f"<service name='site/{name}' type='service' version='1'>"
-            f"<create_default_instance enabled='{enabled}'/>{body}</service></service_bundle>")
+            f"<create_default_instance enabled='{enabled}'/>{body}</service></service_bundle>"
+        )
 
     # --- looking
 
@@ -120,7 +141,7 @@ class Host:
         try:
             return [int(p) for p in (self.contracts / contract / "cgroup.procs").read_text().split()]
         except FileNotFoundError:
-            return []       # empty, and gone already
+            return []  # empty, and gone already
 
     def kill(self, name: str, number: int = signal.SIGKILL) -> None:
         for pid in self.members(name):
@@ -132,30 +153,39 @@ class Host:
     def children(self) -> list[tuple[str, str]]:
         """(name, state letter) of svc.startd's own children."""
         init = subprocess.run(["pgrep", "-P", str(self.process.pid)], capture_output=True, text=True, check=True).stdout
-        listed = subprocess.run(["ps", "--ppid", init.strip(), "-o", "comm=,state="], capture_output=True, text=True,
-                                check=False).stdout
+        listed = subprocess.run(
+            ["ps", "--ppid", init.strip(), "-o", "comm=,state="], capture_output=True, text=True, check=False
+        ).stdout
         return [(line.split()[0], line.split()[-1]) for line in listed.splitlines()]
 
 
 def method(name: str, command: str, timeout_s: int = 10, inside: str = "") -> str:
     command = command.replace("&", "&amp;").replace("'", "&apos;").replace("<", "&lt;")
-    return (f"<exec_method type='method' name='{name}' exec='{command}' timeout_seconds='{timeout_s}'>{inside}"
-            "</exec_method>")
+    return (
+        f"<exec_method type='method' name='{name}' exec='{command}' timeout_seconds='{timeout_s}'>{inside}"
+        "</exec_method>"
+    )
 
 
 def duration(kind: str) -> str:
-    return ("<property_group name='startd' type='framework'>"
-            f"<propval name='duration' type='astring' value='{kind}'/></property_group>")
+    return (
+        "<property_group name='startd' type='framework'>"
+        f"<propval name='duration' type='astring' value='{kind}'/></property_group>"
+    )
 
 
 def sundog(name: str, value: str) -> str:
-    return ("<property_group name='sundog' type='application'>"
-            f"<propval name='{name}' type='astring' value='{value}'/></property_group>")
+    return (
+        "<property_group name='sundog' type='application'>"
+        f"<propval name='{name}' type='astring' value='{value}'/></property_group>"
+    )
 
 
 def needs(name: str, restart_on: str = "restart") -> str:
-    return (f"<dependency name='{name}' grouping='require_all' restart_on='{restart_on}' type='service'>"
-            f"<service_fmri value='svc:/site/{name}'/></dependency>")
+    return (
+        f"<dependency name='{name}' grouping='require_all' restart_on='{restart_on}' type='service'>"
+        f"<service_fmri value='svc:/site/{name}'/></dependency>"
+    )
 
 
 DAEMON = method("start", "sleep 1000 &") + method("stop", ":kill")

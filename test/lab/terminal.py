@@ -1,4 +1,5 @@
 """Commands typed at a terminal of a lab host, for the tests that follow a page of the manual."""
+
 import os
 import pty
 import re
@@ -31,18 +32,19 @@ class Terminal:
         self.answered = 0
         self.end, inner = pty.openpty()
         self.process: "subprocess.Popen[bytes]" = lab.popen(
-            step.host, ["/bin/sh", "-c", step.command], stdin=inner, stdout=inner, stderr=inner)
+            step.host, ["/bin/sh", "-c", step.command], stdin=inner, stdout=inner, stderr=inner
+        )
         os.close(inner)
 
     def run(self, within_s: float = WITHIN_S) -> "Terminal":
         """Until it has ended, or waits for another host."""
         until = time.monotonic() + within_s
-        while WAITS not in self.text[self.answered:]:
+        while WAITS not in self.text[self.answered :]:
             assert time.monotonic() < until, self.text
             if select.select([self.end], [], [], 0.2)[0]:
                 try:
                     self.text += os.read(self.end, 65536).decode()
-                except OSError:                         # EIO: nobody has the terminal open any more
+                except OSError:  # EIO: nobody has the terminal open any more
                     break
             self.answer()
         else:
@@ -53,10 +55,10 @@ class Terminal:
         return self
 
     def answer(self) -> None:
-        question = self.text[self.answered:].replace("\r", "").rpartition("\n")[2]
+        question = self.text[self.answered :].replace("\r", "").rpartition("\n")[2]
         if question.endswith(": "):
             line = next((one for one in self.step.shown.splitlines() if one.startswith(question)), None)
             assert line is not None, f"the page does not answer {question!r}"
-            typed = self.code if question == "Code: " else line[len(question):]
+            typed = self.code if question == "Code: " else line[len(question) :]
             self.answered = len(self.text)
             os.write(self.end, typed.encode() + b"\n")

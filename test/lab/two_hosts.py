@@ -1,4 +1,5 @@
 """A lab of two hosts with two networks and three shared disks, under a name of its own, and how to look at it."""
+
 import os
 import time
 from typing import Any, Callable

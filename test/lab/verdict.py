@@ -6,6 +6,7 @@
 The sources are the coordinator of each live node, `sundog status --json` and `sundog health` there, and the API and
 /metrics of a real console that runs in the test's process.
 """
+
 import json
 import time
 from contextlib import contextmanager
@@ -23,18 +24,23 @@ EXIT_STATUSES = {"ok": 0, "degraded": 1, "stopped": 1, "critical": 2}
 
 class Verdict(NamedTuple):
     """Each problem is (code, name of the subject, node or "")."""
+
     health: Optional[str]
     problems: frozenset[tuple[str, str, str]]
 
     @classmethod
     def of_status(cls, status):
-        return cls(status.get("health"), frozenset(
-            (one["code"], one["subject"]["name"] or "", one["node"] or "") for one in status.get("problems", ())))
+        return cls(
+            status.get("health"),
+            frozenset(
+                (one["code"], one["subject"]["name"] or "", one["node"] or "") for one in status.get("problems", ())
+            ),
+        )
 
     def has(self, wanted):
         """`wanted` is a code, (code, subject) or (code, subject, node)."""
         start = (wanted,) if isinstance(wanted, str) else tuple(wanted)
-        return any(problem[:len(start)] == start for problem in self.problems)
+        return any(problem[: len(start)] == start for problem in self.problems)
 
 
 class NodeSocket(Local):
@@ -69,6 +75,7 @@ class Observer:
 
         `nodes`: those to ask, by default all that are on. `commands=False` saves two processes on each node.
         """
+
         def is_expected(verdict):
             return verdict.health == health and all(map(verdict.has, has)) and not any(map(verdict.has, lacks))
 
@@ -85,16 +92,19 @@ class Observer:
             assert time.monotonic() < deadline, (
                 f"expected {health} with {list(has)} and without {list(lacks)}\n"
                 + "".join(f"{source}: {one.health} {sorted(one.problems)}\n" for source, one in seen.items())
-                + "\n".join(map(self.site.told, self.site.nodes)))
+                + "\n".join(map(self.site.told, self.site.nodes))
+            )
             time.sleep(self.site.asks_each_s)
 
     def metric(self, name, **labels):
         """The values in the last scrape of the series `sundog_NAME` that have these labels."""
-        return [one.value for one in self.samples
-                if one.name == f"sundog_{name}" and labels.items() <= one.labels.items()]
+        return [
+            one.value for one in self.samples if one.name == f"sundog_{name}" and labels.items() <= one.labels.items()
+        ]
 
     def until_metric(self, name, expected, **labels):
         """Scrape again until `metric` gives `expected`: on a busy machine a scrape may lack a part."""
+
         def is_so():
             if self.metric(name, **labels) != expected:
                 self._from_metrics()
@@ -111,7 +121,7 @@ class Observer:
             yield f"the commands on {node}", self._from_commands(node)
 
     def _from_api(self):
-        cluster, = self.client.get("/api/v1/clusters").json["clusters"]
+        (cluster,) = self.client.get("/api/v1/clusters").json["clusters"]
         return Verdict.of_status(cluster["status"] or {})._replace(health=cluster["health"])
 
     def _from_metrics(self):

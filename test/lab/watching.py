@@ -3,6 +3,7 @@
 The labs of the tests and of test/bench/watch.py are made here. A pool or an address is there because users need it, so
 what counts is whether the client is answered, and by whom.
 """
+
 import json
 import shutil
 import socket
@@ -42,21 +43,37 @@ def groups(net: int) -> dict[str, Mapping[str, str]]:
     """Group -> resource -> what the configuration says of it."""
     address = {name: f"type: floating-ip, address: 10.{net}.0.{last}/24" for name, (last, _) in PORTS.items()}
     return {
-        "shop": {"data": "type: zpool, pool: shop", "zone": "type: zone, zone: web1, config: web1.cfg, needs: [data]",
-                 "ip": f"{address['shop']}, zone: web1, needs: [zone]"},
-        "files": {"data": "type: zpool, pool: files",
-                  "server": f"type: exec, start: {FILES} 7000 {ORDERS} &, needs: [data]",
-                  "ip": f"{address['files']}, needs: [data]"},
-        "db": {"server": f"type: exec, start: {FILES} 7001 /var/tmp/orders &, probe: /opt/shop/ask 7001",
-               "ip": address["db"]},
+        "shop": {
+            "data": "type: zpool, pool: shop",
+            "zone": "type: zone, zone: web1, config: web1.cfg, needs: [data]",
+            "ip": f"{address['shop']}, zone: web1, needs: [zone]",
+        },
+        "files": {
+            "data": "type: zpool, pool: files",
+            "server": f"type: exec, start: {FILES} 7000 {ORDERS} &, needs: [data]",
+            "ip": f"{address['files']}, needs: [data]",
+        },
+        "db": {
+            "server": f"type: exec, start: {FILES} 7001 /var/tmp/orders &, probe: /opt/shop/ask 7001",
+            "ip": address["db"],
+        },
         "twin": {"ip": address["twin"]},
     }
 
 
-def lay_out(folder: Path, name: str, net: int, wanted: Mapping[str, Mapping[str, str]], watch: str = "",
-            disks: Optional[Mapping[str, Any]] = None, files: Optional[Mapping[str, str]] = None,
-            order: Mapping[str, str] = {}, more: Sequence[str] = (),
-            monitors: Mapping[str, Mapping[str, str]] = {}, timeout_s: int = 3) -> Path:
+def lay_out(
+    folder: Path,
+    name: str,
+    net: int,
+    wanted: Mapping[str, Mapping[str, str]],
+    watch: str = "",
+    disks: Optional[Mapping[str, Any]] = None,
+    files: Optional[Mapping[str, str]] = None,
+    order: Mapping[str, str] = {},
+    more: Sequence[str] = (),
+    monitors: Mapping[str, Mapping[str, str]] = {},
+    timeout_s: int = 3,
+) -> Path:
     """The files of such a lab on 10.NET and 192.168.NET; its lab file.
 
     `watch`: of every resource; empty: as preset. `order`: the nodes of groups that are not to be on n1 first.
@@ -65,13 +82,26 @@ def lay_out(folder: Path, name: str, net: int, wanted: Mapping[str, Mapping[str,
     public = f"10.{net}.0"
     private = f"192.168.{net}"
     often = f", watch: {watch}" if watch else ""
-    lines = ["cluster: site", "key_file: /etc/sundog/key", f"timing: {{timeout: {timeout_s}s}}", "nodes:",
-             *(f"  n{n}: {{addresses: [{public}.{n}, {private}.{n}]}}" for n in (1, 2)), "links:",
-             f"  private: {{type: lan, network: {private}.0/24}}", f"  public: {{type: lan, network: {public}.0/24}}",
-             "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}", *more, "groups:"]
+    lines = [
+        "cluster: site",
+        "key_file: /etc/sundog/key",
+        f"timing: {{timeout: {timeout_s}s}}",
+        "nodes:",
+        *(f"  n{n}: {{addresses: [{public}.{n}, {private}.{n}]}}" for n in (1, 2)),
+        "links:",
+        f"  private: {{type: lan, network: {private}.0/24}}",
+        f"  public: {{type: lan, network: {public}.0/24}}",
+        "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}",
+        *more,
+        "groups:",
+    ]
     for group, resources in wanted.items():
-        lines += [f"  {group}:", f"    nodes: {order.get(group, '[n1, n2]')}", "    resources:",
-                  *(f"      {one}: {{{what}{'' if 'watch:' in what else often}}}" for one, what in resources.items())]
+        lines += [
+            f"  {group}:",
+            f"    nodes: {order.get(group, '[n1, n2]')}",
+            "    resources:",
+            *(f"      {one}: {{{what}{'' if 'watch:' in what else often}}}" for one, what in resources.items()),
+        ]
         asked = monitors.get(group, {})
         lines += ["    monitors:"] * bool(asked) + [f"      {one}: {{{what}}}" for one, what in asked.items()]
     (folder / "cluster.yaml").write_text("\n".join([*lines, ""]))
@@ -81,15 +111,27 @@ def lay_out(folder: Path, name: str, net: int, wanted: Mapping[str, Mapping[str,
     for file, text in {"web1.cfg": ZONE, "ask": ASK}.items():
         (folder / file).write_text(text)
     lab: dict[str, Any] = {
-        "lab": name, "networks": {"public": {"subnet": f"{public}.0/24"}, "private": {"subnet": f"{private}.0/24"}},
-        "disks": {"c0t1d0s0": {"size": "128M"}, "c0t2d0s0": {"size": "64M", "faults": True},
-                  "c0t5d0s6": {"size": "8M"}, **(disks or {})},
-        "nodes": {f"n{n}": {"addresses": {"public": f"{public}.{n}/24", "private": f"{private}.{n}/24"}}
-                  for n in (1, 2)},
+        "lab": name,
+        "networks": {"public": {"subnet": f"{public}.0/24"}, "private": {"subnet": f"{private}.0/24"}},
+        "disks": {
+            "c0t1d0s0": {"size": "128M"},
+            "c0t2d0s0": {"size": "64M", "faults": True},
+            "c0t5d0s6": {"size": "8M"},
+            **(disks or {}),
+        },
+        "nodes": {
+            f"n{n}": {"addresses": {"public": f"{public}.{n}/24", "private": f"{private}.{n}/24"}} for n in (1, 2)
+        },
         "clients": {"client": {"addresses": {"public": f"{public}.200/24"}}},
-        "files": {"/etc/sundog/cluster.yaml": "cluster.yaml", "/etc/sundog/key": {"from": "key", "mode": "0600"},
-                  "/etc/sundog/web1.cfg": "web1.cfg", "/opt/shop/shop.xml": "shop.xml",
-                  FILES: {"from": "store.py", "mode": "0755"}, "/opt/shop/ask": {"from": "ask", "mode": "0755"}}}
+        "files": {
+            "/etc/sundog/cluster.yaml": "cluster.yaml",
+            "/etc/sundog/key": {"from": "key", "mode": "0600"},
+            "/etc/sundog/web1.cfg": "web1.cfg",
+            "/opt/shop/shop.xml": "shop.xml",
+            FILES: {"from": "store.py", "mode": "0755"},
+            "/opt/shop/ask": {"from": "ask", "mode": "0755"},
+        },
+    }
     for number, (place, text) in enumerate((files or {}).items()):
         (folder / f"file{number}").write_text(text)
         lab["files"][place] = f"file{number}"
@@ -110,18 +152,22 @@ class Watched(Site):
             self.sh("n1", f"zpool create -f -o cachefile=none {pool} {disk}")
         if zone:
             root = "/shop/web1/root"
-            self.sh("n1", f"zonecfg -z {zone} -f /etc/sundog/web1.cfg && zoneadm -z {zone} install && "
-                    f"mkdir -p {root}/opt/shop {root}/var/svc/manifest/site && cp {FILES} {root}/opt/shop/ && "
-                    f"cp /opt/shop/shop.xml {root}/var/svc/manifest/site/ && zoneadm -z {zone} detach && "
-                    f"zonecfg -z {zone} delete -F")
+            self.sh(
+                "n1",
+                f"zonecfg -z {zone} -f /etc/sundog/web1.cfg && zoneadm -z {zone} install && "
+                f"mkdir -p {root}/opt/shop {root}/var/svc/manifest/site && cp {FILES} {root}/opt/shop/ && "
+                f"cp /opt/shop/shop.xml {root}/var/svc/manifest/site/ && zoneadm -z {zone} detach && "
+                f"zonecfg -z {zone} delete -F",
+            )
         for pool in pools:
             self.sh("n1", f"zpool export {pool}")
 
     def begin(self, groups: Iterable[str]) -> None:
         """Start the cluster, and wait until these are online."""
         self.start()
-        self.until("all groups are online", lambda: all(
-            self.entry(group).get("state") == "online" for group in groups), 60)
+        self.until(
+            "all groups are online", lambda: all(self.entry(group).get("state") == "online" for group in groups), 60
+        )
 
     # ---- what users see
 
@@ -164,8 +210,15 @@ class Watched(Site):
 
     def serves(self, group: str, node: str, within_s: float) -> None:
         """Wait until the client is answered, and the group is online there."""
-        self.until(f"{group} answers on {node}", lambda: self.asked(group) in (node, "web1")
-                   and (now := self.entry(group, node)).get("owner") == node and now["state"] == "online", within_s)
+        self.until(
+            f"{group} answers on {node}",
+            lambda: (
+                self.asked(group) in (node, "web1")
+                and (now := self.entry(group, node)).get("owner") == node
+                and now["state"] == "online"
+            ),
+            within_s,
+        )
 
     # ---- what an operator sees and does
 
@@ -179,8 +232,11 @@ class Watched(Site):
 
     def verdict(self, group: str, node: str, *words: str) -> str:
         """Wait until `sundog explain` has these words of that host, which looks every 30 s; the line."""
-        self.until(f"explain {group} says of {node}: {words}", lambda: all(
-            word in self._verdict(group, node) for word in words), 60)
+        self.until(
+            f"explain {group} says of {node}: {words}",
+            lambda: all(word in self._verdict(group, node) for word in words),
+            60,
+        )
         rows = self.sh("n1", f"sundog explain {group}", check=False).splitlines()
         found = next(row for row in rows if row.startswith(f"{node} "))
         assert all(word in found for word in words), rows
@@ -212,8 +268,9 @@ class Watched(Site):
 
     def places(self, group: str) -> tuple[str, str]:
         """Where the group is online, and the other host."""
-        owner = self.until(f"{group} is online", lambda: (now := self.entry(group)).get("state") == "online"
-                           and now["owner"])
+        owner = self.until(
+            f"{group} is online", lambda: (now := self.entry(group)).get("state") == "online" and now["owner"]
+        )
         return owner, next(node for node in self.nodes if node != owner)
 
     def whole(self) -> None:
@@ -226,8 +283,11 @@ class Watched(Site):
             if node not in self.lab.init_pids():
                 self.lab.boot(node)
             self.lab.wait_booted(node, 60)
-        self.until("both hosts are in the cluster", lambda: all(
-            self.status(node).get("lease_s") is not None for node in self.nodes), 60)
+        self.until(
+            "both hosts are in the cluster",
+            lambda: all(self.status(node).get("lease_s") is not None for node in self.nodes),
+            60,
+        )
         for group, entry in self.status("n1")["groups"].items():
             if entry["failures"]:
                 self.sh("n1", f"sundog group clear {group}")
@@ -253,5 +313,10 @@ class Watched(Site):
         if any(entry.get("failures") for entry in entries):
             self.sh("n1", f"sundog group clear {group}")
             return False
-        return all(entry and entry["state"] == entry["wanted"] and entry["epoch"] == entries[0]["epoch"]
-                   and all(row["state"] != "bad" for row in entry.get("watch", {}).values()) for entry in entries)
+        return all(
+            entry
+            and entry["state"] == entry["wanted"]
+            and entry["epoch"] == entries[0]["epoch"]
+            and all(row["state"] != "bad" for row in entry.get("watch", {}).values())
+            for entry in entries
+        )

@@ -1,4 +1,5 @@
 """Two hosts and a witness on a site of its own: a client of the lab that both reach over a third network."""
+
 import json
 import os
 import shutil
@@ -36,15 +37,27 @@ class WitnessProcess:
         self.folder = folder
         self.store = folder / "witness"
         self.file = folder / "witness.yaml"
-        self.file.write_text(f"listen: {address}:3122\ndirectory: {self.store}\nclusters:\n"
-                             f"  site: {{key_file: {folder}/key}}\n")
+        self.file.write_text(
+            f"listen: {address}:3122\ndirectory: {self.store}\nclusters:\n  site: {{key_file: {folder}/key}}\n"
+        )
         os.chmod(folder / "key", 0o600)
         self.process: Optional["subprocess.Popen[bytes]"] = None
 
     def start(self) -> None:
-        self.process = self.lab.popen("third", [
-            "/usr/bin/env", f"PYTHONPATH={LIB}", sys.executable, "-m", "sundog.daemon.start", "--witness", "--config",
-            str(self.file)], stderr=subprocess.PIPE)
+        self.process = self.lab.popen(
+            "third",
+            [
+                "/usr/bin/env",
+                f"PYTHONPATH={LIB}",
+                sys.executable,
+                "-m",
+                "sundog.daemon.start",
+                "--witness",
+                "--config",
+                str(self.file),
+            ],
+            stderr=subprocess.PIPE,
+        )
         assert self.process is not None and self.process.stderr is not None
         line = self.process.stderr.readline().decode()
         assert "witness of site" in line, line

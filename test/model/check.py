@@ -7,6 +7,7 @@ that is not so; the shortest story of an unexpected failure is printed. --deep e
 some GB of memory). --record notes what was found in explored.txt, by which the tests know a model that has not changed
 since it was explored.
 """
+
 import argparse
 import hashlib
 import re
@@ -113,8 +114,7 @@ def recorded(defines: dict[str, int], without: Optional[str] = None) -> Optional
     return next((row[1] == "fails" for row in rows if row[0] == digest(defines, without)), None)
 
 
-def explore(defines: dict[str, int], without: Optional[str] = None, within_s: float = 1800,
-            brief: bool = False) -> Run:
+def explore(defines: dict[str, int], without: Optional[str] = None, within_s: float = 1800, brief: bool = False) -> Run:
     """Explore one instance. Raises RuntimeError when it could not be explored to its end.
 
     `brief`: it has so few states that optimising, and a large table for them, would take longer than exploring.
@@ -123,7 +123,7 @@ def explore(defines: dict[str, int], without: Optional[str] = None, within_s: fl
     model = model_of(defines)
     with tempfile.TemporaryDirectory() as place:
         began = time.monotonic()
-        shutil.copy(model, place)       # spin looks for a trail beside the model
+        shutil.copy(model, place)  # spin looks for a trail beside the model
         _run(place, [*SPIN, *words, model.name])
         _run(place, [*COMPILE, "-O0"] if brief else COMPILE)
         said = _run(place, [*EXPLORE, "-w20"] if brief else EXPLORE, within_s)
@@ -136,8 +136,9 @@ def explore(defines: dict[str, int], without: Optional[str] = None, within_s: fl
 
 
 def _run(place: str, argv: list[str], within_s: float = 600) -> str:
-    done = subprocess.run(argv, cwd=place, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          timeout=within_s, check=False)
+    done = subprocess.run(
+        argv, cwd=place, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=within_s, check=False
+    )
     if done.returncode != 0 and argv[0] != "./pan":
         raise RuntimeError(f"{' '.join(argv)}: {done.stdout}")
     return done.stdout
@@ -148,8 +149,9 @@ def whole(defines: dict[str, int]) -> tuple[bool, str]:
     what = " ".join(f"{name}={value}" for name, value in defines.items())
     FOUND.append(f"{digest(defines)} {'fails' if run.failed else 'holds'} {run.states} {what}")
     verdict = "an assertion FAILS" if run.failed else "holds"
-    return not run.failed, f"all guards, {what}: {verdict}; {run.states} states, {run.took_s:.0f} s" \
-        + (f"\n{run.story}" if run.failed else "")
+    return not run.failed, f"all guards, {what}: {verdict}; {run.states} states, {run.took_s:.0f} s" + (
+        f"\n{run.story}" if run.failed else ""
+    )
 
 
 def missed(guard: str) -> tuple[bool, str]:
@@ -176,7 +178,7 @@ def main() -> int:
         for answers in (pool.map(whole, instances), pool.map(missed, arguments.guards or GUARDS)):
             for good, text in answers:
                 right = right and good
-                print(text, flush=True)     # noqa: T201
+                print(text, flush=True)  # noqa: T201
     if arguments.record:
         old = EXPLORED.read_text().splitlines() if EXPLORED.exists() and arguments.guards else []
         EXPLORED.write_text("".join(f"{line}\n" for line in sorted({*old, *FOUND}, key=lambda line: line.split()[2:])))

@@ -3,6 +3,7 @@
 A holder accepts a value when the writer's block stands there under (ballot, version) and no block there has begun a
 higher ballot (Gafni & Lamport, 2003: phase 2). A value accepted by a majority of holders is chosen, for ever.
 """
+
 from typing import Callable, Iterable, Mapping, Optional
 
 from sundog.core.ledger.frames import Ballot, Block
@@ -21,19 +22,24 @@ class Ballots:
     `binds` is told whose ballot it is when another holder first accepts it: that one waits for its writer from then on.
     """
 
-    def __init__(self, holders: Iterable[str], chosen: Callable[[Ledger, Ledger], None],
-                 alive: Callable[[str, str], bool] = lambda holder, life: True,
-                 binds: Callable[[str], None] = lambda writer: None, first: Optional[Ledger] = None) -> None:
+    def __init__(
+        self,
+        holders: Iterable[str],
+        chosen: Callable[[Ledger, Ledger], None],
+        alive: Callable[[str, str], bool] = lambda holder, life: True,
+        binds: Callable[[str], None] = lambda writer: None,
+        first: Optional[Ledger] = None,
+    ) -> None:
         self.holders = frozenset(holders)
         self.alive = alive
         self._binds = binds
-        self.latest = first or Ledger()                                 # `first`: of a forced quorum
+        self.latest = first or Ledger()  # `first`: of a forced quorum
         self.by_version: dict[int, Ledger] = {self.latest.version: self.latest}
         self._chosen = chosen
-        self._ballots: set[Ballot] = set()                              # that another than the writer accepted
+        self._ballots: set[Ballot] = set()  # that another than the writer accepted
         self._accepted: dict[tuple[Ballot, int], set[tuple[str, str]]] = {}
         self._values: dict[tuple[Ballot, int], Ledger] = {}
-        self._undecided: dict[tuple[Ballot, int], Ledger] = {}          # of these, those beyond `latest`
+        self._undecided: dict[tuple[Ballot, int], Ledger] = {}  # of these, those beyond `latest`
 
     def supersede(self) -> None:
         """Quorum was forced: this chain must still not fork, but what it chooses means nothing any more."""
@@ -82,8 +88,12 @@ class Ballots:
 
     def spared(self, holder: str) -> bool:
         """Could this holder lose what it keeps, and a majority of every set that may be in force still remember?"""
-        return all(value.voters and 2 * len(self._intact(voters) - {holder}) > len(voters) for value in self.open()
-                   for voters in (value.voters, value.next_voters) if voters or voters is value.voters)
+        return all(
+            value.voters and 2 * len(self._intact(voters) - {holder}) > len(voters)
+            for value in self.open()
+            for voters in (value.voters, value.next_voters)
+            if voters or voters is value.voters
+        )
 
     def open(self) -> list[Ledger]:
         """The newest ledger, and what some holder has accepted that may yet be chosen after it."""

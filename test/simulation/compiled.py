@@ -4,6 +4,7 @@ usage: python test/simulation/compiled.py FOLDER, ten minutes later FOLDER/run -
 Needs gcc and the headers of this Python (Debian: python3-dev). It compiles twice: first to count which way the code
 takes how often, then by that. Every step is the same, and so is the fingerprint of a run; exit status 1: it is not.
 """
+
 import argparse
 import ast
 import os
@@ -16,10 +17,29 @@ from pathlib import Path
 TOP = Path(__file__).resolve().parents[2]
 _SEEDS = "0:1"
 #: What a step goes through. The rest stays as it is; mypyc cannot compile all of it.
-_HOT = ("sundog/config/model", "sundog/core/*", "sundog/core/*/*", *(f"simulation/{name}" for name in (
-    "timeline", "world", "invariants", "ballots", "layout", "cures")), *(f"simulation/hardware/{name}" for name in (
-    "wire", "machine", "host", "storage", "smf", "instance", "health", "pings", "memory", "devices", "looking",
-    "ills")))
+_HOT = (
+    "sundog/config/model",
+    "sundog/core/*",
+    "sundog/core/*/*",
+    *(f"simulation/{name}" for name in ("timeline", "world", "invariants", "ballots", "layout", "cures")),
+    *(
+        f"simulation/hardware/{name}"
+        for name in (
+            "wire",
+            "machine",
+            "host",
+            "storage",
+            "smf",
+            "instance",
+            "health",
+            "pings",
+            "memory",
+            "devices",
+            "looking",
+            "ills",
+        )
+    ),
+)
 _HEAD = """
 from typing import Any, ClassVar, Dict, Final, Optional
 from dataclasses import make_dataclass
@@ -75,9 +95,12 @@ class _Plain(ast.NodeTransformer):
     def visit_Compare(self, node: ast.Compare) -> ast.AST:
         """mypyc fails at `one in (*some, other)`."""
         self.generic_visit(node)
-        node.comparators = [ast.parse(f"tuple([{ast.unparse(one)[1:-1]}])", mode="eval").body
-                            if isinstance(one, ast.Tuple) and any(isinstance(part, ast.Starred) for part in one.elts)
-                            else one for one in node.comparators]
+        node.comparators = [
+            ast.parse(f"tuple([{ast.unparse(one)[1:-1]}])", mode="eval").body
+            if isinstance(one, ast.Tuple) and any(isinstance(part, ast.Starred) for part in one.elts)
+            else one
+            for one in node.comparators
+        ]
         return node
 
 
@@ -88,22 +111,33 @@ def _write_out(node: ast.ClassDef) -> None:
     if not any(one.startswith("dataclass") or one == "NamedTuple" for one in kinds):
         return
     fields = [one for one in node.body if isinstance(one, ast.AnnAssign) and "ClassVar" not in ast.unparse(one)]
-    lazy = [one for one in node.body if isinstance(one, ast.FunctionDef)
-            and any(ast.unparse(by) == "cached_property" for by in one.decorator_list)]
-    lines = ["__dataclass_fields__: ClassVar[Any] = "
-             f"make_dataclass('_', [{', '.join(map(_shown, fields))}]).__dataclass_fields__",
-             f"def __init__(self, {', '.join(map(_argument, fields))}) -> None:",
-             *(f"    {_kept(one)}" for one in fields), "    self._made: Dict[str, Any] = {}" if lazy else "    pass"]
+    lazy = [
+        one
+        for one in node.body
+        if isinstance(one, ast.FunctionDef) and any(ast.unparse(by) == "cached_property" for by in one.decorator_list)
+    ]
+    lines = [
+        "__dataclass_fields__: ClassVar[Any] = "
+        f"make_dataclass('_', [{', '.join(map(_shown, fields))}]).__dataclass_fields__",
+        f"def __init__(self, {', '.join(map(_argument, fields))}) -> None:",
+        *(f"    {_kept(one)}" for one in fields),
+        "    self._made: Dict[str, Any] = {}" if lazy else "    pass",
+    ]
     for one in lazy:
-        lines += ["@property", f"def {one.name}(self) -> {ast.unparse(one.returns)}:",
-                  f"    if '{one.name}' not in self._made: self._made['{one.name}'] = self._make_{one.name}()",
-                  f"    return self._made['{one.name}']"]
+        lines += [
+            "@property",
+            f"def {one.name}(self) -> {ast.unparse(one.returns)}:",
+            f"    if '{one.name}' not in self._made: self._made['{one.name}'] = self._make_{one.name}()",
+            f"    return self._made['{one.name}']",
+        ]
         one.name = f"_make_{one.name}"
         one.decorator_list = []
     names = [ast.unparse(one.target) for one in fields if _given(one).get("compare") != "False"]
     same = [f"(self.{name} is other.{name} or self.{name} == other.{name})" for name in names]
-    lines += ["def __eq__(self, other: object) -> bool:",
-              f"    return isinstance(other, {node.name}) and {' and '.join(same) or 'True'}"]
+    lines += [
+        "def __eq__(self, other: object) -> bool:",
+        f"    return isinstance(other, {node.name}) and {' and '.join(same) or 'True'}",
+    ]
     if "dataclass" not in kinds:
         lines += ["def __hash__(self) -> int:", f"    return hash(({''.join(f'self.{name}, ' for name in names)}))"]
     node.decorator_list = []
@@ -171,6 +205,7 @@ def main() -> None:
         # Floating point as Python has it: nothing is added and multiplied in one.
         env = {**os.environ, "PYTHONPATH": str(folder), "CFLAGS": f"-march=native -ffp-contract=off {flags}"}
         subprocess.run([sys.executable, "-c", code], cwd=folder, env=env, check=True)
+
     counts = folder / "counts"
     python(_BUILD.format(files=files), f"-fprofile-generate={counts}")
     python(_TRAIN)

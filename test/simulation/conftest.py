@@ -1,4 +1,5 @@
 """What worlds may have in common."""
+
 import pytest
 
 from sundog.core.ledger import formats

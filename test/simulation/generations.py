@@ -6,6 +6,7 @@ F2  a generation begins with what the best informed survivor knew, and keeps wha
 A node that no frame of the later generation has reached cannot know of it. Nothing protects from that, so in a storm
 the operator switches such a host off before it acts (`watched`), as docs/disaster-recovery.md demands.
 """
+
 from typing import TYPE_CHECKING, Optional, Sequence
 
 from simulation.ballots import Ballots
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.invariants import Invariants
 
-_EPOCH_S = 1_800_000_000                # the time of day at which a world begins
+_EPOCH_S = 1_800_000_000  # the time of day at which a world begins
 
 
 class Generations:
@@ -28,7 +29,7 @@ class Generations:
         self.invariants = invariants
         self.world = invariants.world
         self.chains: dict[int, Ballots] = {0: invariants.ballots}
-        self.told: dict[str, int] = {}                  # machine -> the latest generation that a frame has shown it
+        self.told: dict[str, int] = {}  # machine -> the latest generation that a frame has shown it
         self.watched = False
 
     def of_ballot(self, ballot: Ballot) -> Ballots:
@@ -43,9 +44,13 @@ class Generations:
         """The hosts whose coordinators answer a request from there."""
         wire = self.world.wire
         nodes = self.world.known_cluster(self.world.machines[at]).nodes
-        return [machine for key, machine in self.world.machines.items()
-                if self.world.is_up(key) and machine.name in nodes
-                and any({(link, at, key), (link, key, at)}.isdisjoint(wire.cuts) for link in wire.qualities)]
+        return [
+            machine
+            for key, machine in self.world.machines.items()
+            if self.world.is_up(key)
+            and machine.name in nodes
+            and any({(link, at, key), (link, key, at)}.isdisjoint(wire.cuts) for link in wire.qualities)
+        ]
 
     def force(self, at: str) -> Optional[forcing.Objection]:
         """`sundog quorum force --yes` on that host; why it is refused, or None."""
@@ -73,17 +78,25 @@ class Generations:
         configured = {thing for group in self.world.cluster.groups.values() for thing in group.holds}
         for name, pool in self.world.pools.items():
             if f"pool {name}" not in configured:
-                pool.export()           # by the operator: no group of the survivors inherits the right to force it
+                pool.export()  # by the operator: no group of the survivors inherits the right to force it
 
     def _keeps(self, new: Ledger, known: Ledger) -> None:
         """F2. A ledger that was only accepted may be one step further, and differ by that."""
+
         def set_by_operators(ledger: Ledger) -> object:
-            return ledger.upkeep, ledger.stretches, [(ledger.groups[name].wanted, ledger.groups[name].known)
-                                                     for name in known.groups]
+            return (
+                ledger.upkeep,
+                ledger.stretches,
+                [(ledger.groups[name].wanted, ledger.groups[name].known) for name in known.groups],
+            )
+
         if new.version <= known.version and not self._skips_a_generation(new, known):
             self.invariants.fail("F2", f"the forced ledger is version {new.version}; a survivor has {known.version}")
-        if new.version == known.version + 1 and not self._skips_a_generation(new, known) \
-                and set_by_operators(new) != set_by_operators(known):
+        if (
+            new.version == known.version + 1
+            and not self._skips_a_generation(new, known)
+            and set_by_operators(new) != set_by_operators(known)
+        ):
             self.invariants.fail("F2", "the forced ledger has lost what operators had set")
 
     def _skips_a_generation(self, new: Ledger, known: Ledger) -> bool:

@@ -4,6 +4,7 @@ Run by `mutants` with a changed core on PYTHONPATH; `python -m simulation.hunt S
 scenario or test that found it last time, or the tests to begin with. Prints one line of JSON: what broke, where, and
 after how many seconds of CPU; `rule` null: nothing did.
 """
+
 import json
 import sys
 import time
@@ -17,17 +18,50 @@ from simulation import scenarios
 from simulation.invariants import Broken
 from simulation.trial import trial
 
-_PROFILES = ("mixed", "disks", "partitions", "operators", "hosts", "votes", "clocks", "fences", "pings", "calm", "ill",
-             "members")
+_PROFILES = (
+    "mixed",
+    "disks",
+    "partitions",
+    "operators",
+    "hosts",
+    "votes",
+    "clocks",
+    "fences",
+    "pings",
+    "calm",
+    "ill",
+    "members",
+)
 _STORM_S = 60.0
 _STORMS_FIRST = 10
 #: Tests of a world with the core in it; not those of the judges, and no storms.
-_TESTS = ("scenarios", "leaving", "configurations", "namesakes", "late", "stale", "returns", "life", "fencing",
-          "voters", "timeouts", "passive_holders", "links", "arbiter", "leaderless", "reservations", "elected",
-          "ordinary", "pauses", "ill", "repairs", "members")
+_TESTS = (
+    "scenarios",
+    "leaving",
+    "configurations",
+    "namesakes",
+    "late",
+    "stale",
+    "returns",
+    "life",
+    "fencing",
+    "voters",
+    "timeouts",
+    "passive_holders",
+    "links",
+    "arbiter",
+    "leaderless",
+    "reservations",
+    "elected",
+    "ordinary",
+    "pauses",
+    "ill",
+    "repairs",
+    "members",
+)
 _NOT = ("storms", "thirty_two")
 
-Found = tuple[Optional[str], str]               # rule, where
+Found = tuple[Optional[str], str]  # rule, where
 
 
 def rule_of(error: BaseException) -> str:
@@ -65,8 +99,11 @@ class Watch:
         self.found: Found = (None, "")
 
     def pytest_collection_modifyitems(self, items: list[Any]) -> None:
-        items[:] = [one for one in items if (not self.only or one.name == self.only)
-                    and not any(part in one.name for part in _NOT)]
+        items[:] = [
+            one
+            for one in items
+            if (not self.only or one.name == self.only) and not any(part in one.name for part in _NOT)
+        ]
 
     def pytest_runtest_logfinish(self) -> None:
         if time.process_time() > self.cpu_s:
@@ -82,8 +119,18 @@ def tests(cpu_s: float, only: str = "", of: Sequence[str] = _TESTS) -> Found:
     here = Path(__file__).parent
     watch = Watch(cpu_s, only)
     quiet = ["-p", "no:cacheprovider", "-p", "no:terminal"]
-    pytest.main(["-x", *quiet, "-c", "/dev/null", f"--rootdir={here}", "--import-mode=importlib",
-                 *(str(next(here.glob(f"*/test_{name}.py"))) for name in of)], plugins=[watch])
+    pytest.main(
+        [
+            "-x",
+            *quiet,
+            "-c",
+            "/dev/null",
+            f"--rootdir={here}",
+            "--import-mode=importlib",
+            *(str(next(here.glob(f"*/test_{name}.py"))) for name in of),
+        ],
+        plugins=[watch],
+    )
     return watch.found
 
 
@@ -112,4 +159,4 @@ def hunt(cpu_s: float, first: str = "") -> dict[str, object]:
 
 
 if __name__ == "__main__":
-    print(json.dumps(hunt(float(sys.argv[1]), *sys.argv[2:])))      # noqa: T201
+    print(json.dumps(hunt(float(sys.argv[1]), *sys.argv[2:])))  # noqa: T201

@@ -18,6 +18,7 @@ M1  what is suspended neither starts nor is sent elsewhere, and nothing starts o
     except a group that returns to a partner whose stop was given up there
 H1, about the health that is reported, is in truthful.py. F1 and F2, about forced quorums, are in generations.py.
 """
+
 from typing import TYPE_CHECKING, Iterable, Optional, Sequence
 
 from simulation.ballots import Ballots, Forked
@@ -40,7 +41,7 @@ if TYPE_CHECKING:
     from simulation.world import World
 
 NEVER = float("-inf")
-_AGE_DRIFT = 0.11                       # two clocks, 5 % off each
+_AGE_DRIFT = 0.11  # two clocks, 5 % off each
 #: What two nodes with a ping arbiter give up: their ledger may fork, and is judged by what it leads to alone.
 WEAK = frozenset({"I3", "I4", "I5 permit", "I6", "I7", "I8", "I10", "I11", "M1", "S1"})
 
@@ -50,6 +51,7 @@ class Broken(AssertionError):
 
     `script`, `at` (virtual seconds) and `lanes` are there when a trial broke.
     """
+
     script: Optional[Script] = None
     at = 0.0
     lanes: Sequence[Line] = ()
@@ -65,13 +67,13 @@ class Invariants:
         self.world = world
         self.ballots = Ballots(holders, self._chosen, self._remembers, self._binds)
         self.generations = Generations(self)
-        self.epochs: dict[str, tuple[int, str]] = {}            # group -> highest epoch activated, and by which boot
-        self._past: set[str] = set()                            # boots that another one has replaced in the ledger
-        self._shown: dict[str, Ledger] = {}                     # machine -> the ledger it showed last
-        self._led_until: dict[str, float] = {}                  # machine -> until when it led, by its own clock
-        self._lease_bound: dict[str, float] = {}                # machine -> what its grants allow, by its own clock
-        self._acknowledged_at: dict[str, float] = {}            # node -> its newest probe that a majority acknowledged
-        self._led_stale: set[str] = set()                       # nodes that last led a superseded generation
+        self.epochs: dict[str, tuple[int, str]] = {}  # group -> highest epoch activated, and by which boot
+        self._past: set[str] = set()  # boots that another one has replaced in the ledger
+        self._shown: dict[str, Ledger] = {}  # machine -> the ledger it showed last
+        self._led_until: dict[str, float] = {}  # machine -> until when it led, by its own clock
+        self._lease_bound: dict[str, float] = {}  # machine -> what its grants allow, by its own clock
+        self._acknowledged_at: dict[str, float] = {}  # node -> its newest probe that a majority acknowledged
+        self._led_stale: set[str] = set()  # nodes that last led a superseded generation
         self.waived = frozenset() if world.pings is None else WEAK if world.pings.honest else WEAK | {"I1", "I5"}
 
     def fail(self, rule: str, text: str) -> None:
@@ -99,7 +101,7 @@ class Invariants:
     def resource_started(self, machine: "Machine", group: str, permit: Permit) -> None:
         self.world.note(machine.key, f"starts {group}.{permit.epoch}" + (" by force" if permit.force else ""))
         if machine.misled:
-            return                      # nothing can tell it: an assumption of docs/safety.md. Others are judged on
+            return  # nothing can tell it: an assumption of docs/safety.md. Others are judged on
         for other in self.world.active_on(group):
             if other is not machine and other.can_write:
                 self.fail("I1", f"{group} starts on {machine.key} while it is active on {other.key}")
@@ -118,13 +120,21 @@ class Invariants:
             if other is not machine and other.can_write and other.smf is not None:
                 for thing, group in other.smf.holds.items():
                     if thing in held:
-                        self.fail("I1", f"{thing} starts on {machine.key} with {held[thing]} while it is active on "
-                                        f"{other.key} with {group}")
+                        self.fail(
+                            "I1",
+                            f"{thing} starts on {machine.key} with {held[thing]} while it is active on "
+                            f"{other.key} with {group}",
+                        )
 
     def _permit_is_right(self, machine: "Machine", group: str, permit: Permit) -> None:
         entry = self.latest.groups.get(group, GroupEntry())
-        right = (permit.group == group and permit.node == machine.name == entry.owner and permit.epoch == entry.epoch
-                 and entry.boot_id == machine.boot_id and entry.state != OFFLINE)
+        right = (
+            permit.group == group
+            and permit.node == machine.name == entry.owner
+            and permit.epoch == entry.epoch
+            and entry.boot_id == machine.boot_id
+            and entry.state != OFFLINE
+        )
         if not right:
             self.fail("I5 permit", f"{machine.key} has {permit}, but the ledger says {entry}")
 
@@ -186,12 +196,15 @@ class Invariants:
         if machine.stored.ledger.generation > before.ledger.generation:
             if machine.stored.ledger.forced.survivors.get(machine.name) == machine.incarnation:
                 machine.distrusted = ""
-            return                      # it has dropped its blocks, and acknowledged nothing in this generation yet
+            return  # it has dropped its blocks, and acknowledged nothing in this generation yet
         if machine.distrusted:
             self.fail("I3", f"{machine.key} votes with a vote file that is older than what it acknowledged")
         chain = self.generations.chains[machine.stored.ledger.generation]
-        self._guard(lambda: chain.holder_changed(machine.name, machine.stored.life, dict(before.blocks),
-                                                 dict(machine.stored.blocks)))
+        self._guard(
+            lambda: chain.holder_changed(
+                machine.name, machine.stored.life, dict(before.blocks), dict(machine.stored.blocks)
+            )
+        )
 
     def disk_read(self, disk: Partition, block: Block, blocks: tuple[Block, ...]) -> None:
         self._guard(lambda: self.generations.of_ballot(block.bal).read_back(disk.name, disk.life, block, blocks))
@@ -264,8 +277,9 @@ class Invariants:
         self._leased(machine, probed_at + timing.timeout_s - timing.guard_s)
         (self._led_stale.add if self.generations.is_stale(machine) else self._led_stale.discard)(machine.name)
         if probed_at > machine.woke_at:
-            self._acknowledged_at[machine.name] = max(machine.clock.true(probed_at),
-                                                      self._acknowledged_at.get(machine.name, NEVER))
+            self._acknowledged_at[machine.name] = max(
+                machine.clock.true(probed_at), self._acknowledged_at.get(machine.name, NEVER)
+            )
 
     def _one_leader(self, machine: "Machine") -> None:
         """I7, when a node begins to lead. A pause with the clock that is shorter than the guard is left to it.
@@ -277,8 +291,14 @@ class Invariants:
         for other in self.world.machines.values():
             paused = other.clock.read() < other.woke_at + other.pace.timeout_s
             slack = float("inf") if other.unaware else machine.pace.guard_s if paused else 0.0
-            if other is not machine and other.node is not None and not other.frozen and not other.stalled \
-                    and other.node.leads_until > other.clock.read() + slack and not self.generations.is_stale(other):
+            if (
+                other is not machine
+                and other.node is not None
+                and not other.frozen
+                and not other.stalled
+                and other.node.leads_until > other.clock.read() + slack
+                and not self.generations.is_stale(other)
+            ):
                 self.fail("I7", f"{machine.key} begins to lead while {other.key} leads")
 
     def _waits_for_others(self, machine: "Machine", node: Node) -> None:
@@ -290,8 +310,11 @@ class Invariants:
             # A holder measures the age by its own clock: what that is off, the wait that follows is off the other way.
             slack = max(machine.pace.guard_s, _AGE_DRIFT * (self.world.now - probed_at))
             if name != machine.name and probed_at > counts_from + slack and name not in self._led_stale:
-                self.fail("I11", f"{machine.key} leads and waits for leases from {counts_from:.3f} s on, but a "
-                                 f"majority has acknowledged {name} at {probed_at:.3f} s")
+                self.fail(
+                    "I11",
+                    f"{machine.key} leads and waits for leases from {counts_from:.3f} s on, but a "
+                    f"majority has acknowledged {name} at {probed_at:.3f} s",
+                )
 
     def _chosen(self, before: Ledger, after: Ledger) -> None:
         if after.version != before.version + 1:
@@ -300,8 +323,11 @@ class Invariants:
             old = before.groups.get(name, GroupEntry())
             if entry is not old and entry != old:
                 force = " force" if entry.force else ""
-                self.world.note("ledger", f"v{after.version} {name}: {old.state} {old.owner}.{old.epoch} -> "
-                                          f"{entry.state} {entry.owner}.{entry.epoch}{force} ({entry.why})")
+                self.world.note(
+                    "ledger",
+                    f"v{after.version} {name}: {old.state} {old.owner}.{old.epoch} -> "
+                    f"{entry.state} {entry.owner}.{entry.epoch}{force} ({entry.why})",
+                )
                 self._legal(name, old, entry)
                 self._freed(name, old, entry)
                 self._confirmed(name, old, entry, after)
@@ -320,17 +346,25 @@ class Invariants:
 
     def _rejoins(self, name: str, entry: GroupEntry, ledger: Ledger) -> bool:
         group = self.world.cluster.groups.get(name)
-        return group is not None and entry.cause.code == codes.DRAINED and any(
-            other in group.rules.together and one.owner == entry.owner and one.cause.code == codes.STOP_ABORTED
-            for other, one in ledger.groups.items())
+        return (
+            group is not None
+            and entry.cause.code == codes.DRAINED
+            and any(
+                other in group.rules.together and one.owner == entry.owner and one.cause.code == codes.STOP_ABORTED
+                for other, one in ledger.groups.items()
+            )
+        )
 
     def _maintained(self, before: Ledger, after: Ledger) -> None:
         """M1."""
         for name, entry in after.groups.items() if before.upkeep else ():
             old = before.groups.get(name, GroupEntry())
             starts = entry.epoch != old.epoch
-            if starts and after.upkeep.get(f"node {entry.owner}") == before.upkeep.get(f"node {entry.owner}", 0) \
-                    and not self._rejoins(name, entry, after):
+            if (
+                starts
+                and after.upkeep.get(f"node {entry.owner}") == before.upkeep.get(f"node {entry.owner}", 0)
+                and not self._rejoins(name, entry, after)
+            ):
                 self.fail("M1", f"{name} starts on {entry.owner}, which is drained")
             why = held(before.upkeep, name)
             if why is None or held(after.upkeep, name) is None:
@@ -369,8 +403,9 @@ class Invariants:
         device = self.world.devices[owner]
         member = after.members[owner]
         # Another boot of the same host is a member, or that host has booted since and stops what came up with it.
-        followed = (member.boot_id != old.boot_id and member.hostid == device.machine.hostid) \
-            or int(old.boot_id.rpartition(".")[2]) < device.machine.ran_in
+        followed = (member.boot_id != old.boot_id and member.hostid == device.machine.hostid) or int(
+            old.boot_id.rpartition(".")[2]
+        ) < device.machine.ran_in
         if not followed and not device.confirmed(old.boot_id):
             self.fail("I10", f"the ledger takes {name} from {old.boot_id} ({new.why}) before that is known to be off")
 
@@ -394,13 +429,17 @@ class Invariants:
             entry = self.latest.groups.get(name, GroupEntry())
             online = [machine.key for machine in self.world.active_on(name) if machine.can_write]
             failed = {failure.node for failure in entry.failures}
-            healthy = [node for node in rules.open_nodes(self.world.cluster, self.latest, name)
-                       if node not in failed and self.world.is_up(node)]
+            healthy = [
+                node
+                for node in rules.open_nodes(self.world.cluster, self.latest, name)
+                if node not in failed and self.world.is_up(node)
+            ]
             blocked = entry.state == STOP_FAILED and self.world.cluster.recovery.on_stop_failed == "block"
             wanted = entry.wanted == ONLINE and healthy and not blocked
             if wanted and not (len(online) == 1 and entry.state == ONLINE):
-                wrong.append(f"{name} should be online, it is {entry.state} at {entry.owner}, active on {online} "
-                             f"({entry.why})")
+                wrong.append(
+                    f"{name} should be online, it is {entry.state} at {entry.owner}, active on {online} ({entry.why})"
+                )
             if entry.wanted == OFFLINE and online and not blocked:
                 wrong.append(f"{name} should be offline, it is active on {online}")
             wrong += self.world.cures.wanting(name) if wanted and online else []

@@ -1,4 +1,5 @@
 """What a world is made of: nodes, holders that vote, groups, devices, and in the end machines."""
+
 from dataclasses import replace
 from random import Random
 from typing import Optional, TypeVar
@@ -32,13 +33,14 @@ from sundog.core.vote import voters
 Made = TypeVar("Made", bound="Layout")
 
 _STEPS = Steps(restarts=2, restart_window_s=30.0, moves=1)
-_OVER_THE_NETWORK_S = 0.04              # half an exchange with a witness or an ensemble, at most
+_OVER_THE_NETWORK_S = 0.04  # half an exchange with a witness or an ensemble, at most
 
 
-def with_group(cluster: Cluster, name: str, order: tuple[str, ...], pool: bool, failback: str,
-               steps: Steps = _STEPS) -> Cluster:
+def with_group(
+    cluster: Cluster, name: str, order: tuple[str, ...], pool: bool, failback: str, steps: Steps = _STEPS
+) -> Cluster:
     """The same cluster with one more group: an address, and the pool under it unless there is none."""
-    address = Cidr(f"fd00::{crc32(name.encode()) >> 16:x}:{crc32(name.encode()) & 0xffff:x}/64")
+    address = Cidr(f"fd00::{crc32(name.encode()) >> 16:x}:{crc32(name.encode()) & 0xFFFF:x}/64")
     resources = [Resource("ip", "floating-ip", ("data",) if pool else (), (address,), steps=steps)]
     if pool:
         resources.insert(0, Resource("data", "zpool", (), (PoolName(name),), steps=steps))
@@ -64,19 +66,21 @@ class Layout:
         self.random = Random(seed)
         self.timeline = Timeline()
         names = tuple(f"link{number}" for number in range(links))
-        self.cluster = Cluster("sim", "key", {}, {name: LanLink(name, "10.0.0.0/24") for name in names}, {},
-                               Timing(timeout_s))
+        self.cluster = Cluster(
+            "sim", "key", {}, {name: LanLink(name, "10.0.0.0/24") for name in names}, {}, Timing(timeout_s)
+        )
         self.wire = Wire(self.timeline, self.random, names)
         self.machines: dict[str, Machine] = {}
-        self.pings: Optional[Pings] = None                      # where an arbiter breaks the tie
+        self.pings: Optional[Pings] = None  # where an arbiter breaks the tie
         self.partitions: dict[str, Partition] = {}
         self.pools = Pools()
-        self.devices: dict[str, Device] = {}                    # by node
+        self.devices: dict[str, Device] = {}  # by node
         self.configurations: dict[str, Cluster] = {}
 
     def nodes(self: Made, *names: str, votes: int = 1) -> Made:
-        more = {name: NodeSpec(name, (f"10.0.0.{len(self.cluster.nodes) + n + 1}",), votes)
-                for n, name in enumerate(names)}
+        more = {
+            name: NodeSpec(name, (f"10.0.0.{len(self.cluster.nodes) + n + 1}",), votes) for n, name in enumerate(names)
+        }
         self.cluster = replace(self.cluster, nodes={**self.cluster.nodes, **more})
         return self
 
@@ -102,8 +106,15 @@ class Layout:
         self.cluster = replace(self.cluster, nodes=nodes, holders={holder.name: holder})
         return self
 
-    def group(self: Made, name: str, on: str = "", nodes: tuple[str, ...] = (), pool: bool = True,
-              failback: str = "manual", steps: Steps = _STEPS) -> Made:
+    def group(
+        self: Made,
+        name: str,
+        on: str = "",
+        nodes: tuple[str, ...] = (),
+        pool: bool = True,
+        failback: str = "manual",
+        steps: Steps = _STEPS,
+    ) -> Made:
         """A group that prefers `on`; it may run on `nodes`, by default on all."""
         order = nodes or tuple(self.cluster.nodes)
         if on:
@@ -111,8 +122,9 @@ class Layout:
         self.cluster = with_group(self.cluster, name, order, pool, failback, steps)
         return self
 
-    def recovery(self: Made, window_s: float = 3600.0, on_stop_failed: str = "fence",
-                 fencing: str = "required") -> Made:
+    def recovery(
+        self: Made, window_s: float = 3600.0, on_stop_failed: str = "fence", fencing: str = "required"
+    ) -> Made:
         self.cluster = replace(self.cluster, recovery=Recovery(window_s, on_stop_failed, fencing))
         return self
 
@@ -128,8 +140,10 @@ class Layout:
         self.cluster = replace(self.cluster, source=f"configuration of seed {self.seed}")
         self.first = self.configurations[self.cluster.digest] = self.cluster
         self.invariants = Invariants(self, voters.wanted(self.cluster))
-        self.devices = {name: (Disks if levels[0].type == "scsi" else Device)(self, name)
-                        for name, levels in self.cluster.fence.items()}
+        self.devices = {
+            name: (Disks if levels[0].type == "scsi" else Device)(self, name)
+            for name, levels in self.cluster.fence.items()
+        }
         self._shelve(self.cluster)
         for name in self.cluster.nodes:
             self.add_machine(name, name, f"hostid-{name}")

@@ -3,6 +3,7 @@
 A mutant that no seed and no scenario breaks within --cpu seconds must be explained in mutations/. What found a mutant
 the last time (mutations/mutants.md) is tried first. Exit status 1 when one survives without an explanation.
 """
+
 import argparse
 import ctypes
 import json
@@ -23,11 +24,26 @@ from simulation.verdicts import Verdict
 
 TOP = Path(__file__).resolve().parents[2]
 #: Where the guards of a module are missed first.
-_LIKELY = {"fencing": "fencing", "fence_requests": "fencing", "voters": "voters", "electorate": "voters",
-           "arbiter": "arbiter", "alone": "arbiter", "double": "arbiter", "jumps": "scenarios", "join": "namesakes",
-           "paxos": "pauses", "ills": "ill", "relief": "ill", "recovery": "ill", "agent": "ill", "moves": "ill",
-           "permits": "ill", "repairs": "repairs"}
-_PR_SET_PDEATHSIG = 1                   # prctl(2) of Linux
+_LIKELY = {
+    "fencing": "fencing",
+    "fence_requests": "fencing",
+    "voters": "voters",
+    "electorate": "voters",
+    "arbiter": "arbiter",
+    "alone": "arbiter",
+    "double": "arbiter",
+    "jumps": "scenarios",
+    "join": "namesakes",
+    "paxos": "pauses",
+    "ills": "ill",
+    "relief": "ill",
+    "recovery": "ill",
+    "agent": "ill",
+    "moves": "ill",
+    "permits": "ill",
+    "repairs": "repairs",
+}
+_PR_SET_PDEATHSIG = 1  # prctl(2) of Linux
 
 
 def mutant_tree(mutation: Mutation, directory: Path) -> Path:
@@ -43,10 +59,14 @@ def tried(mutation: Mutation, cpu_s: float, first: str) -> Verdict:
     """What found the mutant out, if anything did. `first`: what is to be tried before all else."""
     with tempfile.TemporaryDirectory(prefix="mutant-") as directory:
         lib = mutant_tree(mutation, Path(directory))
-        done = subprocess.run([sys.executable, "-m", "simulation.hunt", str(cpu_s), *([first] if first else [])],
-                              capture_output=True, text=True, cwd=directory,
-                              env={**os.environ, "PYTHONPATH": f"{lib}:{TOP / 'test'}", "PYTHONDONTWRITEBYTECODE": "1"},
-                              preexec_fn=lambda: _bound(cpu_s))
+        done = subprocess.run(
+            [sys.executable, "-m", "simulation.hunt", str(cpu_s), *([first] if first else [])],
+            capture_output=True,
+            text=True,
+            cwd=directory,
+            env={**os.environ, "PYTHONPATH": f"{lib}:{TOP / 'test'}", "PYTHONDONTWRITEBYTECODE": "1"},
+            preexec_fn=lambda: _bound(cpu_s),
+        )
     if done.returncode > 0:
         return Verdict("crash", (done.stderr.strip().splitlines() or [""])[-1], 0.0)
     if done.returncode < 0:
@@ -58,12 +78,15 @@ def tried(mutation: Mutation, cpu_s: float, first: str) -> Verdict:
 def _bound(cpu_s: float) -> None:
     seconds = int(2 * cpu_s + 60)
     resource.setrlimit(resource.RLIMIT_CPU, (seconds, seconds))
-    ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)      # it ends with us, whatever ends us
+    ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)  # it ends with us, whatever ends us
 
 
 def arguments_of() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="test/simulation/mutants", description=__doc__,
-                                     epilog="example: test/simulation/mutants --only takeover --cpu 60")
+    parser = argparse.ArgumentParser(
+        prog="test/simulation/mutants",
+        description=__doc__,
+        epilog="example: test/simulation/mutants --only takeover --cpu 60",
+    )
     parser.add_argument("--only", default="", metavar="TEXT", help="mutants whose name has this text")
     parser.add_argument("--left", action="store_true", help="those on which the page has no verdict")
     parser.add_argument("--unexplained", action="store_true", help="those that must be found out")
@@ -77,9 +100,13 @@ def arguments_of() -> argparse.Namespace:
 def main() -> int:
     arguments = arguments_of()
     known = verdicts.read(arguments.page)
-    mutations = [one for one in MUTATIONS if arguments.only in one.name
-                 and not (arguments.unexplained and one.survives)
-                 and not (arguments.left and one.name in known and (known[one.name].rule or one.survives))]
+    mutations = [
+        one
+        for one in MUTATIONS
+        if arguments.only in one.name
+        and not (arguments.unexplained and one.survives)
+        and not (arguments.left and one.name in known and (known[one.name].rule or one.survives))
+    ]
     unexplained: list[str] = []
     with ThreadPoolExecutor(arguments.jobs) as pool:
         runs = {pool.submit(tried, one, arguments.cpu, _found_by(known, one)): one for one in mutations}
@@ -105,7 +132,7 @@ def _found_by(known: dict[str, Verdict], mutation: Mutation) -> str:
 
 
 def say(text: str) -> None:
-    print(text, flush=True)                                         # noqa: T201
+    print(text, flush=True)  # noqa: T201
 
 
 if __name__ == "__main__":

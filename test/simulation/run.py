@@ -5,6 +5,7 @@ Exit status 1 when seeds broke an invariant: the faults of each are then shrunk 
 printed with the story of every host, and written to a file for --replay. Interrupted (Ctrl-C, SIGTERM) it gives the
 summary of the seeds so far, with exit status 130 when none of them broke.
 """
+
 import argparse
 import gc
 import hashlib
@@ -24,10 +25,10 @@ from simulation.script import Script
 from simulation.shrink import shortest
 from simulation.trial import Result, replay, trial
 
-_BEFORE_S = 2.0                         # of the story, before the first fault
+_BEFORE_S = 2.0  # of the story, before the first fault
 _MOST_LINES = 400
 _INTERRUPTED = 130
-_TOLD_EVERY_S = 600.0                   # how far a long run has come
+_TOLD_EVERY_S = 600.0  # how far a long run has come
 
 Attempt = tuple[int, Optional[Result], Optional[Script]]
 
@@ -42,8 +43,8 @@ class Summary:
     verdicts: dict[str, int] = field(default_factory=dict)
     takeovers: list[float] = field(default_factory=list)
     broken: dict[int, Script] = field(default_factory=dict)
-    done: set[int] = field(default_factory=set)                     # seeds
-    outcomes: dict[int, str] = field(default_factory=dict)          # of those that broke nothing
+    done: set[int] = field(default_factory=set)  # seeds
+    outcomes: dict[int, str] = field(default_factory=dict)  # of those that broke nothing
 
     def add(self, result: Result) -> None:
         self.virtual_s += result.virtual_s
@@ -69,15 +70,19 @@ class Summary:
         if not whole:
             return
         hours = self.virtual_s / 3600
-        yield (f"{whole} seeds, {hours:.1f} simulated hours in {took_s:.0f} s: "
-               f"{self.virtual_s / took_s:.0f} times life; {self.steps} steps, {self.frames} frames, "
-               f"{self.resets} self-fencing resets; fingerprint {self.fingerprint}")
+        yield (
+            f"{whole} seeds, {hours:.1f} simulated hours in {took_s:.0f} s: "
+            f"{self.virtual_s / took_s:.0f} times life; {self.steps} steps, {self.frames} frames, "
+            f"{self.resets} self-fencing resets; fingerprint {self.fingerprint}"
+        )
         yield "faults: " + ", ".join(f"{kind} {count}" for kind, count in sorted(self.faults.items()))
         yield "health when settled: " + ", ".join(f"{name} {count}" for name, count in sorted(self.verdicts.items()))
         if self.takeovers:
             ordered = sorted(self.takeovers)
-            marks = ", ".join(f"{name} {ordered[min(int(part * len(ordered)), len(ordered) - 1)]:.3f}"
-                              for name, part in (("min", 0), ("median", .5), ("p90", .9), ("p99", .99), ("max", 1)))
+            marks = ", ".join(
+                f"{name} {ordered[min(int(part * len(ordered)), len(ordered) - 1)]:.3f}"
+                for name, part in (("min", 0), ("median", 0.5), ("p90", 0.9), ("p99", 0.99), ("max", 1))
+            )
             yield f"power-off of an owner to online elsewhere, s beyond L, of {len(ordered)}: {marks}"
 
 
@@ -86,7 +91,7 @@ def attempt(seed: int, storm_s: float, timeout_s: float, profile: str) -> Attemp
     if sys.implementation.name == "cpython":
         gc.disable()
         gc.collect()
-        gc.freeze()                                                 # compiled, each leaves a little behind
+        gc.freeze()  # compiled, each leaves a little behind
     try:
         return seed, trial(seed, storm_s, timeout_s=timeout_s, profile=profile), None
     except Broken as broken:
@@ -97,9 +102,13 @@ def attempt(seed: int, storm_s: float, timeout_s: float, profile: str) -> Attemp
 
 def arguments_of(argv: Optional[Sequence[str]] = None) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
-        prog="test/simulation/run", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter,
-        epilog="profiles:\n" + "".join(f"  {one.name:11} {one.about}\n" for one in profiles.PROFILES.values())
-        + "  nightly     all of them in turn\n\nexample: test/simulation/run --hours 10 --profile partitions")
+        prog="test/simulation/run",
+        description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+        epilog="profiles:\n"
+        + "".join(f"  {one.name:11} {one.about}\n" for one in profiles.PROFILES.values())
+        + "  nightly     all of them in turn\n\nexample: test/simulation/run --hours 10 --profile partitions",
+    )
     parser.add_argument("--seed", type=int, help="one seed; with --hours as many from it on as they need")
     parser.add_argument("--seeds", default="", help="FIRST:LAST; default: as many from 0 on as --hours needs")
     parser.add_argument("--hours", type=float, help="simulated hours (without --seeds); default: 1")
@@ -108,8 +117,13 @@ def arguments_of(argv: Optional[Sequence[str]] = None) -> argparse.Namespace:
     parser.add_argument("--timeout", type=float, default=2.0, help="L, seconds")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="processes")
     parser.add_argument("--replay", type=Path, metavar="FILE", help="run the script of a failure once more")
-    parser.add_argument("--shrink", type=float, default=60.0, metavar="SECONDS",
-                        help="how long to look for a shorter script of a failure; 0: not at all")
+    parser.add_argument(
+        "--shrink",
+        type=float,
+        default=60.0,
+        metavar="SECONDS",
+        help="how long to look for a shorter script of a failure; 0: not at all",
+    )
     parser.add_argument("--out", type=Path, default=Path("."), help="directory for the script of a failure")
     return parser.parse_args(argv)
 
@@ -125,15 +139,17 @@ def main(argv: Optional[Sequence[str]] = None) -> int:
     say("\n".join(summary.lines(time.perf_counter() - began)))
     if not whole:
         left = [seed for seed in seeds if seed not in summary.done]
-        say(f"interrupted after the {len(summary.done)} seeds that are counted here"
-            + (f"; --seeds {left[0]}:{left[-1]} goes on" if left else ""))
+        say(
+            f"interrupted after the {len(summary.done)} seeds that are counted here"
+            + (f"; --seeds {left[0]}:{left[-1]} goes on" if left else "")
+        )
     for seed in sorted(summary.broken) if whole else ():
         explain(summary.broken[seed], arguments)
     return 1 if summary.broken else 0 if whole else _INTERRUPTED
 
 
 def say(text: str) -> None:
-    print(text, flush=True)                                         # noqa: T201
+    print(text, flush=True)  # noqa: T201
 
 
 def replay_file(path: Path) -> int:

@@ -2,6 +2,7 @@
 
 test_mutants.py takes rules out, hunt.py guards. Each raises AssertionError (Broken is one) when something is wrong.
 """
+
 from functools import partial
 from typing import Callable, Optional
 
@@ -195,6 +196,7 @@ def backup(world: World, key: str) -> Callable[[], None]:
         machine.stored = copy
         machine.incarnation = counted
         world.invariants.forgot(machine)
+
     return put_back
 
 
@@ -265,8 +267,32 @@ def doubled() -> None:
 
 #: All that is directed.
 ALL: tuple[Scenario, ...] = (
-    owner_cut_off, owner_freezes, owner_stalls, owner_is_late, slow_move, start_by_hand, leader_cut_one_way,
-    leader_dies_in_a_change, disk_leader_cut_off, stop_fails, daemon_restarts, group_fails_at_home,
-    comes_back_unclean, owner_is_suspended, owner_freezes_with_a_dead_device, fenced_twice, device_of_another_host,
-    barred_and_alive, device_does_not_answer_and_the_operator_is_early, forgets_all, put_back_as_a_whole, forks,
-    in_peace, targets_lost_alone, one_forgets_what_two_did, answers_still, doubled, storms_of_memory)
+    owner_cut_off,
+    owner_freezes,
+    owner_stalls,
+    owner_is_late,
+    slow_move,
+    start_by_hand,
+    leader_cut_one_way,
+    leader_dies_in_a_change,
+    disk_leader_cut_off,
+    stop_fails,
+    daemon_restarts,
+    group_fails_at_home,
+    comes_back_unclean,
+    owner_is_suspended,
+    owner_freezes_with_a_dead_device,
+    fenced_twice,
+    device_of_another_host,
+    barred_and_alive,
+    device_does_not_answer_and_the_operator_is_early,
+    forgets_all,
+    put_back_as_a_whole,
+    forks,
+    in_peace,
+    targets_lost_alone,
+    one_forgets_what_two_did,
+    answers_still,
+    doubled,
+    storms_of_memory,
+)

@@ -2,6 +2,7 @@
 
 The file is JSON lines: first what the world is drawn from, then one fault a line (`at`: virtual seconds).
 """
+
 import json
 from collections import deque
 from dataclasses import asdict, dataclass, field, replace
@@ -19,6 +20,7 @@ class Void(Exception):
 @dataclass(frozen=True)
 class Fault:
     """`drawn` is filled while the fault lasts. `said`: what it did, for the reader only."""
+
     at: float
     kind: str
     drawn: list[Any] = field(default_factory=list)
@@ -28,6 +30,7 @@ class Fault:
 @dataclass(frozen=True)
 class Script:
     """`storm_s` after `settle` the faults end and the calm begins."""
+
     seed: int
     profile: str
     timeout_s: float

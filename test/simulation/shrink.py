@@ -2,6 +2,7 @@
 
 Then the storm ends with its last fault, and quiet time between faults is taken out as far as it still breaks.
 """
+
 import time
 from dataclasses import replace
 from typing import Callable, Optional
@@ -62,7 +63,7 @@ class Shrinker:
         while len(self.best.faults) > 0 and parts <= 2 * len(self.best.faults):
             faults = self.best.faults
             size = max(1, len(faults) // parts)
-            without = [faults[:at] + faults[at + size:] for at in range(0, len(faults), size)]
+            without = [faults[:at] + faults[at + size :] for at in range(0, len(faults), size)]
             if any(self._breaks(replace(self.best, faults=left)) for left in without):
                 parts = max(parts - 1, 2)
             elif size == 1:
@@ -85,8 +86,9 @@ def _closer(script: Script, number: int, part: float) -> Script:
     return replace(script, faults=(*script.faults[:number], *moved), storm_s=max(script.storm_s - earlier, 1.0))
 
 
-def shortest(broken: Broken, within_s: float = 60.0,
-             say: Callable[[str], None] = lambda text: None) -> tuple[Script, Broken]:
+def shortest(
+    broken: Broken, within_s: float = 60.0, say: Callable[[str], None] = lambda text: None
+) -> tuple[Script, Broken]:
     """Shrink what broke; returns the script and how it breaks, with its story in lanes."""
     assert broken.script is not None
     shrinker = Shrinker(broken.script, broken.rule, within_s)

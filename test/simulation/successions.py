@@ -4,6 +4,7 @@ As a program of its own it draws worlds of 2 to 5 voters, nodes without a vote a
 have not heard the leader for a while: `python -m simulation.successions DEATHS [SLOWEST]`, SLOWEST being the longest
 that a passive holder takes to write, and then to read, in seconds.
 """
+
 import sys
 from random import Random
 from typing import NamedTuple, Optional, Sequence
@@ -11,11 +12,12 @@ from typing import NamedTuple, Optional, Sequence
 from simulation.world import World
 
 _USUAL_S = 0.01
-_DEAF = 0.45                            # of the nodes do not hear the leader; they have no groups, or would be reset
+_DEAF = 0.45  # of the nodes do not hear the leader; they have no groups, or would be reset
 
 
 class Death(NamedTuple):
     """`after_s`: from the death of the leader to the next one. `reset`: owners that had heard it until then."""
+
     seed: int
     after_s: float
     reset: Sequence[str]
@@ -56,8 +58,11 @@ def succession(seed: int, slowest_s: float = _USUAL_S) -> Optional[Death]:
     world.run(until=lambda: world.leader() not in (None, leader))
     after_s = world.now - died_at
     world.run(3)
-    return Death(seed, after_s, [key for key, boot in boots.items() if world.machines[key].boot_id != boot
-                                 or not world.is_up(key)])
+    return Death(
+        seed,
+        after_s,
+        [key for key, boot in boots.items() if world.machines[key].boot_id != boot or not world.is_up(key)],
+    )
 
 
 def main(deaths: int, slowest_s: float = _USUAL_S) -> None:
@@ -69,9 +74,11 @@ def main(deaths: int, slowest_s: float = _USUAL_S) -> None:
         seed += 1
     cost = [death for death in found if death.reset]
     after = sorted(death.after_s for death in found)
-    text = (f"{deaths} deaths in seeds 0 to {seed - 1}, holders take up to {slowest_s * 1000:g} ms twice: the next "
-            f"leader after {after[len(after) // 2]:.2f} s, at most {after[-1]:.2f} s; {len(cost)} cost an owner")
-    print(text + (f", first in seed {cost[0].seed}" if cost else ""))       # noqa: T201
+    text = (
+        f"{deaths} deaths in seeds 0 to {seed - 1}, holders take up to {slowest_s * 1000:g} ms twice: the next "
+        f"leader after {after[len(after) // 2]:.2f} s, at most {after[-1]:.2f} s; {len(cost)} cost an owner"
+    )
+    print(text + (f", first in seed {cost[0].seed}" if cost else ""))  # noqa: T201
 
 
 if __name__ == "__main__":

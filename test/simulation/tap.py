@@ -1,4 +1,5 @@
 """Frames that a test takes from the wire: a copy of each, which can be received once more or, if lost, at last."""
+
 from contextlib import contextmanager
 from typing import Callable, Iterator, Optional
 
@@ -7,7 +8,7 @@ from simulation.hardware.wire import Frame
 from simulation.world import World
 from sundog.core.ledger.frames import Body
 
-Wanted = Callable[[Machine, str, Body], bool]           # of the sender, the name that it is sent to, and what it says
+Wanted = Callable[[Machine, str, Body], bool]  # of the sender, the name that it is sent to, and what it says
 
 
 @contextmanager
@@ -22,11 +23,12 @@ def tapped(world: World, wanted: Wanted, lost: bool = False) -> Iterator[list[Fr
             if lost:
                 return
         send(sender, to, body)
-    world.wire.send = seen                                                          # type: ignore[method-assign]
+
+    world.wire.send = seen  # type: ignore[method-assign]
     try:
         yield kept
     finally:
-        world.wire.send = send                                                      # type: ignore[method-assign]
+        world.wire.send = send  # type: ignore[method-assign]
 
 
 def arrives(world: World, frame: Frame, at: str) -> None:

@@ -1,4 +1,5 @@
 """Virtual time: what happens when, in one order that depends on nothing but the seed."""
+
 from typing import Any, Callable
 
 
@@ -14,7 +15,7 @@ class Timeline:
     def at(self, when: float, call: Callable[..., None], *args: Any) -> None:
         due = self._due
         place = len(self._due)
-        while place and due[place - 1] <= when:            # most of what is new is due soon
+        while place and due[place - 1] <= when:  # most of what is new is due soon
             place -= 1
         due.insert(place, when)
         self._calls.insert(place, (call, args))
@@ -39,7 +40,7 @@ class Clock:
         self.timeline = timeline
         self.offset = offset
         self.rate = rate
-        self._stopped_at = float("inf")                 # true time
+        self._stopped_at = float("inf")  # true time
 
     def read(self) -> float:
         now = self.timeline.now

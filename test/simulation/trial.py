@@ -1,4 +1,5 @@
 """One seed: a cluster drawn by chance, a storm of faults, then calm, in which everything must come right again."""
+
 from dataclasses import dataclass, field, replace
 from typing import Optional, Sequence
 
@@ -21,6 +22,7 @@ _CALMS = 5
 @dataclass
 class Result:
     """What one trial went through. `takeovers`: from a power cut in the calm to online elsewhere, beyond L, seconds."""
+
     seed: int
     virtual_s: float
     steps: int
@@ -30,11 +32,12 @@ class Result:
     takeovers: list[float] = field(default_factory=list)
     codes: dict[str, int] = field(default_factory=dict)
     script: tuple[Fault, ...] = ()
-    verdicts: dict[str, int] = field(default_factory=dict, repr=False)      # judged by H1; not in the fingerprint
+    verdicts: dict[str, int] = field(default_factory=dict, repr=False)  # judged by H1; not in the fingerprint
 
 
-def trial(seed: int, storm_s: float = 120.0, every_s: Optional[float] = None, timeout_s: float = 2.0,
-          profile: str = "mixed") -> Result:
+def trial(
+    seed: int, storm_s: float = 120.0, every_s: Optional[float] = None, timeout_s: float = 2.0, profile: str = "mixed"
+) -> Result:
     """Run one seed. Raises Broken when an invariant does not hold, or when the calm does not bring things right.
 
     The Broken has the script of what struck until then: `replay` of it breaks the same again.
@@ -58,8 +61,9 @@ def _run(script: Script, every_s: Optional[float], faults: Optional[Sequence[Fau
             Health(world)
         truthful = Truthful(world)
         kind = profiles.chosen(script.profile, script.seed)
-        storm = Storm(world, every_s or profiles.chance(script.seed + 1).choice(kind.every_s), kind.factors, faults,
-                      kind.weights)
+        storm = Storm(
+            world, every_s or profiles.chance(script.seed + 1).choice(kind.every_s), kind.factors, faults, kind.weights
+        )
         weather(world, storm, script.storm_s)
     except Broken as broken:
         struck = storm.faults if storm is not None else []
@@ -67,9 +71,18 @@ def _run(script: Script, every_s: Optional[float], faults: Optional[Sequence[Fau
         broken.at = world.now
         broken.lanes = world.lanes or []
         raise
-    return Result(script.seed, world.now, world.steps, world.wire.frames, storm.counts, world.resets,
-                  [took - script.timeout_s for took in world.takeovers], world.codes, tuple(storm.faults),
-                  truthful.verdicts)
+    return Result(
+        script.seed,
+        world.now,
+        world.steps,
+        world.wire.frames,
+        storm.counts,
+        world.resets,
+        [took - script.timeout_s for took in world.takeovers],
+        world.codes,
+        tuple(storm.faults),
+        truthful.verdicts,
+    )
 
 
 def weather(world: World, storm: Storm, storm_s: float) -> None:
@@ -97,8 +110,9 @@ def resume_all(world: World) -> None:
             world.ask(upkeep.RESUME, which if kind == "group" else "", which if kind == "node" else "")
         if not world.invariants.latest.upkeep:
             return
-        world.run(until=lambda: not world.invariants.latest.upkeep or all(map(world.is_up, world.machines)),
-                  within_s=CALM_S)
+        world.run(
+            until=lambda: not world.invariants.latest.upkeep or all(map(world.is_up, world.machines)), within_s=CALM_S
+        )
         world.run(5 * world.cluster.timing.timeout_s)
 
 
@@ -112,16 +126,18 @@ def unstretch(world: World) -> None:
 
 def calm(world: World) -> None:
     """Without faults every host comes up and every group that is wanted comes online, and so they stay."""
+
     def well() -> bool:
         return all(map(world.is_up, world.members)) and not world.invariants.online_once()
 
     def barred() -> bool:
         return any(machine.barred for machine in world.machines.values())
+
     for _ in range(_CALMS):
         # What was ordered in the storm may come true only now.
         world.boot_barred()
         world.run(until=lambda: well() or barred() or bool(world.invariants.latest.upkeep), within_s=CALM_S)
-        resume_all(world)               # the other side of a fork may bring a suspension back
+        resume_all(world)  # the other side of a fork may bring a suspension back
         # Some leases may be over already, and their hosts about to be reset.
         world.run(5 * world.cluster.timing.timeout_s)
         if well() and not barred():
@@ -133,8 +149,10 @@ def all_vote(world: World) -> None:
     """The operator wants the first vote holders again: the ledger comes to name them, each with the life it has."""
     first = world.first
     holders = world.first.holders
-    nodes = {name: replace(spec, votes=first.nodes[name].votes if name in first.nodes else 1)
-             for name, spec in world.cluster.nodes.items()}
+    nodes = {
+        name: replace(spec, votes=first.nodes[name].votes if name in first.nodes else 1)
+        for name, spec in world.cluster.nodes.items()
+    }
     if nodes.keys() != first.nodes.keys() and sum(one.votes for one in nodes.values()) + len(holders) in (2, 4):
         holders = {**holders, "disk9": DiskHolder("disk9", "/dev/rdsk/disk9")}
     world.apply(replace(world.cluster, nodes=nodes, holders=holders), next(iter(world.members)))
@@ -147,8 +165,10 @@ def clear_all(world: World) -> None:
         for op in ("clear", "online"):
             ask = world.ask(op, group)
             world.answered(ask)
-    world.run(until=lambda: not world.invariants.online_once() and all(map(world.online, world.cluster.groups)),
-              within_s=CALM_S)
+    world.run(
+        until=lambda: not world.invariants.online_once() and all(map(world.online, world.cluster.groups)),
+        within_s=CALM_S,
+    )
 
 
 def one_clean_takeover(world: World) -> None:

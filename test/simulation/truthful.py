@@ -7,6 +7,7 @@ which is that of a lost link. It is judged two heartbeats later, once for each s
 
 The simulator has no daemons to exchange reports, so the leader is given them directly, and fence tests are current.
 """
+
 from dataclasses import replace
 from typing import TYPE_CHECKING, Iterator, NamedTuple, Optional
 
@@ -24,19 +25,20 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-_LOOKS = 2                              # within L
+_LOOKS = 2  # within L
 _SLOWEST_CLOCK = 0.95
 
 
 class Hardware(NamedTuple):
     """What works. Hosts are named as nodes."""
+
     hosts: frozenset[str]
     electorate: frozenset[str]
-    votes: frozenset[str]                               # of the electorate: those that have the life that votes
-    cuts: frozenset[tuple[str, str, str]] = frozenset()         # link, from, to
-    no_path: frozenset[tuple[str, str]] = frozenset()           # quorum device, host
-    no_fence: frozenset[tuple[str, str]] = frozenset()          # host to be fenced, host that cannot do it
-    not_ready: frozenset[tuple[str, str]] = frozenset()         # group, host
+    votes: frozenset[str]  # of the electorate: those that have the life that votes
+    cuts: frozenset[tuple[str, str, str]] = frozenset()  # link, from, to
+    no_path: frozenset[tuple[str, str]] = frozenset()  # quorum device, host
+    no_fence: frozenset[tuple[str, str]] = frozenset()  # host to be fenced, host that cannot do it
+    not_ready: frozenset[tuple[str, str]] = frozenset()  # group, host
 
 
 class Truthful:
@@ -46,7 +48,7 @@ class Truthful:
         self.world = world
         self.verdicts: dict[str, int] = {}
         self._state: object = None
-        self._changed_at: Optional[float] = None        # None: this state has been judged
+        self._changed_at: Optional[float] = None  # None: this state has been judged
         self._every_s = world.cluster.timing.timeout_s / _LOOKS
         world.timeline.at(world.now, self._look)
 
@@ -66,14 +68,24 @@ class Truthful:
     def _present_state(self) -> object:
         """Most changes write a line of the story. The rest are changes of hardware."""
         world = self.world
-        return (world.said, frozenset(world.wire.cuts), world.pings and frozenset(world.pings.unreached),
-                [(one.hung, one.failing, frozenset(one.unreachable)) for one in world.partitions.values()],
-                [(one.troubled_at, one.unfit_at, one.stalled) for one in world.machines.values()])
+        return (
+            world.said,
+            frozenset(world.wire.cuts),
+            world.pings and frozenset(world.pings.unreached),
+            [(one.hung, one.failing, frozenset(one.unreachable)) for one in world.partitions.values()],
+            [(one.troubled_at, one.unfit_at, one.stalled) for one in world.machines.values()],
+        )
 
     def _settling_s(self) -> float:
         nodes = [machine.node for machine in self.world.machines.values() if machine.node is not None]
-        return max((max(node.links.patience_s, 1.5 * node.cluster.timing.timeout_s, LOOK_S) / _SLOWEST_CLOCK
-                    + 2 * node.cluster.timing.beat_s for node in nodes), default=0.0)
+        return max(
+            (
+                max(node.links.patience_s, 1.5 * node.cluster.timing.timeout_s, LOOK_S) / _SLOWEST_CLOCK
+                + 2 * node.cluster.timing.beat_s
+                for node in nodes
+            ),
+            default=0.0,
+        )
 
     def _judge(self, state: object) -> None:
         world = self.world
@@ -91,20 +103,35 @@ class Truthful:
 
 # ---- the verdict
 
+
 def problems_of(world: "World", leader: "Machine") -> list[Problem]:
     node = leader.node
     now = leader.clock.read()
     assert node is not None
-    reports = {one.name: _report(world, one) for one in world.machines.values()
-               if world.is_up(one.key) and one.node is not None and one.node.leader == leader.name}
-    return model.assess(Evidence(node.cluster, _with_stale_pools(world, node.ledger), node.leader,
-                                 observe.has_quorum(node, now), observe.cluster_view(node, now), reports))
+    reports = {
+        one.name: _report(world, one)
+        for one in world.machines.values()
+        if world.is_up(one.key) and one.node is not None and one.node.leader == leader.name
+    }
+    return model.assess(
+        Evidence(
+            node.cluster,
+            _with_stale_pools(world, node.ledger),
+            node.leader,
+            observe.has_quorum(node, now),
+            observe.cluster_view(node, now),
+            reports,
+        )
+    )
 
 
 def _with_stale_pools(world: "World", ledger: Ledger) -> Ledger:
     """An owner's daemon records since when a pool has a stale device. The simulated one records only the others."""
-    stale = {name: replace(entry, devices={f"pool {name}": PoolDevices((), stale_since=1)})
-             for name, entry in ledger.groups.items() if entry.state == ONLINE and world.mirrors.is_degraded(name)}
+    stale = {
+        name: replace(entry, devices={f"pool {name}": PoolDevices((), stale_since=1)})
+        for name, entry in ledger.groups.items()
+        if entry.state == ONLINE and world.mirrors.is_degraded(name)
+    }
     return replace(ledger, groups={**ledger.groups, **stale}) if stale else ledger
 
 
@@ -117,13 +144,24 @@ def _report(world: "World", machine: "Machine") -> NodeReport:
     problems = [Problem("host-unhealthy", name, name, "its key is not on its disks", "")] if machine.barred else []
     held = node.ledger.held(name, machine.boot_id)
     for group in held.keys() & node.cluster.groups.keys() & machine.smf.groups.keys():
-        states = {resource: "online" if state == "on" else "maintenance"
-                  for resource, state in machine.smf.groups[group].states.items()}
-        rows = {resource: {"state": "bad" if machine.monitor.has_found_ill(group, resource) else "good", "said": "",
-                           "for_s": 0.0} for resource in states}
+        states = {
+            resource: "online" if state == "on" else "maintenance"
+            for resource, state in machine.smf.groups[group].states.items()
+        }
+        rows = {
+            resource: {
+                "state": "bad" if machine.monitor.has_found_ill(group, resource) else "good",
+                "said": "",
+                "for_s": 0.0,
+            }
+            for resource in states
+        }
         problems += checks.of_group(node.cluster.groups[group], name, node.ledger, states, rows, 0.0)
-    tests = tuple(FenceTest(target, levels[0].type, "" if _can_fence(world, name, target) else "no answer")
-                  for target, levels in node.cluster.fence.items() if target != name)
+    tests = tuple(
+        FenceTest(target, levels[0].type, "" if _can_fence(world, name, target) else "no answer")
+        for target, levels in node.cluster.fence.items()
+        if target != name
+    )
     if world.pings is not None and machine.key in world.pings.unreached:
         report = report._replace(unreached=(*report.unreached, voters.ARBITER))
     return report._replace(problems=tuple(problems), fence_tests=tests)
@@ -135,6 +173,7 @@ def _can_fence(world: "World", host: str, target: str) -> bool:
 
 
 # ---- the truth
+
 
 def weaknesses(world: "World") -> Iterator[str]:
     """Yield each reason why the cluster is not ok."""
@@ -172,18 +211,33 @@ def _real_hardware(world: "World") -> Hardware:
     latest = world.invariants.latest
     machines = [world.machines[key] for key in world.members if world.is_up(key) and world.joined(key)]
     hosts = frozenset(one.name for one in machines)
-    lives = {voters.ARBITER: voters.PING, **{one.name: one.stored.life for one in machines if not one.distrusted},
-             **{name: disk.life for name, disk in world.partitions.items() if not disk.hung and disk.failing < 1}}
+    lives = {
+        voters.ARBITER: voters.PING,
+        **{one.name: one.stored.life for one in machines if not one.distrusted},
+        **{name: disk.life for name, disk in world.partitions.items() if not disk.hung and disk.failing < 1},
+    }
     no_path = {(name, host) for name, disk in world.partitions.items() for host in disk.unreachable}
     no_path |= {(voters.ARBITER, host) for host in (world.pings.unreached if world.pings is not None else ())}
-    not_ready = {(group, one.name) for group in world.cluster.groups for one in machines
-                 if group in one.unfit or one.barred or drained(latest.upkeep, one.name) is not None}
-    return Hardware(hosts, frozenset(latest.voters),
-                    frozenset(name for name, life in latest.voters.items() if lives.get(name) == life),
-                    frozenset(world.wire.cuts), frozenset(no_path),
-                    frozenset((target, host) for target in world.cluster.fence for host in hosts
-                              if world.cluster.recovery.fencing == "required" and not _can_fence(world, host, target)),
-                    frozenset(not_ready))
+    not_ready = {
+        (group, one.name)
+        for group in world.cluster.groups
+        for one in machines
+        if group in one.unfit or one.barred or drained(latest.upkeep, one.name) is not None
+    }
+    return Hardware(
+        hosts,
+        frozenset(latest.voters),
+        frozenset(name for name, life in latest.voters.items() if lives.get(name) == life),
+        frozenset(world.wire.cuts),
+        frozenset(no_path),
+        frozenset(
+            (target, host)
+            for target in world.cluster.fence
+            for host in hosts
+            if world.cluster.recovery.fencing == "required" and not _can_fence(world, host, target)
+        ),
+        frozenset(not_ready),
+    )
 
 
 def _survivors(world: "World", hardware: Hardware, failure: str, groups: list[str]) -> set[str]:
@@ -192,16 +246,24 @@ def _survivors(world: "World", hardware: Hardware, failure: str, groups: list[st
     links = [link for link in world.wire.qualities if link != failure]
     found: set[str] = set()
     for leader in sorted(hosts):
-        heard = {host for host in hosts if host == leader or any(
-            hardware.cuts.isdisjoint({(link, host, leader), (link, leader, host)}) for link in links)}
-        votes = [name for name in hardware.votes - {failure}
-                 if (name in heard if name in world.cluster.nodes else (name, leader) not in hardware.no_path)]
+        heard = {
+            host
+            for host in hosts
+            if host == leader
+            or any(hardware.cuts.isdisjoint({(link, host, leader), (link, leader, host)}) for link in links)
+        }
+        votes = [
+            name
+            for name in hardware.votes - {failure}
+            if (name in heard if name in world.cluster.nodes else (name, leader) not in hardware.no_path)
+        ]
         if 2 * len(votes) <= len(hardware.electorate):
             continue
         for group in groups:
             owner = world.owner(group) or ""
-            has_standby = any(host in heard and (group, host) not in hardware.not_ready
-                              for host in world.cluster.groups[group].nodes)
+            has_standby = any(
+                host in heard and (group, host) not in hardware.not_ready for host in world.cluster.groups[group].nodes
+            )
             if owner in heard or (has_standby and (owner, leader) not in hardware.no_fence):
                 found.add(group)
         if len(found) == len(groups):

@@ -1,4 +1,5 @@
 """What the mutation check has found, as the page test/simulation/mutations/mutants.md: written and read here."""
+
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Mapping, Optional
@@ -27,6 +28,7 @@ _NO_VERDICT = "?"
 @dataclass(frozen=True)
 class Verdict:
     """`rule`: what broke; empty: nothing did in `cpu_s` seconds. `where`: the storm, scenario or test."""
+
     rule: str
     where: str
     cpu_s: float
@@ -42,11 +44,14 @@ def page(known: Mapping[str, Verdict]) -> str:
     """The whole page."""
     rows = [_row(one, known.get(one.name)) for one in MUTATIONS]
     found = sum(bool(known[one.name].rule) for one in MUTATIONS if one.name in known)
-    explained = [known[one.name].cpu_s for one in MUTATIONS
-                 if one.survives and one.name in known and not known[one.name].rule]
+    explained = [
+        known[one.name].cpu_s for one in MUTATIONS if one.survives and one.name in known and not known[one.name].rule
+    ]
     left = len(rows) - found - len(explained)
-    summary = (f"Of {len(rows)} mutants {found} are found out and {len(explained)} are explained: nothing breaks "
-               f"without those guards in {min(explained, default=0):.0f} s of CPU or more each.")
+    summary = (
+        f"Of {len(rows)} mutants {found} are found out and {len(explained)} are explained: nothing breaks "
+        f"without those guards in {min(explained, default=0):.0f} s of CPU or more each."
+    )
     if left:
         summary += f" On {left} there is no verdict (`{_NO_VERDICT}`)."
     return _HEAD.format(summary=summary) + "".join(rows)

@@ -2,6 +2,7 @@
 
 Invariants are checked at every step (invariants.py); a breach raises Broken with the seed and the story so far.
 """
+
 from collections import deque
 from dataclasses import replace
 from typing import Callable, Optional
@@ -41,22 +42,22 @@ class World(Looking):
         super().__init__(seed, timeout_s, links, drift)
         self.answers: dict[str, effects.AnswerRequest] = {}
         self.steps = self.runs = self.resets = self.forgotten = 0
-        self.failing: set[tuple[str, str, str]] = set()        # (machine key, group, "start" | "stop")
-        self.held: set[tuple[str, str]] = set()                 # (machine key, group): somebody sits in it there
+        self.failing: set[tuple[str, str, str]] = set()  # (machine key, group, "start" | "stop")
+        self.held: set[tuple[str, str]] = set()  # (machine key, group): somebody sits in it there
         self.ills, self.cures = Ills(self), Cures(self)
         self.repairs = Repairs(self)
         self.strays = Strays(self)
         self.mirrors = Mirrors(self)
-        self.slowness = 1.0                                     # of methods
-        self.takeovers: list[float] = []                        # power gone to online elsewhere, seconds
-        self.store_s = 0.0                                      # how long a daemon waits for what it stores
-        self.behind: set[str] = set()                           # machines that do not get another configuration
-        self.codes: dict[str, int] = {}                         # journal entries by code
-        self._dark: dict[str, float] = {}                       # group -> when its owner's power went
-        self.health: Optional[Health] = None                    # there in trials: liveness while faults go on
+        self.slowness = 1.0  # of methods
+        self.takeovers: list[float] = []  # power gone to online elsewhere, seconds
+        self.store_s = 0.0  # how long a daemon waits for what it stores
+        self.behind: set[str] = set()  # machines that do not get another configuration
+        self.codes: dict[str, int] = {}  # journal entries by code
+        self._dark: dict[str, float] = {}  # group -> when its owner's power went
+        self.health: Optional[Health] = None  # there in trials: liveness while faults go on
         self.said = 0
         self.last_said = ""
-        self.lanes: Optional[list[Line]] = None                 # the whole story, if wanted
+        self.lanes: Optional[list[Line]] = None  # the whole story, if wanted
         self._story: deque[tuple[float, str, str]] = deque(maxlen=_STORY)
 
     def settle(self, within_s: float = 60.0) -> "World":
@@ -184,8 +185,17 @@ class World(Looking):
                 machine.power_off("switched off and on by an operator")
                 machine.power_on()
 
-    def ask(self, op: str, group: str = "", node: str = "", at: str = "", digest: str = "",
-            names: tuple[str, ...] = (), nodes: str = "", **more: object) -> str:
+    def ask(
+        self,
+        op: str,
+        group: str = "",
+        node: str = "",
+        at: str = "",
+        digest: str = "",
+        names: tuple[str, ...] = (),
+        nodes: str = "",
+        **more: object,
+    ) -> str:
         """An operator's request at some node; returns the name under which `answers` will have the answer."""
         self.note(at or "operator", f"asks: {op} {group} {node}")
         if op == "clear":
@@ -196,8 +206,11 @@ class World(Looking):
     def apply(self, cluster: Cluster, at: str) -> str:
         """An operator applies another configuration at some node, which keeps it for the others to fetch."""
         cluster_before = self.known_cluster(self.machines[at])
-        new = cluster if cluster is cluster_before \
+        new = (
+            cluster
+            if cluster is cluster_before
             else replace(cluster, source=f"configuration {len(self.configurations)} of seed {self.seed}")
+        )
         self.configurations[new.digest] = new
         self.machines[at].shelf.add(new.digest)
         self._shelve(new)
@@ -207,8 +220,15 @@ class World(Looking):
         op = "apply" if change.coming + change.going == () else requests.MEMBERS
         asked = self.machines[at].node
         extends = holdings.live(change, new, asked.ledger) if asked is not None else {}
-        return self.ask(op, ",".join(change.removed + change.changed), at=at, digest=new.digest, names=names,
-                        nodes=",".join(new.nodes), extends=extends)
+        return self.ask(
+            op,
+            ",".join(change.removed + change.changed),
+            at=at,
+            digest=new.digest,
+            names=names,
+            nodes=",".join(new.nodes),
+            extends=extends,
+        )
 
     def confirm(self, node: str, at: str = "") -> str:
         """An operator has seen that the host is off, and says so."""
@@ -274,11 +294,13 @@ class World(Looking):
             return
         ledger = machine.node.ledger
         if ledger.config_version > effect.version and ledger.config_digest == self.known_cluster(machine).digest:
-            self.smf(machine.key).resume()              # it was rolled back meanwhile
+            self.smf(machine.key).resume()  # it was rolled back meanwhile
             return
         if not self._takes(machine, self.configurations[effect.digest]) or not any(
-                effect.digest in other.shelf or effect.digest == self.known_cluster(other).digest
-                for other in self.machines.values() if self.is_up(other.key)):
+            effect.digest in other.shelf or effect.digest == self.known_cluster(other).digest
+            for other in self.machines.values()
+            if self.is_up(other.key)
+        ):
             machine.daemon_later(1.0, self._fetched, machine, effect)
             return
         machine.shelf.add(effect.digest)
@@ -309,16 +331,22 @@ class World(Looking):
         spreads = machine.timeout_s is None and machine.stored.ledger.timeouts is not None
         live = change.changed if machine.node.ledger.format >= formats.THIRD else change.extended
         replaced = {*change.removed, *change.changed} - {
-            name for name in live if holdings.covers(machine.node.ledger, new.groups[name])}
-        return machine.key not in self.behind and machine.name in new.nodes \
-            and (spreads or machine.timing == new.timing) \
-            and machine.smf is not None and not replaced.intersection(self._held(machine))
+            name for name in live if holdings.covers(machine.node.ledger, new.groups[name])
+        }
+        return (
+            machine.key not in self.behind
+            and machine.name in new.nodes
+            and (spreads or machine.timing == new.timing)
+            and machine.smf is not None
+            and not replaced.intersection(self._held(machine))
+        )
 
     def _held(self, machine: Machine) -> set[str]:
         """What is active there, or taken to be."""
         assert machine.smf is not None and machine.node is not None
-        return {one.group for one in machine.node._agent.reports if one.state != "stopped"} \
-            | {group for group in machine.smf.groups if machine.smf.is_active(group)}
+        return {one.group for one in machine.node._agent.reports if one.state != "stopped"} | {
+            group for group in machine.smf.groups if machine.smf.is_active(group)
+        }
 
     def down(self, machine: Machine, groups: list[str]) -> None:
         for group in groups:
@@ -349,7 +377,7 @@ class World(Looking):
     def journal(self, machine: Machine, entry: effects.Journal) -> None:
         self.codes[entry.code] = self.codes.get(entry.code, 0) + 1
         if entry.code == "LEADER-ELECTED" and self.health is not None:
-            self.health.sound()         # who leads for a moment only, outside of the sound part, is noticed too
+            self.health.sound()  # who leads for a moment only, outside of the sound part, is noticed too
         self.note(machine.key, f"{entry.code} {entry.text}")
 
     def note(self, key: str, text: str) -> None:

@@ -1,4 +1,5 @@
 """Unit tests leave their host alone: notes go into a folder of theirs, and no daemon in them ends the host."""
+
 from typing import Iterator
 
 import pytest

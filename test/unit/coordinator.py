@@ -1,4 +1,5 @@
 """A coordinator's control socket, really listening, with a cluster of one group behind it that a test can drive."""
+
 import json
 import socketserver
 import threading
@@ -10,34 +11,59 @@ GIVEN_UP = "its stop was given up: "
 
 
 def group(**changes: Any) -> Entry:
-    return {"state": "online", "owner": "n1", "epoch": 4, "wanted": "online", "why": "chosen: first in order",
-            "resources": {"data": "online", "ip": "online"}, "failures": [], **changes}
+    return {
+        "state": "online",
+        "owner": "n1",
+        "epoch": 4,
+        "wanted": "online",
+        "why": "chosen: first in order",
+        "resources": {"data": "online", "ip": "online"},
+        "failures": [],
+        **changes,
+    }
 
 
 def status(**groups: Entry) -> Entry:
     node = {"state": "up", "boot_id": "b", "links": {"private": "up", "public": "up"}, "since_s": 190.0}
-    return {"cluster": "shop", "node": "n2", "leader": "n1", "version": 12, "config_version": 3, "lease_s": 1.55,
-            "nodes": {"n1": node, "n2": {**node, "links": {"private": "up", "public": "down"}},
-                      "n3": {**node, "state": "down", "links": {}}},
-            "groups": groups or {"web": group()},
-            "counters": {"frames": 10, "dropped": {"key": 0, "stale": 0, "garbage": 0}}}
+    return {
+        "cluster": "shop",
+        "node": "n2",
+        "leader": "n1",
+        "version": 12,
+        "config_version": 3,
+        "lease_s": 1.55,
+        "nodes": {
+            "n1": node,
+            "n2": {**node, "links": {"private": "up", "public": "down"}},
+            "n3": {**node, "state": "down", "links": {}},
+        },
+        "groups": groups or {"web": group()},
+        "counters": {"frames": 10, "dropped": {"key": 0, "stale": 0, "garbage": 0}},
+    }
 
 
 class Coordinator(socketserver.ThreadingUnixStreamServer):
     """Answers as docs/reference/control.md says. `on_request` is what a request leads to."""
+
     daemon_threads = True
 
     def __init__(self, path: str) -> None:
         super().__init__(path, Conversation)
         self.path = path
         self.status = status()
-        self.explained: Entry = {"group": "web", "owner": "n1", "state": "online", "why": "", "seen_by": "n1",
-                                 "candidates": [{"node": "n1", "verdict": "chosen"}]}
+        self.explained: Entry = {
+            "group": "web",
+            "owner": "n1",
+            "state": "online",
+            "why": "",
+            "seen_by": "n1",
+            "candidates": [{"node": "n1", "verdict": "chosen"}],
+        }
         self.quorum: Entry = {}
         self.by = ""
         self.alone: dict[str, str] = {}
         self.entries: list[Entry] = []
-        self.answers: dict[str, Entry] = {}     # by operation, in place of the usual one
+        self.answers: dict[str, Entry] = {}  # by operation, in place of the usual one
         self.asked: list[Entry] = []
         self.on_request: Callable[[Entry], Optional[Entry]] = lambda request: None
         self.changed = threading.Condition()
@@ -54,8 +80,16 @@ class Coordinator(socketserver.ThreadingUnixStreamServer):
     def writes(self, text: str) -> None:
         """A new entry in the journal; whoever follows is told."""
         with self.changed:
-            self.entries.append({"time": "2026-01-01T00:00:00Z", "code": "TAKEOVER", "severity": "notice",
-                                 "group": "web", "node": "n2", "text": text})
+            self.entries.append(
+                {
+                    "time": "2026-01-01T00:00:00Z",
+                    "code": "TAKEOVER",
+                    "severity": "notice",
+                    "group": "web",
+                    "node": "n2",
+                    "text": text,
+                }
+            )
             self.changed.notify_all()
 
     def close(self) -> None:

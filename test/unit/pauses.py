@@ -3,6 +3,7 @@
 A real coordinator has its own process in the real-time class. Daemons in a test share one ordinary process, so a
 pause of a second would end all their leases at once.
 """
+
 import asyncio
 import time
 from contextlib import contextmanager
@@ -24,7 +25,7 @@ class PauselessClock:
         self._loop = loop
         self._real = loop.time
         now = self._real()
-        self._last_tick = now, now      # by the real clock and by this one
+        self._last_tick = now, now  # by the real clock and by this one
 
     def time(self) -> float:
         return self._read()[1]
@@ -60,7 +61,9 @@ def without_pauses() -> Iterator[None]:
 
 def run_without_pauses(scene: Awaitable[Any], within_s: float) -> Any:
     """As asyncio.run, with a timeout."""
+
     async def run() -> Any:
         with without_pauses():
             return await asyncio.wait_for(scene, within_s)
+
     return asyncio.run(run())

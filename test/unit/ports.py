@@ -3,6 +3,7 @@
 A port that the kernel picks is free only for the moment: any outgoing connection may get it next. These ports are
 below the kernel's range (32768 and up), and each test process has a block of its own.
 """
+
 import errno
 import socket
 from functools import lru_cache

@@ -1,4 +1,5 @@
 """A host whose commands answer from a script of what real ones print."""
+
 from itertools import takewhile
 from pathlib import Path
 from typing import Any, Optional, Sequence, Union
@@ -13,13 +14,14 @@ Answer = tuple[int, str, str]
 #: What a host says that has neither IPMP nor network profiles.
 ORDINARY = {
     "ipmpstat -g -P -o group,interfaces": "ipmpstat: cannot contact in.mpathd(8) -- is IPMP in use?\n",
-    "svcs -H -o state,nstate,fmri svc:/network/physical:nwam":
-        "svcs: Pattern 'svc:/network/physical:nwam' doesn't match any instances\n",
+    "svcs -H -o state,nstate,fmri svc:/network/physical:nwam": "svcs: Pattern 'svc:/network/physical:nwam' doesn't "
+    "match any instances\n",
     "zpool get -H -o value feature@encryption": "bad property list: invalid property 'feature@encryption'\n",
     "zfs get -H -r -o name,value keystatus": "bad property list: invalid property 'keystatus'\n",
     "zfs get -H -r -o name,value inconsistent": "bad property list: invalid property 'inconsistent'\n",
-    "svcprop -p stop/timeout_seconds svc:/system/zones:default":
-        "svcprop: Couldn't find property `stop/timeout_seconds' for instance `svc:/system/zones:default'.\n"}
+    "svcprop -p stop/timeout_seconds svc:/system/zones:default": "svcprop: Couldn't find property "
+    "`stop/timeout_seconds' for instance `svc:/system/zones:default'.\n",
+}
 
 
 class Script:
@@ -28,13 +30,13 @@ class Script:
     def __init__(self, answers: dict[str, Union[Answer, list[Answer]]]) -> None:
         self.answers = answers
         self.asked: list[str] = []
-        self.environments: dict[str, list[str]] = {}    # of the commands that env(1) has run
+        self.environments: dict[str, list[str]] = {}  # of the commands that env(1) has run
 
     def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
         assert argv[0].startswith("/"), "commands are named by their absolute path"
         if argv[0] == "/usr/bin/env":
             settings = list(takewhile(lambda word: not word.startswith("/"), argv[1:]))
-            done = self(argv[1 + len(settings):], timeout_s=timeout_s, input=input)
+            done = self(argv[1 + len(settings) :], timeout_s=timeout_s, input=input)
             self.environments[self.asked[-1]] = settings
             return done
         line = " ".join([argv[0].rsplit("/", 1)[1], *argv[1:]])
@@ -58,18 +60,20 @@ def host(**answers: Union[Answer, list[Answer]]) -> tuple[Host, Script]:
 
 def contract(number: int, fmri: str, *members: int) -> str:
     """A process contract as ctstat -v tells it."""
-    return (f"{number:<7d} 0       process orphan  -       0       -       -       \n"
-            f"\tcookie:                0x20\n"
-            f"\tinformative event set: none\n"
-            f"\tcritical event set:    hwerr empty\n"
-            f"\tfatal event set:       none\n"
-            f"\tparameter set:         inherit regent\n"
-            f"\tmember processes:      {' '.join(map(str, members)) or 'none'}\n"
-            f"\tinherited contracts:   none\n"
-            f"\tservice fmri:          {fmri}\n"
-            f"\tservice fmri ctid:     {number}\n"
-            f"\tcreator:               svc.startd\n"
-            f"\taux:                   start\n")
+    return (
+        f"{number:<7d} 0       process orphan  -       0       -       -       \n"
+        f"\tcookie:                0x20\n"
+        f"\tinformative event set: none\n"
+        f"\tcritical event set:    hwerr empty\n"
+        f"\tfatal event set:       none\n"
+        f"\tparameter set:         inherit regent\n"
+        f"\tmember processes:      {' '.join(map(str, members)) or 'none'}\n"
+        f"\tinherited contracts:   none\n"
+        f"\tservice fmri:          {fmri}\n"
+        f"\tservice fmri ctid:     {number}\n"
+        f"\tcreator:               svc.startd\n"
+        f"\taux:                   start\n"
+    )
 
 
 def alive(*pids: int) -> list[int]:

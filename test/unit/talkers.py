@@ -1,4 +1,5 @@
 """Small servers on loopback that say what a test wants, once for each connection."""
+
 import socket
 import threading
 from contextlib import contextmanager
@@ -9,21 +10,25 @@ Act = Callable[[socket.socket], None]
 
 def says(*lines: bytes) -> Act:
     """One line at once, then one for each that comes."""
+
     def act(line: socket.socket) -> None:
         with line.makefile("rb") as heard:
             for said in lines:
                 line.sendall(said)
                 heard.readline()
+
     return act
 
 
 def answers(text: bytes) -> Act:
     """To an HTTP request: `text`, and an end."""
+
     def act(line: socket.socket) -> None:
         with line.makefile("rb") as heard:
             while heard.readline().strip():
                 pass
             line.sendall(text)
+
     return act
 
 
@@ -53,10 +58,10 @@ def server(act: Act, context: Any = None, port: int = 0) -> Iterator[int]:
 
     def serve(line: socket.socket) -> None:
         try:
-            with (context.wrap_socket(line, server_side=True) if context else line) as ready:
+            with context.wrap_socket(line, server_side=True) if context else line as ready:
                 act(ready)
         except OSError:
-            pass                        # the client went away
+            pass  # the client went away
 
     def accept() -> None:
         while True:

@@ -1,4 +1,5 @@
 """The page for developers is right: the type that it shows works when its two files are added, and nothing else."""
+
 import os
 import re
 import shutil
@@ -27,10 +28,17 @@ def test_the_type_of_the_page_is_one_file_and_its_test(tmp_path: Path) -> None:
         (tmp_path / name).write_text(code, encoding="utf-8")
 
     def run(*words: str) -> str:
-        done = subprocess.run([sys.executable, *words], cwd=tmp_path, capture_output=True, text=True, check=False,
-                              env={**os.environ, "PYTHONPATH": "lib:pkg", "PYTHONDONTWRITEBYTECODE": "1"})
+        done = subprocess.run(
+            [sys.executable, *words],
+            cwd=tmp_path,
+            capture_output=True,
+            text=True,
+            check=False,
+            env={**os.environ, "PYTHONPATH": "lib:pkg", "PYTHONDONTWRITEBYTECODE": "1"},
+        )
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout
+
     tests = run("-m", "pytest", "-q", "-p", "no:cacheprovider", "-k", "flag", "test/unit")
     assert re.search(r"^[4-9] passed", tests, re.MULTILINE), tests
     written = run("-c", "import derived; print(*derived.files().values())")

@@ -1,4 +1,5 @@
 """docs/developer/architecture.md names what the code has."""
+
 import dataclasses
 import re
 from pathlib import Path

@@ -1,4 +1,5 @@
 """The journal's codes are listed once, with numbers that stay."""
+
 import ast
 import re
 from pathlib import Path
@@ -23,17 +24,20 @@ def said() -> Iterator[tuple[str, str]]:
             for code, severity in zip(parts, parts[1:]):
                 severities = {one.value for one in ast.walk(severity) if isinstance(one, ast.Constant)}
                 if severities and severities <= set(SEVERITIES) and path.parent.name != "codes":
-                    yield from ((one.value, severity.value if isinstance(severity, ast.Constant) else "")
-                                for one in ast.walk(code) if isinstance(one, ast.Constant)
-                                and isinstance(one.value, str) and CODE.fullmatch(one.value))
+                    yield from (
+                        (one.value, severity.value if isinstance(severity, ast.Constant) else "")
+                        for one in ast.walk(code)
+                        if isinstance(one, ast.Constant) and isinstance(one.value, str) and CODE.fullmatch(one.value)
+                    )
 
 
 def test_every_code_that_is_said_is_listed_with_its_severity() -> None:
     found = set(said())
     assert len(found) > 60
-    assert {code for code, _ in found if code not in CODES} <= {"DISK", "HOLDER"}       # each with -FAILED or -BACK
-    assert [(code, severity) for code, severity in found if severity and code in CODES
-            and severity != CODES[code].severity] == [("FORK", WARNING)]
+    assert {code for code, _ in found if code not in CODES} <= {"DISK", "HOLDER"}  # each with -FAILED or -BACK
+    assert [
+        (code, severity) for code, severity in found if severity and code in CODES and severity != CODES[code].severity
+    ] == [("FORK", WARNING)]
 
 
 def test_numbers_are_given_once_and_stay() -> None:

@@ -1,4 +1,5 @@
 """The layers of the source tree: which package may import which."""
+
 import ast
 from functools import lru_cache
 from pathlib import Path
@@ -26,16 +27,63 @@ FLOORS = {
     "witness": {"config", "core", "solaris", "link"},
     "monitor": {"config", "solaris", "link"},
     "monitord": {"control", "config", "core", "solaris", "resource", "monitor", "incident"},
-    "daemon": {"health", "secret", "peers", "alertd", "monitor", "monitord",
-               "control", "config", "core", "solaris", "link", "fence", "resource", "alert", "failfast", "witness",
-               "incident"},
+    "daemon": {
+        "health",
+        "secret",
+        "peers",
+        "alertd",
+        "monitor",
+        "monitord",
+        "control",
+        "config",
+        "core",
+        "solaris",
+        "link",
+        "fence",
+        "resource",
+        "alert",
+        "failfast",
+        "witness",
+        "incident",
+    },
     "backup": {"control", "config", "core", "solaris", "secret", "link", "resource", "peers", "daemon"},
     "joining": {"secret", "control", "config", "solaris", "link", "resource"},
-    "cli": {"health", "backup", "secret", "language", "peers", "rehearsal", "monitord",
-            "control", "config", "core", "solaris", "link", "fence", "resource", "joining", "trial", "codes",
-            "monitor", "incident", "alert", "alertd"},
-    "console": {"control", "config", "core", "solaris", "link", "resource", "monitor", "alert", "codes", "daemon",
-                "language"},
+    "cli": {
+        "health",
+        "backup",
+        "secret",
+        "language",
+        "peers",
+        "rehearsal",
+        "monitord",
+        "control",
+        "config",
+        "core",
+        "solaris",
+        "link",
+        "fence",
+        "resource",
+        "joining",
+        "trial",
+        "codes",
+        "monitor",
+        "incident",
+        "alert",
+        "alertd",
+    },
+    "console": {
+        "control",
+        "config",
+        "core",
+        "solaris",
+        "link",
+        "resource",
+        "monitor",
+        "alert",
+        "codes",
+        "daemon",
+        "language",
+    },
     "rehearsal": {"config", "core", "resource", "incident"},
     "trial": {"config", "solaris", "resource"},
     "method": {"control", "config", "solaris", "resource"},
@@ -54,12 +102,33 @@ FLOORS = {
     "version": set(),
 }
 #: What a pure decision never touches.
-IMPURE = {"os", "io", "socket", "subprocess", "threading", "asyncio", "time", "random", "logging", "pathlib", "select",
-          "signal", "multiprocessing", "ssl", "secrets", "uuid", "datetime", "tempfile", "shutil", "sys"}
+IMPURE = {
+    "os",
+    "io",
+    "socket",
+    "subprocess",
+    "threading",
+    "asyncio",
+    "time",
+    "random",
+    "logging",
+    "pathlib",
+    "select",
+    "signal",
+    "multiprocessing",
+    "ssl",
+    "secrets",
+    "uuid",
+    "datetime",
+    "tempfile",
+    "shutil",
+    "sys",
+}
 
 
 class Source(NamedTuple):
     """`imports`: line and name, also of those in functions and for type checks."""
+
     says_what_it_is: bool
     imports: list[tuple[int, str]]
 
@@ -98,8 +167,15 @@ def floor_of(path: Path) -> str:
 
 @pytest.mark.parametrize("floor", sorted({floor_of(path) for path in sources(SUNDOG)} - {"__init__"}))
 def test_a_floor_imports_only_floors_below_it(floor: str) -> None:
-    allowed = FLOORS[floor] | {floor, "errors", "fmris", "folders", "text", "version",
-                               *(("kinds", "words") if floor != "kinds" else ())}
+    allowed = FLOORS[floor] | {
+        floor,
+        "errors",
+        "fmris",
+        "folders",
+        "text",
+        "version",
+        *(("kinds", "words") if floor != "kinds" else ()),
+    }
     for path in (path for path in sources(SUNDOG) if floor_of(path) == floor):
         for line, name in read(path).imports:
             parts = name.split(".")
@@ -110,14 +186,22 @@ def test_a_floor_imports_only_floors_below_it(floor: str) -> None:
 
 def test_the_core_has_no_input_output_clock_or_chance() -> None:
     pure = sources(SUNDOG / "core") + sources(SUNDOG / "health")
-    found = [f"{path.relative_to(TOP)}:{line}: {name}" for path in pure
-             for line, name in read(path).imports if name.split(".")[0] in IMPURE]
+    found = [
+        f"{path.relative_to(TOP)}:{line}: {name}"
+        for path in pure
+        for line, name in read(path).imports
+        if name.split(".")[0] in IMPURE
+    ]
     assert found == []
 
 
 def test_the_lab_does_not_import_the_product() -> None:
-    found = [f"{path.relative_to(TOP)}:{line}: {name}" for path in sources(TOP / "lib/sunlab")
-             for line, name in read(path).imports if name.split(".")[0] == "sundog"]
+    found = [
+        f"{path.relative_to(TOP)}:{line}: {name}"
+        for path in sources(TOP / "lib/sunlab")
+        for line, name in read(path).imports
+        if name.split(".")[0] == "sundog"
+    ]
     assert found == []
 
 
@@ -128,8 +212,9 @@ def test_every_file_is_one_idea_that_python_3_9_can_read() -> None:
 @pytest.mark.parametrize(("package", "largest"), [("sundog", 1), ("sunlab", 2)])
 def test_imports_make_no_circle(package: str, largest: int) -> None:
     """Those in functions and for type checks count too."""
-    files = {".".join(path.relative_to(TOP / "lib").with_suffix("").parts): path
-             for path in sources(TOP / "lib" / package)}
+    files = {
+        ".".join(path.relative_to(TOP / "lib").with_suffix("").parts): path for path in sources(TOP / "lib" / package)
+    }
     arrows = {name: {one for _, one in read(path).imports if one in files} for name, path in files.items()}
 
     @lru_cache(maxsize=None)
@@ -140,5 +225,6 @@ def test_imports_make_no_circle(package: str, largest: int) -> None:
             seen |= new
             new = {one for last in new for one in arrows[last]} - seen
         return frozenset(seen)
+
     circles = {frozenset(one for one in reached(name) if name in reached(one)) for name in files}
     assert [sorted(one) for one in circles if len(one) > largest] == []

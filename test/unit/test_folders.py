@@ -1,4 +1,5 @@
 """Folders get their modes whatever the umask and the Python are; files of others in shared folders are not trusted."""
+
 import os
 
 import pytest

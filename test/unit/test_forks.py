@@ -2,6 +2,7 @@
 
 New code starts processes with sundog.solaris.run or sundog.solaris.process, which use the daemon's spawner.
 """
+
 import ast
 import re
 
@@ -10,10 +11,12 @@ import pytest
 from unit.test_floors import SUNDOG, sources
 
 #: Functions and modules that start a process, or wait for one as for a child of this process.
-FORKS = re.compile(r"(os|posix)\.(fork|forkpty|system|popen|spawn\w+|wait|wait3|wait4|waitid|waitpid)$"
-                   r"|.*\.(posix_spawnp?|vfork|create_subprocess_\w+|subprocess_(exec|shell)|ProcessPoolExecutor)$"
-                   r"|(subprocess|multiprocessing|pty|ptyprocess|webbrowser|ctypes\.util|asyncio\.subprocess)(\.|$)"
-                   r"|pexpect\.(spawn|run|popen_spawn|pxssh|replwrap)|sundog\.solaris\.unlocked")
+FORKS = re.compile(
+    r"(os|posix)\.(fork|forkpty|system|popen|spawn\w+|wait|wait3|wait4|waitid|waitpid)$"
+    r"|.*\.(posix_spawnp?|vfork|create_subprocess_\w+|subprocess_(exec|shell)|ProcessPoolExecutor)$"
+    r"|(subprocess|multiprocessing|pty|ptyprocess|webbrowser|ctypes\.util|asyncio\.subprocess)(\.|$)"
+    r"|pexpect\.(spawn|run|popen_spawn|pxssh|replwrap)|sundog\.solaris\.unlocked"
+)
 #: The files that may, and why.
 MAY_FORK = {
     "solaris/process.py": "only in a process without a spawner",
@@ -40,18 +43,32 @@ def forking_names(text: str) -> set[str]:
     return set(filter(FORKS.match, names))
 
 
-@pytest.mark.parametrize("text", [
-    "import subprocess", "from os import fork", "os.posix_spawn(a)", "libc().posix_spawn(a)", "os.waitpid(pid, 0)",
-    "pexpect.spawn(a)", "asyncio.create_subprocess_exec(a)", "from ctypes.util import find_library",
-    "from sundog.solaris import unlocked", "from concurrent.futures import ProcessPoolExecutor"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "import subprocess",
+        "from os import fork",
+        "os.posix_spawn(a)",
+        "libc().posix_spawn(a)",
+        "os.waitpid(pid, 0)",
+        "pexpect.spawn(a)",
+        "asyncio.create_subprocess_exec(a)",
+        "from ctypes.util import find_library",
+        "from sundog.solaris import unlocked",
+        "from concurrent.futures import ProcessPoolExecutor",
+    ],
+)
 def test_each_way_to_fork_is_recognised(text: str) -> None:
     assert forking_names(text)
 
 
 def test_only_known_files_start_processes() -> None:
     files = {str(path.relative_to(SUNDOG)): path for path in sources(SUNDOG)}
-    found = {name: forking_names(path.read_text(encoding="utf-8")) for name, path in files.items()
-             if name not in MAY_FORK and not name.startswith(NO_THREADED_DAEMON)}
+    found = {
+        name: forking_names(path.read_text(encoding="utf-8"))
+        for name, path in files.items()
+        if name not in MAY_FORK and not name.startswith(NO_THREADED_DAEMON)
+    }
     assert {name: calls for name, calls in found.items() if calls} == {}
 
 

@@ -1,4 +1,5 @@
 """A journal file may hold anything: its entries are read, and the rest is skipped within stated limits."""
+
 import json
 
 import pytest
@@ -6,8 +7,15 @@ import pytest
 from sundog.incident import entries, reader
 from sundog.incident.reader import Damage, NoJournal, stream
 
-GOOD = {"time": "2026-12-21T10:00:00.000Z", "code": "NOTE", "severity": "notice", "group": "", "node": "n1",
-        "text": "fine", "at": 1.5}
+GOOD = {
+    "time": "2026-12-21T10:00:00.000Z",
+    "code": "NOTE",
+    "severity": "notice",
+    "group": "",
+    "node": "n1",
+    "text": "fine",
+    "at": 1.5,
+}
 LINE = json.dumps(GOOD).encode() + b"\n"
 
 
@@ -16,12 +24,21 @@ def changed(**keys):
 
 
 BAD = {
-    "torn": LINE[:40], "binary": bytes(range(11, 256)), "endless list": b"[" * 100_000, "no object": b"[1]",
-    "nested": LINE[:-2] + b', "x": ' + b"[" * 200 + b"]" * 200 + b"}", "too long": changed(text="x" * (1 << 20)),
+    "torn": LINE[:40],
+    "binary": bytes(range(11, 256)),
+    "endless list": b"[" * 100_000,
+    "no object": b"[1]",
+    "nested": LINE[:-2] + b', "x": ' + b"[" * 200 + b"]" * 200 + b"}",
+    "too long": changed(text="x" * (1 << 20)),
     "an entry at the end of a long line": b"x" * (reader.LONGEST_LINE + 1) + LINE[:-1],
-    "no time": changed(time="yesterday"), "no date": changed(time="2026-13-45T10:00:00.000Z"),
-    "list as code": changed(code=["x"]), "null as text": changed(text=None), "text as clock": changed(at="1"),
-    "not a number": changed(at=float("nan")), "huge number": changed(at=10 ** 400), "fields": changed(fields=[1]),
+    "no time": changed(time="yesterday"),
+    "no date": changed(time="2026-13-45T10:00:00.000Z"),
+    "list as code": changed(code=["x"]),
+    "null as text": changed(text=None),
+    "text as clock": changed(at="1"),
+    "not a number": changed(at=float("nan")),
+    "huge number": changed(at=10**400),
+    "fields": changed(fields=[1]),
 }
 
 

@@ -1,4 +1,5 @@
 """The catalogue: each type is its file, says what it is, takes its own example, and its parameters travel whole."""
+
 import ast
 import re
 import subprocess
@@ -92,8 +93,10 @@ def test_the_example_of_a_fence_device_is_accepted_and_gives_a_device(name: str)
 
 def test_reading_a_configuration_loads_no_monitor_alert_or_device_that_it_does_not_name() -> None:
     text = CLUSTER.format(example=RESOURCES.module("zpool").EXAMPLE)
-    program = ("import sys; from sundog.config.load import parse; from sundog.resource import RESOURCES; "
-               f"parse({text!r}, name='x', types=RESOURCES.parameters(), files={{}}); print(*sys.modules)")
+    program = (
+        "import sys; from sundog.config.load import parse; from sundog.resource import RESOURCES; "
+        f"parse({text!r}, name='x', types=RESOURCES.parameters(), files={{}}); print(*sys.modules)"
+    )
     loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
     assert not {f"{family.package}.{name}" for family in FAMILIES[1:] for name in family.names()} & {*loaded}
 
@@ -102,14 +105,16 @@ def test_reading_a_configuration_loads_no_monitor_alert_or_device_that_it_does_n
 def test_a_type_imports_no_driver_at_its_top(family: Family, name: str) -> None:
     """A method starts often, and a host without the driver runs all the other types."""
     tree = ast.parse(Path(family.module(name).__file__).read_text(encoding="utf-8"))
-    names = [alias.name for node in tree.body if isinstance(node, ast.Import) for alias in node.names] \
-        + [str(node.module) for node in tree.body if isinstance(node, ast.ImportFrom)]
+    names = [alias.name for node in tree.body if isinstance(node, ast.Import) for alias in node.names] + [
+        str(node.module) for node in tree.body if isinstance(node, ast.ImportFrom)
+    ]
     known = getattr(sys, "stdlib_module_names", None)
     assert known is None or {one.partition(".")[0] for one in names} <= {"sundog", *known}
 
 
 class Many(NamedTuple):
     """Each shape that a parameter may have."""
+
     paths: Annotated[tuple[AbsPath, ...], "where"]
     level: Annotated[int, "how much"] = 3
     name: Annotated[Optional[Name], "who"] = None
@@ -117,24 +122,34 @@ class Many(NamedTuple):
     plain: str = "as it is"
 
 
-@pytest.mark.parametrize("params", [
-    Many((AbsPath("/a"), AbsPath("/b"))), Many((), 0, Name("n1"), (), "x"),
-    Many((AbsPath("/a,b%2C $HOME"),), others=(Field("'x', \"y\""), Field("%"), Field(","))),
-    Many((AbsPath("/a b"),), 7)])
+@pytest.mark.parametrize(
+    "params",
+    [
+        Many((AbsPath("/a"), AbsPath("/b"))),
+        Many((), 0, Name("n1"), (), "x"),
+        Many((AbsPath("/a,b%2C $HOME"),), others=(Field("'x', \"y\""), Field("%"), Field(","))),
+        Many((AbsPath("/a b"),), 7),
+    ],
+)
 def test_lists_numbers_and_absent_keys_reach_a_method_as_what_they_are(params: Many) -> None:
     again = through_smf(params)
     assert again == params
     assert [type(word) for word in again.paths] == [AbsPath] * len(params.paths)
 
 
-@pytest.mark.parametrize(("name", "words", "first"), [
-    ("zpool", "group=web resource=data pool=shopweb", "shopweb"),
-    ("zone", "zone=web1 config=/etc/sundog/files/zones/web1.cfg", "web1"),
-    ("floating-ip", "address=10.0.0.9/24 interface=", "10.0.0.9/24"), ("service", "fmri=svc:/network/http:web",
-                                                                       "svc:/network/http:web"),
-    ("exec", "start=/opt/a,b%24HOME stop= probe= timeout=30s user=", "/opt/a,b$HOME")])
+@pytest.mark.parametrize(
+    ("name", "words", "first"),
+    [
+        ("zpool", "group=web resource=data pool=shopweb", "shopweb"),
+        ("zone", "zone=web1 config=/etc/sundog/files/zones/web1.cfg", "web1"),
+        ("floating-ip", "address=10.0.0.9/24 interface=", "10.0.0.9/24"),
+        ("service", "fmri=svc:/network/http:web", "svc:/network/http:web"),
+        ("exec", "start=/opt/a,b%24HOME stop= probe= timeout=30s user=", "/opt/a,b$HOME"),
+    ],
+)
 def test_what_the_first_release_has_written_for_its_instances_is_still_understood(
-        name: str, words: str, first: str) -> None:
+    name: str, words: str, first: str
+) -> None:
     given = {key: text for key, text in pairs(words.split()).items() if key not in ("group", "resource")}
     assert made(RESOURCES.module(name).Params, given)[0] == first
 
@@ -162,7 +177,7 @@ def test_a_package_that_a_type_needs_is_named_where_it_is_absent(tmp_path: Path,
 def test_nobody_else_asks_for_a_type_by_its_name() -> None:
     """What depends on a type is said in its file, or goes by the kind of its words."""
     top = Path(RESOURCES.module("zpool").__file__).parents[1]
-    names = {*RESOURCES.names(), *FENCES.names()} - {"ipmi"}        # a watchdog has a type of that name too
+    names = {*RESOURCES.names(), *FENCES.names()} - {"ipmi"}  # a watchdog has a type of that name too
     quoted = re.compile(f"[\"']({'|'.join(names)})[\"']")
     found: list[str] = []
     for path in top.rglob("*.py"):
@@ -171,6 +186,9 @@ def test_nobody_else_asks_for_a_type_by_its_name() -> None:
             continue
         for node in ast.walk(ast.parse(text)):
             if isinstance(node, ast.Compare) and "type" in ast.dump(node.left):
-                found += [f"{path}:{node.lineno}" for one in ast.walk(node)
-                          if isinstance(one, ast.Constant) and one.value in names]
+                found += [
+                    f"{path}:{node.lineno}"
+                    for one in ast.walk(node)
+                    if isinstance(one, ast.Constant) and one.value in names
+                ]
     assert found == []

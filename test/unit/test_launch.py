@@ -1,4 +1,5 @@
 """What root runs imports nothing that somebody else has put in the current folder, a home or the environment."""
+
 import os
 import subprocess
 import sys
@@ -17,11 +18,17 @@ BAIT = ("socket", "json", "click", "yaml", "sundog", "usercustomize", "sitecusto
 def installed(top: Path) -> Path:
     """The launchers and the library as the package lays them, but below `top`."""
     (top / "usr/lib/sundog/lib").mkdir(parents=True)
-    for name, source in (("sundog", TOP / "lib/sundog"), ("click", Path(click.__file__).parent),
-                         ("yaml", Path(yaml.__file__).parent)):
+    for name, source in (
+        ("sundog", TOP / "lib/sundog"),
+        ("click", Path(click.__file__).parent),
+        ("yaml", Path(yaml.__file__).parent),
+    ):
         (top / "usr/lib/sundog/lib" / name).symlink_to(source)
-    for source, target in (("pkg/python", "usr/lib/sundog/python"), ("pkg/bin/sundog", "sundog"),
-                           ("smf/sundog-resource", "sundog-resource")):
+    for source, target in (
+        ("pkg/python", "usr/lib/sundog/python"),
+        ("pkg/bin/sundog", "sundog"),
+        ("smf/sundog-resource", "sundog-resource"),
+    ):
         text = (TOP / source).read_text(encoding="utf-8").replace("/usr/lib/sundog", f"{top}/usr/lib/sundog")
         text = text.replace("#!/sbin/sh", "#!/bin/sh").replace("/usr/bin/python3.14", sys.executable)
         (top / target).write_text(text, encoding="utf-8")
@@ -40,8 +47,14 @@ def test_files_of_others_are_not_imported(tmp_path: Path, words: list[str]) -> N
         folder.mkdir(parents=True)
         for name in BAIT:
             (folder / f"{name}.py").write_text(TRAP)
-    done = subprocess.run([str(top / words[0]), *words[1:]], cwd=here, capture_output=True, text=True, check=False,
-                          env={**os.environ, "HOME": str(tmp_path / "home"), "PYTHONPATH": str(path)})
+    done = subprocess.run(
+        [str(top / words[0]), *words[1:]],
+        cwd=here,
+        capture_output=True,
+        text=True,
+        check=False,
+        env={**os.environ, "HOME": str(tmp_path / "home"), "PYTHONPATH": str(path)},
+    )
     assert "TRAPPED" not in done.stderr
     assert "usage" in (done.stdout + done.stderr).lower()
     assert not list(here.rglob("*.pyc"))

@@ -1,4 +1,5 @@
 """The manual stays readable and whole: short paragraphs, links that lead somewhere, no page that nobody finds."""
+
 import re
 import shlex
 from pathlib import Path
@@ -9,8 +10,10 @@ import pytest
 from sundog.cli.main import sundog
 
 TOP = Path(__file__).parents[2]
-PAGES = [*(TOP / name for name in ("README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")),
-         *sorted((TOP / "docs").rglob("*.md"))]
+PAGES = [
+    *(TOP / name for name in ("README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")),
+    *sorted((TOP / "docs").rglob("*.md")),
+]
 FOR_OPERATORS = [page for page in PAGES if page.parent.name != "developer" or page.name == "timing.md"]
 TASKS = dict(re.findall(r"(?ms)^## (.*?)\n(.*?)(?=^## |\Z)", (TOP / "docs/tasks.md").read_text(encoding="utf-8")))
 
@@ -24,8 +27,10 @@ def prose(page):
 
 
 def links(page):
-    return [((page.parent / file).resolve() if file else page, anchor)
-            for file, anchor in re.findall(r"\]\(([^)#: ]*)(?:#([^)]*))?\)", prose(page))]
+    return [
+        ((page.parent / file).resolve() if file else page, anchor)
+        for file, anchor in re.findall(r"\]\(([^)#: ]*)(?:#([^)]*))?\)", prose(page))
+    ]
 
 
 def anchors(page):
@@ -59,8 +64,11 @@ def test_no_paragraph_has_more_than_60_words_or_120_for_developers(page):
 
 def test_a_task_begins_with_its_commands_and_has_at_most_eight_lines():
     assert TASKS
-    assert [task for task, text in TASKS.items()
-            if not text.startswith("\n```\n") or len(re.findall(r"(?m)^(?!```).+", text)) > 8] == []
+    assert [
+        task
+        for task, text in TASKS.items()
+        if not text.startswith("\n```\n") or len(re.findall(r"(?m)^(?!```).+", text)) > 8
+    ] == []
 
 
 def test_the_commands_of_the_tasks_are_there_with_their_options():
@@ -75,8 +83,11 @@ def test_no_page_cites_an_issue_or_a_commit():
 
 @pytest.mark.parametrize("page", PAGES, ids=named)
 def test_every_link_leads_somewhere(page):
-    assert [(file.name, anchor) for file, anchor in links(page)
-            if not file.exists() or anchor and anchor not in anchors(file)] == []
+    assert [
+        (file.name, anchor)
+        for file, anchor in links(page)
+        if not file.exists() or anchor and anchor not in anchors(file)
+    ] == []
 
 
 def test_the_readme_names_every_page():
@@ -84,6 +95,9 @@ def test_the_readme_names_every_page():
 
 
 def test_pages_that_messages_and_comments_name_are_there():
-    cited = {name for path in (TOP / "lib").rglob("*.py")
-             for name in re.findall(r"docs/[\w/-]+\.md", path.read_text(encoding="utf-8"))}
+    cited = {
+        name
+        for path in (TOP / "lib").rglob("*.py")
+        for name in re.findall(r"docs/[\w/-]+\.md", path.read_text(encoding="utf-8"))
+    }
     assert [name for name in cited if not (TOP / name).exists()] == []

@@ -1,4 +1,5 @@
 """The SMF method: no start without the permit, a stop in any case, exit statuses that svc.startd understands."""
+
 import json
 import os
 import socketserver
@@ -61,8 +62,16 @@ def called(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def words(tmp_path: Path, start: str = "", stop: str = "") -> list[str]:
-    return ["group=web", "resource=app", f"start={start or '/bin/touch ' + str(tmp_path / 'up')}", f"stop={stop}",
-            "probe=", "timeout=", "user=", "oneshot=true"]
+    return [
+        "group=web",
+        "resource=app",
+        f"start={start or '/bin/touch ' + str(tmp_path / 'up')}",
+        f"stop={stop}",
+        "probe=",
+        "timeout=",
+        "user=",
+        "oneshot=true",
+    ]
 
 
 def test_a_start_with_a_permit_is_done_and_told(coordinator: Coordinator, tmp_path: Path) -> None:
@@ -70,12 +79,23 @@ def test_a_start_with_a_permit_is_done_and_told(coordinator: Coordinator, tmp_pa
     assert (tmp_path / "up").exists()
     assert coordinator.asked == [
         {"op": "permit", "fmri": FMRI, "group": "web", "resource": "app"},
-        {"op": "outcome", "fmri": FMRI, "group": "web", "resource": "app", "method": "start", "ok": True, "error": "",
-         "remedy": "", "refused": False}]
+        {
+            "op": "outcome",
+            "fmri": FMRI,
+            "group": "web",
+            "resource": "app",
+            "method": "start",
+            "ok": True,
+            "error": "",
+            "remedy": "",
+            "refused": False,
+        },
+    ]
 
 
-def test_a_start_without_a_permit_does_nothing_and_says_why(coordinator: Coordinator, tmp_path: Path,
-                                                            capfd: pytest.CaptureFixture[str]) -> None:
+def test_a_start_without_a_permit_does_nothing_and_says_why(
+    coordinator: Coordinator, tmp_path: Path, capfd: pytest.CaptureFixture[str]
+) -> None:
     coordinator.permit = REFUSED
     assert method.main(["exec", "start", *words(tmp_path)], str(tmp_path / "control")) == 95
     assert not (tmp_path / "up").exists()
@@ -93,8 +113,9 @@ def test_only_a_plain_yes_is_a_permit(coordinator: Coordinator, tmp_path: Path, 
     assert not (tmp_path / "up").exists()
 
 
-def test_without_a_coordinator_a_start_is_tried_again_and_a_stop_works(tmp_path: Path,
-                                                                       monkeypatch: pytest.MonkeyPatch) -> None:
+def test_without_a_coordinator_a_start_is_tried_again_and_a_stop_works(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(method, "WAIT_FOR_COORDINATOR_S", 0.1)
     control = str(tmp_path / "control")
     assert method.main(["exec", "start", *words(tmp_path)], control) == 1
@@ -107,8 +128,9 @@ def test_without_a_coordinator_a_start_is_tried_again_and_a_stop_works(tmp_path:
 def test_a_start_waits_for_a_coordinator_that_comes_back(tmp_path: Path) -> None:
     result: list[int] = []
     control = tmp_path / "control"
-    thread = threading.Thread(target=lambda: result.append(
-        method.main(["exec", "start", *words(tmp_path)], str(control))))
+    thread = threading.Thread(
+        target=lambda: result.append(method.main(["exec", "start", *words(tmp_path)], str(control)))
+    )
     thread.start()
     with Coordinator(str(control)) as server:
         serving = threading.Thread(target=server.serve_forever, args=(0.01,))
@@ -128,13 +150,15 @@ def test_a_failed_start_is_told_with_its_reason(coordinator: Coordinator, tmp_pa
 
 
 def test_a_stop_that_is_given_up_is_not_tried_again(
-        coordinator: Coordinator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    coordinator: Coordinator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     busy = [SundogError("pool tank is busy"), None]
 
     def stop(*_: Any) -> None:
         wrong = busy.pop(0)
         if wrong is not None:
             raise wrong
+
     monkeypatch.setattr("sundog.resource.zpool.stop", stop)
     coordinator.told = {"ok": True, "again": False}
     arguments = ["zpool", "stop", "group=web", "resource=data", "pool=tank"]
@@ -147,7 +171,8 @@ def pool_17(monkeypatch: pytest.MonkeyPatch, known: Any) -> None:
 
 
 def test_a_start_tells_which_pool_it_was_unless_the_cluster_knows(
-        coordinator: Coordinator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    coordinator: Coordinator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     pool_17(monkeypatch, lambda *_: {"pool tank": "17"})
     start = ["zpool", "start", "group=web", "resource=data", "pool=tank"]
     assert method.main(start, str(tmp_path / "control")) == 0
@@ -157,9 +182,11 @@ def test_a_start_tells_which_pool_it_was_unless_the_cluster_knows(
 
 
 def test_a_pool_that_cannot_be_told_from_others_is_started_all_the_same(
-        coordinator: Coordinator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    coordinator: Coordinator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def broken(*_: Any) -> None:
         raise SundogError("zpool is broken")
+
     pool_17(monkeypatch, broken)
     assert method.main(["zpool", "start", "group=web", "resource=data", "pool=tank"], str(tmp_path / "control")) == 0
     assert coordinator.outcomes()[0]["ok"] is True
@@ -173,25 +200,45 @@ def test_the_group_itself_asks_and_tells(coordinator: Coordinator, tmp_path: Pat
     assert {request["resource"] for request in coordinator.asked} == {""}
 
 
-@pytest.mark.parametrize("arguments", [["exec", "start", "group=web", "colour=red"], ["exec", "start", "group=web"],
-                                       ["teapot", "start", "group=web"], ["exec", "start", "start=%ZZ"],
-                                       ["exec", "start", "nonsense"], ["exec", "brew"], []])
-def test_wrong_parameters_are_a_matter_for_a_human(coordinator: Coordinator, tmp_path: Path,
-                                                   arguments: list[str]) -> None:
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        ["exec", "start", "group=web", "colour=red"],
+        ["exec", "start", "group=web"],
+        ["teapot", "start", "group=web"],
+        ["exec", "start", "start=%ZZ"],
+        ["exec", "start", "nonsense"],
+        ["exec", "brew"],
+        [],
+    ],
+)
+def test_wrong_parameters_are_a_matter_for_a_human(
+    coordinator: Coordinator, tmp_path: Path, arguments: list[str]
+) -> None:
     assert method.main(arguments, str(tmp_path / "control")) == 96
 
 
-@pytest.mark.parametrize(("arguments", "status", "said"), [
-    (["zpool", "probe", "pol=x"], 96, "parameters pol do not fit the type, which takes pool;"),
-    (["zpol", "probe", "pool=x"], 96, "there is no resource type 'zpol'"),
-    (["zpool", "probe"], 96, "parameters none do not fit the type, which takes pool;"),
-    (["group", "probe"], 96, "there is no resource type 'group'"),
-    (["zpool", "probe", "pool=x"], 1, "zpool is broken")])
+@pytest.mark.parametrize(
+    ("arguments", "status", "said"),
+    [
+        (["zpool", "probe", "pol=x"], 96, "parameters pol do not fit the type, which takes pool;"),
+        (["zpol", "probe", "pool=x"], 96, "there is no resource type 'zpol'"),
+        (["zpool", "probe"], 96, "parameters none do not fit the type, which takes pool;"),
+        (["group", "probe"], 96, "there is no resource type 'group'"),
+        (["zpool", "probe", "pool=x"], 1, "zpool is broken"),
+    ],
+)
 def test_a_probe_by_hand_says_why_it_cannot_tell_the_state(
-        tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str], arguments: list[str],
-        status: int, said: str) -> None:
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capfd: pytest.CaptureFixture[str],
+    arguments: list[str],
+    status: int,
+    said: str,
+) -> None:
     def broken(*_: Any) -> None:
         raise SundogError("zpool is broken")
+
     monkeypatch.setattr("sundog.resource.zpool.probe", broken)
     monkeypatch.delenv("SMF_FMRI")
     assert method.main(arguments, str(tmp_path / "control")) == status
@@ -201,24 +248,34 @@ def test_a_probe_by_hand_says_why_it_cannot_tell_the_state(
 
 
 def test_a_probe_that_tells_the_state_says_nothing_else(
-        tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]) -> None:
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+) -> None:
     monkeypatch.setattr("sundog.resource.zpool.probe", lambda *_: State(Condition.OFFLINE, "not imported"))
     assert method.main(["zpool", "probe", "pool=x"], str(tmp_path / "control")) == 1
     assert capfd.readouterr() == (f"{State(Condition.OFFLINE, 'not imported')}\n", "")
 
 
 def test_a_method_imports_only_what_its_type_needs() -> None:
-    code = ("import sys, sundog.method; sundog.method.module('zpool'); import sundog.solaris.host\n"
-            "print(*sorted(set(sys.modules) & {'asyncio', 'dataclasses', 'ipaddress', 'logging', 'subprocess', 'yaml',"
-            " 'sundog.resource.zone', 'sundog.config.model', 'sundog.core'}))")
-    done = subprocess.run([sys.executable, "-S", "-c", code], capture_output=True, text=True, check=True,
-                          env={**os.environ, "PYTHONPATH": str(LIB)})
+    code = (
+        "import sys, sundog.method; sundog.method.module('zpool'); import sundog.solaris.host\n"
+        "print(*sorted(set(sys.modules) & {'asyncio', 'dataclasses', 'ipaddress', 'logging', 'subprocess', 'yaml',"
+        " 'sundog.resource.zone', 'sundog.config.model', 'sundog.core'}))"
+    )
+    done = subprocess.run(
+        [sys.executable, "-S", "-c", code],
+        capture_output=True,
+        text=True,
+        check=True,
+        env={**os.environ, "PYTHONPATH": str(LIB)},
+    )
     assert done.stdout == "\n"
 
 
 def test_the_method_of_a_group_imports_next_to_nothing(coordinator, tmp_path):
-    code = (f"import sys, sundog.method; print(sundog.method.main(['group', 'start'], '{tmp_path}/control'),"
-            " *sorted(set(sys.modules) & {'typing', 'json', 're', 'enum', 'socket', 'sundog.kinds'}))")
+    code = (
+        f"import sys, sundog.method; print(sundog.method.main(['group', 'start'], '{tmp_path}/control'),"
+        " *sorted(set(sys.modules) & {'typing', 'json', 're', 'enum', 'socket', 'sundog.kinds'}))"
+    )
     done = subprocess.run([sys.executable, "-S", "-c", code], capture_output=True, text=True, check=True)
     assert done.stdout == "0\n"
 

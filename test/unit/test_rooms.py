@@ -1,4 +1,5 @@
 """Imports run one way inside each package, too."""
+
 import ast
 import re
 from collections import defaultdict
@@ -24,7 +25,7 @@ def imported(text: bytes) -> Iterator[tuple[str, str]]:
 
 def room(file: Place, beside: Place) -> Place:
     """The largest folder that has `file` and not `beside`, else the file itself."""
-    return file[:len(commonprefix([file, beside])) + 1]
+    return file[: len(commonprefix([file, beside])) + 1]
 
 
 def test_no_arrow_runs_back_between_the_files_and_folders_of_any_folder() -> None:
@@ -37,4 +38,4 @@ def test_no_arrow_runs_back_between_the_files_and_folders_of_any_folder() -> Non
             if other != file:
                 arrows[room(file, other)].add(room(other, file))
     assert arrows
-    TopologicalSorter(arrows).prepare()         # CycleError names the circle
+    TopologicalSorter(arrows).prepare()  # CycleError names the circle

@@ -1,4 +1,5 @@
 """The configuration of two nodes on two LANs, to which a test adds what it is about."""
+
 from typing import Any
 
 from sundog.config.load import examine
@@ -23,4 +24,4 @@ def cluster(text: str) -> Cluster:
     """Of a text without errors."""
     found = read(text)
     assert found.cluster is not None, found.problems
-    return found.cluster                                # type: ignore[no-any-return]
+    return found.cluster  # type: ignore[no-any-return]

@@ -10,6 +10,7 @@ It may have `conflict(keys)`, what is wrong with the keys given together; `hint(
 set to; `keeps_alerts_open(p)`, if its receiver needs the end of each alert; `LONGEST_SEND_S`, if `send` may take longer
 than usual; and `SHOWS_STATE`, if it gets the cluster's state and no incidents.
 """
+
 from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.errors import SundogError
@@ -51,14 +52,15 @@ class Message(NamedTuple):
 
     Nodes of earlier versions read these fields as a list, so anything new goes into `facts`.
     """
+
     cluster: str
-    incident: str                       # its id; a problem has a new one each time that it occurs
+    incident: str  # its id; a problem has a new one each time that it occurs
     number: int
-    kinds: tuple[str, ...]              # as sundog.incident.words.KINDS, or DEGRADED, UNKNOWN or PING
-    severity: str                       # notice, warning or error
-    headline: str                       # one line, of printable characters
+    kinds: tuple[str, ...]  # as sundog.incident.words.KINDS, or DEGRADED, UNKNOWN or PING
+    severity: str  # notice, warning or error
+    headline: str  # one line, of printable characters
     text: str
-    facts: Mapping[str, Any]            # as `sundog incident show --json`
+    facts: Mapping[str, Any]  # as `sundog incident show --json`
 
     @property
     def is_test(self) -> bool:
@@ -114,9 +116,17 @@ class Message(NamedTuple):
 
     def as_json(self) -> Mapping[str, Any]:
         """`text` is what chat servers show of a webhook."""
-        return {"text": f"{self.cluster}: {self.headline}", "cluster": self.cluster, "number": self.number,
-                "kinds": list(self.kinds), "severity": self.severity, "incident": dict(self.facts),
-                "subject": self.subject, "key": self.key, "resolved": self.resolved}
+        return {
+            "text": f"{self.cluster}: {self.headline}",
+            "cluster": self.cluster,
+            "number": self.number,
+            "kinds": list(self.kinds),
+            "severity": self.severity,
+            "incident": dict(self.facts),
+            "subject": self.subject,
+            "key": self.key,
+            "resolved": self.resolved,
+        }
 
 
 def problem_key(problem: Mapping[str, Any]) -> str:
@@ -137,6 +147,7 @@ def lacks(type_name: str, params: Any) -> list[str]:
     """What this host lacks to send it: packages, and files with passwords."""
     from sundog.link.key import password_of
     from sundog.monitor.parts.words import Secret
+
     found = [str(problem) for problem in ALERTS.lacking(type_name)]
     for path in (word for word in params if isinstance(word, Secret)):
         try:

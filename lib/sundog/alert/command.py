@@ -1,4 +1,5 @@
 """command: a program of the operator's own, told by its environment and, as JSON, on its standard input."""
+
 import json
 from typing import Annotated, NamedTuple
 
@@ -16,10 +17,20 @@ class Params(NamedTuple):
 
 def send(p: Params, message: Message) -> None:
     from sundog.alert.parts import commands, outgoing
+
     message = outgoing.sanitized(message)
-    variables = {"CLUSTER": message.cluster, "INCIDENT": message.incident, "NUMBER": message.number,
-                 "KINDS": " ".join(message.kinds), "SEVERITY": message.severity, "HEADLINE": message.headline,
-                 "SUBJECT": message.subject, "KEY": message.key, "RESOLVED": json.dumps(message.resolved)}
+    variables = {
+        "CLUSTER": message.cluster,
+        "INCIDENT": message.incident,
+        "NUMBER": message.number,
+        "KINDS": " ".join(message.kinds),
+        "SEVERITY": message.severity,
+        "HEADLINE": message.headline,
+        "SUBJECT": message.subject,
+        "KEY": message.key,
+        "RESOLVED": json.dumps(message.resolved),
+    }
     argv = ["/usr/bin/env", *(f"SUNDOG_{name}={value}" for name, value in variables.items()), "/bin/sh", "-c", p.run]
-    commands.run_to_success(Command.told(p.run), argv, json.dumps(message.as_json()), _WITHIN_S,
-                            commands.possible_secrets(p.run))
+    commands.run_to_success(
+        Command.told(p.run), argv, json.dumps(message.as_json()), _WITHIN_S, commands.possible_secrets(p.run)
+    )

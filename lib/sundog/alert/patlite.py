@@ -1,4 +1,5 @@
 """patlite: a PATLITE signal tower shows the state of the cluster, set by a PNS command over TCP or by HTTP."""
+
 from typing import Annotated, Any, NamedTuple, Optional
 
 from sundog.alert import ANSWER_S, Message
@@ -21,21 +22,25 @@ _SEVERITIES = ("error", "warning", "notice")
 
 class Protocol(Word):
     """How the tower is told."""
+
     allowed = ("pns", "http")
 
 
 class Model(Word):
     """The series: NH, NHL and NH-FV are `nh`."""
+
     allowed = tuple(_PRODUCTS)
 
 
 class Lamp(Word):
     """The tiers, from the top."""
+
     allowed = ("red", "amber", "green", "blue", "white", "none")
 
 
 class Buzzer(Word):
     """When it sounds."""
+
     allowed = ("never", "down")
 
 
@@ -73,6 +78,7 @@ def send(p: Params, message: Message) -> None:
 
 def _by_pns(p: Params, wanted: tuple[int, ...]) -> None:
     import socket
+
     with socket.create_connection((p.server, int(p.port or 10000)), ANSWER_S) as line:
         line.sendall(_PRODUCTS[p.model] + b"S\0" + len(wanted).to_bytes(2, "big") + bytes(wanted))
         answer = line.recv(1)
@@ -84,10 +90,12 @@ def _by_pns(p: Params, wanted: tuple[int, ...]) -> None:
 
 def _by_http(p: Params, wanted: tuple[int, ...]) -> None:
     from sundog.alert.parts import http, quoting
+
     host = f"[{p.server}]" if ":" in p.server else p.server
     port = f":{p.port}" if p.port else ""
-    response = http.request("GET", f"http://{host}{port}/api/control?alert={''.join(map(str, wanted))}",
-                            wants_body=True)
+    response = http.request(
+        "GET", f"http://{host}{port}/api/control?alert={''.join(map(str, wanted))}", wants_body=True
+    )
     if response.status != 200 or b"success" not in response.body[:100].lower():
         remedy = "; ".join(filter(None, (quoting.quote_answer(response.body), "enable HTTP commands on it")))
         raise SundogError(f"the light at {p.server} refuses the command: status {response.status}", remedy)

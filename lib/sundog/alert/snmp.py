@@ -1,4 +1,5 @@
 """snmp: traps and informs of SNMP v2c and v3, sent by pysnmp. parts/mibs.py has their contents."""
+
 import contextlib
 import importlib
 import os
@@ -31,33 +32,41 @@ _ID_BYTES = 27
 
 class Kind(Word):
     """An inform is acknowledged, and sent again until it is; a trap may be lost."""
+
     allowed = ("inform", "trap")
 
 
 class Mib(Word):
     """SYSLOG-MSG-MIB or SUNDOG-MIB."""
+
     allowed = ("syslog", "sundog")
 
 
 class Hash(Word):
     """Of v3's authentication."""
+
     allowed = tuple(_HASHES)
 
 
 class Engine(Word):
     """Who has an engine ID: all nodes together, or each node."""
+
     allowed = ("cluster", "node")
 
 
 class UserName(Field):
     """As RFC 3414 limits it."""
+
     kind = "the name of an SNMP user"
     example = "sundog"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "" if 0 < len(text) <= 32 and text.isascii() and text.isprintable() \
+        return (
+            ""
+            if 0 < len(text) <= 32 and text.isascii() and text.isprintable()
             else "it is not 1 to 32 characters of ASCII"
+        )
 
 
 class Params(NamedTuple):
@@ -70,16 +79,23 @@ class Params(NamedTuple):
     auth: Annotated[Hash, "v3: the hash of the authentication"] = Hash("sha256")
     password_file: Annotated[Optional[Secret], "v3: a file with the authentication password", "none"] = None
     privacy_file: Annotated[Optional[Secret], "v3: a file with the password for AES-128", "not encrypted"] = None
-    engine: Annotated[Optional[Engine], "v3 traps: one engine ID for the cluster, or one for each node",
-                      "`cluster`"] = None
+    engine: Annotated[
+        Optional[Engine], "v3 traps: one engine ID for the cluster, or one for each node", "`cluster`"
+    ] = None
 
 
 def conflict(keys: Mapping[str, Any]) -> str:
     if "engine" in keys and ("user" not in keys or keys.get("kind") != "trap"):
         return "engine is for traps of SNMP v3, and needs user and 'kind: trap'"
     if "user" not in keys:
-        return next((f"{key} is for SNMP v3 and needs user" for key in ("auth", "password_file", "privacy_file")
-                     if key in keys), "")
+        return next(
+            (
+                f"{key} is for SNMP v3 and needs user"
+                for key in ("auth", "password_file", "privacy_file")
+                if key in keys
+            ),
+            "",
+        )
     if "community_file" in keys:
         return "user is for SNMP v3, community_file for v2c"
     return "" if "password_file" in keys else "user needs password_file"
@@ -93,6 +109,7 @@ def engine_id(cluster: str) -> bytes:
 def node_engine_id(cluster: str, node: str) -> bytes:
     """Return the ID of one node's engine: CLUSTER/NODE, or a hash of that if it is too long."""
     import hashlib
+
     name = f"{cluster}/{node}".encode()
     return _TEXT_ID + name if len(name) <= _ID_BYTES else _OCTETS_ID + hashlib.sha256(name).digest()[:16]
 
@@ -118,6 +135,7 @@ def _next_boot() -> Iterator[int]:
     The count is at least the seconds since _ENGINE_BEGAN: it still grows if the file is lost or the disk is full.
     """
     import fcntl
+
     boots = max(int(time.time()) - _ENGINE_BEGAN, 1)
     with contextlib.ExitStack() as stack:
         with contextlib.suppress(OSError):
@@ -139,6 +157,7 @@ def send(p: Params, message: Message) -> None:
     from pysnmp.error import PySnmpError
 
     from sundog.alert.parts.outgoing import sanitized
+
     try:
         address = str(socket.getaddrinfo(p.server, int(p.port), type=socket.SOCK_DGRAM)[0][4][0])
         with _next_boot() if p.engine == "node" else contextlib.nullcontext(0) as boots:
@@ -146,9 +165,11 @@ def send(p: Params, message: Message) -> None:
     except (OSError, PySnmpError) as error:
         raise SundogError(f"{p.server} cannot be told by SNMP: {getattr(error, 'strerror', None) or error}") from None
     if trouble:
-        raise SundogError(f"{p.server} does not acknowledge an inform: {trouble}",
-                          f"check its port and {'the user, hash and passwords' if p.user else 'community'}; "
-                          "'kind: trap' asks for no acknowledgement")
+        raise SundogError(
+            f"{p.server} does not acknowledge an inform: {trouble}",
+            f"check its port and {'the user, hash and passwords' if p.user else 'community'}; "
+            "'kind: trap' asks for no acknowledgement",
+        )
 
 
 async def _notify(p: Params, address: str, message: Message, boots: int) -> str:
@@ -158,14 +179,16 @@ async def _notify(p: Params, address: str, message: Message, boots: int) -> str:
     from pysnmp.hlapi.v3arch import asyncio as snmp
 
     from sundog.alert.parts import mibs
+
     who = _credentials(snmp, p)
     engine = _engine(snmp, _own_engine_id(p, message.cluster), boots)
     transport = snmp.Udp6TransportTarget if ":" in address else snmp.UdpTransportTarget
     target = await transport.create((address, int(p.port)), timeout=_ANSWER_S, retries=_TIMES - 1)
     bindings = mibs.sundog(message) if p.mib == "sundog" else mibs.syslog(message, time.time())
     try:
-        error, status, _, _ = await snmp.send_notification(engine, who, target, snmp.ContextData(), str(p.kind),
-                                                           *bindings, lookupMib=False)
+        error, status, _, _ = await snmp.send_notification(
+            engine, who, target, snmp.ContextData(), str(p.kind), *bindings, lookupMib=False
+        )
         # A trap is only queued by now: its socket opens in the next turns of the loop.
         for _ in range(10):
             await asyncio.sleep(0.005)
@@ -178,7 +201,8 @@ def _engine(snmp: Any, identity: bytes, boots: int) -> Any:
     """Given to the constructor, an id would make pysnmp keep files in /tmp."""
     engine = snmp.SnmpEngine()
     name, clock, counter = engine.get_mib_builder().import_symbols(
-        "__SNMP-FRAMEWORK-MIB", "snmpEngineID", "snmpEngineTime", "snmpEngineBoots")
+        "__SNMP-FRAMEWORK-MIB", "snmpEngineID", "snmpEngineTime", "snmpEngineBoots"
+    )
     engine.snmpEngineID = name.syntax = name.syntax.clone(identity)
     # pysnmp keeps the time at which the engine began.
     now = int(time.time())
@@ -193,9 +217,12 @@ def _use_installed_aes() -> None:
     try:
         from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
     except ImportError:
-        raise ConfigProblem("privacy_file needs the Python package cryptography, which this host has not",
-                            "install it for the Python that runs Sundog: pkg list -a '*cryptography*'") from None
+        raise ConfigProblem(
+            "privacy_file needs the Python package cryptography, which this host has not",
+            "install it for the Python that runs Sundog: pkg list -a '*cryptography*'",
+        ) from None
     from pysnmp.proto.secmod.rfc3826.priv import aes
+
     try:
         mode = importlib.import_module("cryptography.hazmat.decrepit.ciphers.modes").CFB
     except (ImportError, AttributeError):
@@ -206,6 +233,7 @@ def _use_installed_aes() -> None:
 
 def _credentials(snmp: Any, p: Params) -> Any:
     from sundog.link.key import password_of
+
     if p.user is None:
         return snmp.CommunityData("sundog", (password_of(p.community_file) if p.community_file else "public").encode())
     if p.privacy_file:
@@ -213,8 +241,13 @@ def _credentials(snmp: Any, p: Params) -> Any:
     passwords = {path: password_of(path).encode() for path in (p.password_file, p.privacy_file) if path}
     for path, password in passwords.items():
         if len(password) < _SHORTEST_PASSWORD:
-            raise ConfigProblem(f"the password in {path} is too short for SNMP v3",
-                                f"give it {_SHORTEST_PASSWORD} characters or more, here and at the receiver")
-    return snmp.UsmUserData(str(p.user), *(passwords[path] for path in (p.password_file, p.privacy_file) if path),
-                            authProtocol=getattr(snmp, f"USM_AUTH_{_HASHES[p.auth]}"),
-                            privProtocol=snmp.USM_PRIV_CFB128_AES if p.privacy_file else snmp.USM_PRIV_NONE)
+            raise ConfigProblem(
+                f"the password in {path} is too short for SNMP v3",
+                f"give it {_SHORTEST_PASSWORD} characters or more, here and at the receiver",
+            )
+    return snmp.UsmUserData(
+        str(p.user),
+        *(passwords[path] for path in (p.password_file, p.privacy_file) if path),
+        authProtocol=getattr(snmp, f"USM_AUTH_{_HASHES[p.auth]}"),
+        privProtocol=snmp.USM_PRIV_CFB128_AES if p.privacy_file else snmp.USM_PRIV_NONE,
+    )

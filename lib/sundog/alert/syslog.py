@@ -6,6 +6,7 @@ daemon.
 syslog(3C) asks syslogd whether it lives, and waits as long as that hangs. Only a thread waits for it, which keeps no
 daemon from ending. Lines that do not fit meanwhile are counted, and that is said when it goes on.
 """
+
 import contextlib
 import syslog
 import threading
@@ -18,8 +19,12 @@ from sundog.text import clean, printable
 
 #: Lines that may wait.
 MOST = 1000
-PRIORITIES = {"info": syslog.LOG_INFO, "notice": syslog.LOG_NOTICE, "warning": syslog.LOG_WARNING,
-              "error": syslog.LOG_ERR}
+PRIORITIES = {
+    "info": syslog.LOG_INFO,
+    "notice": syslog.LOG_NOTICE,
+    "warning": syslog.LOG_WARNING,
+    "error": syslog.LOG_ERR,
+}
 
 Line = tuple[int, str]
 TITLE = "syslog"
@@ -28,6 +33,7 @@ EXAMPLE = "{type: syslog, facility: local3}"
 
 class Facility(Word):
     """As syslog.conf(5) names it."""
+
     allowed = ("daemon", "user", *(f"local{number}" for number in range(8)))
 
 

@@ -1,4 +1,5 @@
 """webhook: a POST of JSON, in Sundog's own format or in that of a chat or paging service."""
+
 import json
 import re
 import time
@@ -19,26 +20,38 @@ EXAMPLE = "{type: webhook, url: https://chat.example.com/hooks/sundog, token_fil
 NEWER_KEYS = ("format", "proxy", "proxy_user", "proxy_password_file")
 #: Statuses that concern only this message: bad request, too large, not understood.
 _STATUSES_OF_ONE_MESSAGE = (400, 413, 422)
-_REMEDIES = {400: "check that format fits the receiver", 401: "check the url and token_file",
-             403: "check the url and token_file", 404: "check the url", 405: "check the url", 410: "check the url",
-             407: "check proxy_user and proxy_password_file", 422: "check that format fits the receiver"}
+_REMEDIES = {
+    400: "check that format fits the receiver",
+    401: "check the url and token_file",
+    403: "check the url and token_file",
+    404: "check the url",
+    405: "check the url",
+    410: "check the url",
+    407: "check proxy_user and proxy_password_file",
+    422: "check that format fits the receiver",
+}
 #: Error codes of the services. Only these are quoted from the answer to a request that had a secret.
 _ERROR_CODES = re.compile(
     rb"\b(?:invalid_payload|invalid_blocks|invalid_token|no_text|no_service|no_team|team_disabled|channel_not_found"
     rb"|channel_is_archived|action_prohibited|INVALID_ARGUMENT|PERMISSION_DENIED|RESOURCE_EXHAUSTED|UNAUTHENTICATED"
-    rb"|Invalid routing key|Event object is invalid)\b")
+    rb"|Invalid routing key|Event object is invalid)\b"
+)
 
 
 class Format(Word):
     """The service whose request body is sent."""
+
     allowed = ("slack", "teams", "google-chat", "pagerduty", "alertmanager")
 
 
 class Params(NamedTuple):
     url: Annotated[SecretUrl, "the receiver"]
     certificate: Annotated[Certificate, "whose certificate the server must show"] = Certificate("trusted")
-    token_file: Annotated[Optional[Secret], "a file with a token for `Authorization: Bearer`; with `format: "
-                          "pagerduty`, with the routing key", "none"] = None
+    token_file: Annotated[
+        Optional[Secret],
+        "a file with a token for `Authorization: Bearer`; with `format: pagerduty`, with the routing key",
+        "none",
+    ] = None
     format: Annotated[Optional[Format], "the service that receives it", "Sundog's own JSON"] = None
     proxy: Annotated[Optional[ProxyUrl], "an HTTP proxy", "a direct connection"] = None
     proxy_user: Annotated[Optional[Field], "the user for the proxy's Basic login", "no login"] = None
@@ -50,8 +63,11 @@ def conflict(keys: Mapping[str, Any]) -> str:
         return "format pagerduty needs token_file, a file with the routing key"
     if keys.get("format") == "pagerduty" and "ping" in keys:
         return "with format pagerduty, ping would open an alert that never ends"
-    for key, needed in (("proxy_user", "proxy"), ("proxy_user", "proxy_password_file"),
-                        ("proxy_password_file", "proxy_user")):
+    for key, needed in (
+        ("proxy_user", "proxy"),
+        ("proxy_user", "proxy_password_file"),
+        ("proxy_password_file", "proxy_user"),
+    ):
         if key in keys and needed not in keys:
             return f"{key} needs {needed}"
     return ""
@@ -67,6 +83,7 @@ def hint(p: Params, cluster: str) -> str:
 
 def send(p: Params, message: Message) -> None:
     from sundog.alert.parts import alertmanager, outgoing
+
     if p.format == "alertmanager":
         p = p._replace(url=SecretUrl(alertmanager.endpoint(p.url)))
     message = outgoing.sanitized(message)
@@ -86,6 +103,7 @@ def _post(p: Params, body: Any) -> "Response":
 def _bodies(p: Params, message: Message) -> list[Any]:
     """Return the JSON of each request to send."""
     from sundog.alert.parts import chat, pagerduty
+
     if p.format == "alertmanager":
         return _alertmanager_bodies(p, message)
     if p.format == "pagerduty":
@@ -98,6 +116,7 @@ def _bodies(p: Params, message: Message) -> list[Any]:
 
 def _alertmanager_bodies(p: Params, message: Message) -> list[Any]:
     from sundog.alert.parts import alertmanager
+
     # A problem has the same key each time, so even its first message may find an earlier alert that still fires.
     if not message.number and not message.problem:
         return [alertmanager.alerts(message, [], time.time())]
@@ -112,16 +131,19 @@ def _alertmanager_bodies(p: Params, message: Message) -> list[Any]:
 
 def _token(p: Params) -> str:
     from sundog.link.key import password_of
+
     token = password_of(p.token_file) if p.token_file else ""
     if not token.isascii() or not token.isprintable():
-        raise SundogError(f"the token in {p.token_file} has letters that no header can have",
-                          "write it again, as one line of ASCII")
+        raise SundogError(
+            f"the token in {p.token_file} has letters that no header can have", "write it again, as one line of ASCII"
+        )
     return token
 
 
 def _request(p: Params, method: str, url: str, body: bytes = b"") -> "Response":
     from sundog.alert.parts import http
     from sundog.link.key import password_of
+
     headers = {"Content-Type": "application/json"} if body else {}
     if p.token_file and p.format != "pagerduty":
         headers["Authorization"] = f"Bearer {_token(p)}"
@@ -134,6 +156,7 @@ def _failure(p: Params, response: "Response") -> SundogError:
     from urllib.parse import urlsplit
 
     from sundog.alert.parts import http
+
     what = f"{urlsplit(p.url).hostname} answers {http.status_text(response.status)}"
     if p.proxy and p.url.lower().startswith("http:"):
         what = f"proxy {urlsplit(p.proxy).hostname} or {what}"
@@ -152,6 +175,7 @@ def _safe_answer(p: Params, body: bytes) -> str:
     from urllib.parse import urlsplit
 
     from sundog.alert.parts import alertmanager, quoting
+
     url = urlsplit(p.url)
     has_secret = url.path not in ("", "/", alertmanager.PATH) or url.query or p.token_file or p.proxy_password_file
     if not has_secret:

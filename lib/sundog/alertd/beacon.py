@@ -1,4 +1,5 @@
 """An alert that is sent again and again, and never queued: the state for a light, or a ping."""
+
 from typing import Any, Optional
 
 from sundog.alert import Message
@@ -15,7 +16,7 @@ class Beacon:
         self.outlet = outlet
         self._message: Optional[Message] = None
         self._is_blind = False
-        self._shown = ""                # the severity at the last turn
+        self._shown = ""  # the severity at the last turn
         self._next_at = self._retry_at = float("-inf")
         self._failures = 0
         self._error = ""
@@ -44,8 +45,9 @@ class Beacon:
             self._error = outcome.error
             self._failures = self._failures + 1 if outcome.error else 0
             if outcome.error:
-                self._retry_at = self._next_at = now + (outcome.pause_s
-                                                        or min(pause_after(self._failures), self._every_s))
+                self._retry_at = self._next_at = now + (
+                    outcome.pause_s or min(pause_after(self._failures), self._every_s)
+                )
 
     def is_due(self, now: float) -> bool:
         if self._message is None or self.outlet.is_busy or now < self._retry_at:
@@ -66,5 +68,11 @@ class Beacon:
 
     def report(self, now: float) -> dict[str, Any]:
         error = self.outlet.overdue(self.alert) or self._error
-        return {"waiting": 0, "held": 0, "oldest_s": 0.0, "failing": bool(error), "error": error,
-                "able": self._message is not None and not self._is_blind and not error}
+        return {
+            "waiting": 0,
+            "held": 0,
+            "oldest_s": 0.0,
+            "failing": bool(error),
+            "error": error,
+            "able": self._message is not None and not self._is_blind and not error,
+        }

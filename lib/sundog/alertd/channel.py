@@ -1,4 +1,5 @@
 """Delivers the queued messages of one alert: in order, within its rate limit, and when it is this node's turn."""
+
 from dataclasses import dataclass
 from typing import Any, Collection, Mapping, Optional
 
@@ -25,6 +26,7 @@ _BATCH = 20
 @dataclass
 class _Progress:
     """What this process has done about one item."""
+
     free_since: Optional[float] = None  # None: the rate limit holds it
     failures: int = 0
     retry_at: float = 0.0
@@ -32,8 +34,9 @@ class _Progress:
 
 
 class Channel:
-    def __init__(self, one: Alert, queue: Queue, deliveries: Deliveries, repeats: Repeats, outlet: Outlet,
-                 now: float) -> None:
+    def __init__(
+        self, one: Alert, queue: Queue, deliveries: Deliveries, repeats: Repeats, outlet: Outlet, now: float
+    ) -> None:
         self.alert = one
         self.outlet = outlet
         self.repeats = repeats
@@ -144,8 +147,9 @@ class Channel:
 
     # ---- what other nodes have delivered
 
-    def settle(self, states: Mapping[str, str], late: Collection[str], told: Collection[receipts.Told],
-               now: float) -> None:
+    def settle(
+        self, states: Mapping[str, str], late: Collection[str], told: Collection[receipts.Told], now: float
+    ) -> None:
         """Drop what the receiver already has. `states`: the present ones; `late`: as in Notes; `told`: receipts."""
         for item in self.items():
             key = item.message.key
@@ -165,9 +169,13 @@ class Channel:
         if last.state == item.state:
             # Nodes may count one message more or less. With two more, the state has changed and come back.
             return last.number >= item.message.number - 1
-        if last.resolved and not item.message.resolved and not item.message.problem \
-                and last.number >= item.message.number:
-            return True                 # This node's history is behind, as on a full disk.
+        if (
+            last.resolved
+            and not item.message.resolved
+            and not item.message.problem
+            and last.number >= item.message.number
+        ):
+            return True  # This node's history is behind, as on a full disk.
         if is_late:
             # This node has missed a part, so it only steps in to close what is open.
             return last.resolved or not item.message.resolved
@@ -194,16 +202,21 @@ class Channel:
         is_suspect = len(ready) > 1 and self._progress[ready[0]].failures >= _SUSPECT_AFTER
         self._sending = {item.message.key: item for item in (*batch, ready[-1])}
         self.has_claim = False
-        self.outlet.start(self.alert, [self._worded(item) for item in batch],
-                          self._worded(ready[-1]) if is_suspect else None)
+        self.outlet.start(
+            self.alert, [self._worded(item) for item in batch], self._worded(ready[-1]) if is_suspect else None
+        )
 
     def _ready(self, duty: Duty, now: float) -> list[Item]:
         if self.outlet.is_busy or not duty.is_settled(now) or now < max(self._retry_at, self._paused_until):
             return []
         waits_s = {is_problem: duty.wait_s(self.alert.name, is_problem) for is_problem in (False, True)}
-        return [item for item, progress in self._progress.items()
-                if progress.free_since is not None and now >= progress.retry_at
-                and now >= progress.free_since + waits_s[bool(item.message.problem)]]
+        return [
+            item
+            for item, progress in self._progress.items()
+            if progress.free_since is not None
+            and now >= progress.retry_at
+            and now >= progress.free_since + waits_s[bool(item.message.problem)]
+        ]
 
     def _worded(self, item: Item) -> Message:
         message = item.message
@@ -220,9 +233,15 @@ class Channel:
         free_since = [one.free_since for one in self._progress.values() if one.free_since is not None]
         overdue = self.outlet.overdue(self.alert)
         error = overdue or next((item.error for item in self._progress if item.error), "")
-        return {"waiting": len(self._progress), "held": len(self._progress) - len(free_since),
-                "oldest_s": round(now - min(free_since, default=now), 1), "failing": bool(error), "error": error,
-                "claimed": self.has_claim or (self.outlet.is_busy and not overdue), "paused": now < self._paused_until}
+        return {
+            "waiting": len(self._progress),
+            "held": len(self._progress) - len(free_since),
+            "oldest_s": round(now - min(free_since, default=now), 1),
+            "failing": bool(error),
+            "error": error,
+            "claimed": self.has_claim or (self.outlet.is_busy and not overdue),
+            "paused": now < self._paused_until,
+        }
 
 
 def _first_batch(ready: list[Item]) -> list[Item]:

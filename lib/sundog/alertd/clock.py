@@ -3,6 +3,7 @@
 It is the host's monotonic clock plus an offset, which a file carries to the next process. The time in which the host
 was off is not counted, so a limit may last longer by that time, and never ends early.
 """
+
 import os
 import time
 from typing import Callable, Optional

@@ -3,6 +3,7 @@
 Nodes compare these records, and so need no common clock: each delivery about a key has a higher serial number than
 the last one that its sender knew.
 """
+
 import os
 from typing import Any, Collection, NamedTuple, Optional
 
@@ -16,8 +17,8 @@ MOST = 300
 
 class Delivery(NamedTuple):
     serial: int
-    state: str                          # as messages.Due.state
-    number: int                         # as Message.number
+    state: str  # as messages.Due.state
+    number: int  # as Message.number
     resolved: bool
 
 

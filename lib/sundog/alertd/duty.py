@@ -5,6 +5,7 @@ a message, unless that one is known to be unable. Then it claims the alert in it
 others, and sends if nobody else has a claim. Of two nodes that claim at once, at least one sees the other's claim.
 A claim counts only while its node's reports are fresh. Where a node cannot be asked, a message may go out twice.
 """
+
 from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.alertd import report
@@ -23,6 +24,7 @@ _WATCHED = 4
 
 class Peer(NamedTuple):
     """`report` is None if the node did not answer, or runs an earlier version."""
+
     report: Optional[Mapping[str, Any]]
     asked_at: float
     is_older: bool = False
@@ -72,11 +74,16 @@ class Duty:
         return self._others
 
     def ahead(self) -> list[str]:
-        return self._line[:self._line.index(self.me)] if self._line else []
+        return self._line[: self._line.index(self.me)] if self._line else []
 
     def watched(self) -> list[str]:
-        busy = [name for name, peer in self._peers.items() if peer.report is not None and peer.works
-                and any(_is_busy(channel) for channel in peer.report["channels"].values())]
+        busy = [
+            name
+            for name, peer in self._peers.items()
+            if peer.report is not None
+            and peer.works
+            and any(_is_busy(channel) for channel in peer.report["channels"].values())
+        ]
         return sorted({*self._line[:_WATCHED], *busy} - {self.me})
 
     def wait_s(self, alert: str, is_problem: bool) -> float:
@@ -93,8 +100,11 @@ class Duty:
 
     def rivals(self, alert: str, now: float) -> list[str]:
         """The nodes that claim the alert, or whose receiver has asked for a pause."""
-        return [name for name, peer in self._peers.items()
-                if now - peer.asked_at < STALE_S and _is_busy(peer.channel(alert))]
+        return [
+            name
+            for name, peer in self._peers.items()
+            if now - peer.asked_at < STALE_S and _is_busy(peer.channel(alert))
+        ]
 
     def is_first_able(self, alert: str) -> bool:
         """For a light or a ping: is none of the nodes ahead known to take care of it?"""

@@ -1,4 +1,5 @@
 """The JSON files in which alertd keeps its state. Neither a damaged file nor a full disk may stop an alert."""
+
 import contextlib
 import json
 import os
@@ -44,7 +45,7 @@ def write_object(path: str, content: Any) -> bool:
     try:
         write_whole(path, json.dumps(content).encode(), 0o600)
     except OSError:
-        with contextlib.suppress(OSError):              # The part that was written takes room from the vote file.
+        with contextlib.suppress(OSError):  # The part that was written takes room from the vote file.
             os.unlink(beside(path))
         return False
     return True

@@ -1,4 +1,5 @@
 """The process that sends alerts. It ends when none is configured, or when the monitord that started it is gone."""
+
 import contextlib
 import os
 import sys
@@ -39,17 +40,22 @@ class InForce:
                     self._cluster = self._read() if "alerts" in file.read() else None
                 self._seen = seen
         except OSError:
-            pass                        # It is being put in place.
+            pass  # It is being put in place.
         return self._cluster
 
     def _read(self) -> Optional[Cluster]:
         from sundog.config.load import examine_file
         from sundog.resource import parameters
+
         return examine_file(self._path, parameters(), in_force=True).cluster
 
 
-def go_on(var: str = "/var/sundog", config: str = "/etc/sundog/cluster.yaml", control: str = CONTROL,
-          gives_signs: bool = False) -> None:
+def go_on(
+    var: str = "/var/sundog",
+    config: str = "/etc/sundog/cluster.yaml",
+    control: str = CONTROL,
+    gives_signs: bool = False,
+) -> None:
     parent = os.getppid()
     in_force = InForce(config)
     with contextlib.ExitStack() as held:
@@ -57,9 +63,9 @@ def go_on(var: str = "/var/sundog", config: str = "/etc/sundog/cluster.yaml", co
             os.makedirs(os.path.join(var, PLACE), 0o700, exist_ok=True)
             held.callback(OnlyOne(os.path.join(var, PLACE, "lock"), "another alertd runs", "").close)
         except ConfigProblem:
-            sys.exit(1)                 # That of an earlier monitord is about to end, and monitord tries again.
+            sys.exit(1)  # That of an earlier monitord is about to end, and monitord tries again.
         except OSError:
-            pass                        # The disk is full, which is worth an alert.
+            pass  # The disk is full, which is worth an alert.
         teller = Teller(var, in_force, Control(control, ANSWER_S))
         while os.getppid() == parent and (cluster := in_force()) is not None and cluster.alerts:
             teller.woken.clear()

@@ -1,4 +1,5 @@
 """Builds the messages about incidents and problems, and decides which alerts get them. Pure."""
+
 import hashlib
 from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
@@ -17,10 +18,11 @@ _PROBLEM_KINDS = {"critical": words.AWAY, "unknown": alert.UNKNOWN}
 
 class Due(NamedTuple):
     """A message that is to be sent. `state` is equal on all nodes for messages that say the same about one key."""
+
     message: Message
     state: str
-    only: Optional[Sequence[str]] = None                # the alerts that may get it; None: all
-    news: str = ""                      # of an incident, for nodes of an earlier version (receipts.py)
+    only: Optional[Sequence[str]] = None  # the alerts that may get it; None: all
+    news: str = ""  # of an incident, for nodes of an earlier version (receipts.py)
 
 
 def digest(text: str) -> str:
@@ -31,15 +33,27 @@ def incident_message(cluster: str, incident: Incident, number: int) -> Message:
     text = f"{words.text(incident)}\n\nCluster {cluster}, incident {incident.id}: sundog incident show {incident.id}\n"
     # A message without a kind would pass for a test.
     kinds = tuple(sorted(words.kinds(incident, number > 0))) or (words.WELL,)
-    return sanitized(Message(cluster, incident.id, number, kinds, words.severity(incident),
-                             clean(words.headline(incident), _LONGEST_HEADLINE), text, words.as_json(incident)))
+    return sanitized(
+        Message(
+            cluster,
+            incident.id,
+            number,
+            kinds,
+            words.severity(incident),
+            clean(words.headline(incident), _LONGEST_HEADLINE),
+            text,
+            words.as_json(incident),
+        )
+    )
 
 
 def closing_message(cluster: str, incident: str, number: int, opened: Mapping[str, Any], wall: float) -> Message:
     """Close an incident that the history no longer has. `opened` has the `headline` and `groups` that were sent."""
     headline = clean(f"incident {incident} is closed: {opened['headline']}", _LONGEST_HEADLINE)
-    text = (f"{headline}\n\nIt is no longer in the incident history, and no open incident concerns its groups.\n"
-            "See 'sundog health' and 'sundog incident list'.\n")
+    text = (
+        f"{headline}\n\nIt is no longer in the incident history, and no open incident concerns its groups.\n"
+        "See 'sundog health' and 'sundog incident list'.\n"
+    )
     facts = {**_plain_facts(incident, headline, wall, wall), "kinds": [words.WELL], "severity": "notice"}
     return Message(cluster, incident, number, (words.WELL,), "notice", headline, text, facts)
 
@@ -59,15 +73,26 @@ def problem_message(cluster: str, problem: Mapping[str, Any], ended: Optional[fl
     lines += [f"To do: {remedy}" for remedy in todo]
     lines += ["", f"Cluster {cluster}, problem {problem['code']}: sundog health", ""]
     finding = Finding(problem.get("node") or "", problem.get("group") or "", problem["subject"]["name"], False)
-    facts = {**_plain_facts(name, headline, began, ended), "kinds": [kind], "severity": severity,
-             "cause": problem["message"], "todo": todo, "finding": finding._asdict(), "problem": problem}
+    facts = {
+        **_plain_facts(name, headline, began, ended),
+        "kinds": [kind],
+        "severity": severity,
+        "cause": problem["message"],
+        "todo": todo,
+        "finding": finding._asdict(),
+        "problem": problem,
+    }
     return sanitized(Message(cluster, name, 0 if lasts else 1, (kind,), severity, headline, "\n".join(lines), facts))
 
 
 def ping_message(cluster: str, node: str, every_s: float, wall: float) -> Message:
     headline = f"alerting works; sent by {node} every {every_s:g} s"
-    facts = {**_plain_facts(f"{alert.PING}-{int(wall)}", headline, wall, None), "kinds": [alert.PING],
-             "severity": "notice", "every_s": every_s}
+    facts = {
+        **_plain_facts(f"{alert.PING}-{int(wall)}", headline, wall, None),
+        "kinds": [alert.PING],
+        "severity": "notice",
+        "every_s": every_s,
+    }
     text = f"{headline}\n\nIf these messages stop, no node of cluster {cluster} can send alerts.\n"
     return Message(cluster, facts["id"], 0, (alert.PING,), "notice", headline, text, facts)
 
@@ -86,7 +111,7 @@ def is_for(one: Alert, message: Message) -> bool:
     """Does the alert want this message? Warnings must be asked for."""
     problem = message.problem
     if problem and problem["subject"] == {"kind": "alert", "name": one.name}:
-        return False                    # It would arrive when the alert works again.
+        return False  # It would arrive when the alert works again.
     kinds = (problem_kind(problem),) if problem else message.kinds
     wanted = not set(one.when).isdisjoint(kinds) if one.when else words.WARNING not in kinds
     return wanted and (not one.groups or not set(message.groups).isdisjoint(one.groups))

@@ -3,6 +3,7 @@
 All delays count from when this node first saw something, by the steady clock. The times in an incident only serve
 to leave out old history when alertd starts.
 """
+
 import json
 import os
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
@@ -24,17 +25,18 @@ OLD_S = 600.0
 
 
 class Note(NamedTuple):
-    state: str                          # the last one that was due or passed over; "": none yet
-    at: float                           # when that was, or when the incident was first seen
-    messages: int = 0                   # how many were due so far
-    opened: Optional[Mapping[str, Any]] = None          # `headline` and `groups`, while the last one is unresolved
-    only: Optional[list[str]] = None    # the alerts that the next message is for; None: all
+    state: str  # the last one that was due or passed over; "": none yet
+    at: float  # when that was, or when the incident was first seen
+    messages: int = 0  # how many were due so far
+    opened: Optional[Mapping[str, Any]] = None  # `headline` and `groups`, while the last one is unresolved
+    only: Optional[list[str]] = None  # the alerts that the next message is for; None: all
 
 
 class Present(NamedTuple):
     """What tells the age of an entry."""
-    reading: Optional[Reading]          # of the cluster's monotonic clock
-    walls: tuple[float, ...]            # the wall clock now and at the previous look, as it may have been set since
+
+    reading: Optional[Reading]  # of the cluster's monotonic clock
+    walls: tuple[float, ...]  # the wall clock now and at the previous look, as it may have been set since
 
     def is_old(self, incident: Incident) -> bool:
         clock, shown = incident.entries[-1].get("clock", (None, 0.0))
@@ -56,8 +58,8 @@ class Notes:
         self.states: dict[str, str] = {}
         self.late: set[str] = set()
         self.unresolved: list[Incident] = []
-        self._changed: dict[str, Incident] = {}                 # those whose state differs from their note
-        self._quiet_since: dict[str, tuple[Any, float]] = {}    # for each of them: its last entry, and since when
+        self._changed: dict[str, Incident] = {}  # those whose state differs from their note
+        self._quiet_since: dict[str, tuple[Any, float]] = {}  # for each of them: its last entry, and since when
         self._vanished: set[str] = set()
 
     def follow(self, found: Sequence[Incident], now: float, present: Present) -> None:
@@ -99,7 +101,7 @@ class Notes:
         if note is None:
             note = self._notes[incident.id] = Note("", now)
         elif note.state == state and note.opened is None and note.messages and _is_unresolved(incident):
-            self._notes[incident.id] = note._replace(opened=_summary(incident))     # noted by an earlier version
+            self._notes[incident.id] = note._replace(opened=_summary(incident))  # noted by an earlier version
         return note.state != state
 
     def waits(self) -> bool:

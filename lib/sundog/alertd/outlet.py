@@ -1,4 +1,5 @@
 """The thread in which one alert sends, so that a server that hangs holds up no other alert."""
+
 import threading
 from collections import deque
 from typing import Callable, NamedTuple, Optional, Sequence
@@ -23,9 +24,9 @@ def say(text: str) -> None:
 
 class Outcome(NamedTuple):
     message: Message
-    error: str = ""                     # "": delivered
-    is_refused: bool = False            # this message was, and others may be taken
-    pause_s: float = 0.0                # as the receiver asks
+    error: str = ""  # "": delivered
+    is_refused: bool = False  # this message was, and others may be taken
+    pause_s: float = 0.0  # as the receiver asks
 
 
 def try_to_send(one: Alert, message: Message) -> Outcome:

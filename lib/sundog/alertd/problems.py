@@ -1,4 +1,5 @@
 """Decides which problems of the cluster's health are sent, and when their end is. It only forwards `problems`."""
+
 import os
 from collections import Counter
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
@@ -33,7 +34,7 @@ Problem = Mapping[str, Any]
 
 class Opened(NamedTuple):
     problem: Problem
-    summarised: bool                    # only alerts with `groups` got it by itself
+    summarised: bool  # only alerts with `groups` got it by itself
 
 
 class Problems:
@@ -42,28 +43,42 @@ class Problems:
         self._opened = parse_rows(read_object(self._path), _parse)
         self._saved = dict(self._opened)
         self._gone_since: dict[str, float] = {}
-        self._excused_at: dict[str, float] = {}                 # when it was last planned, or left to an incident
-        self._flaps: dict[str, tuple[int, float]] = {}          # how often it has ended lately, and when last
+        self._excused_at: dict[str, float] = {}  # when it was last planned, or left to an incident
+        self._flaps: dict[str, tuple[int, float]] = {}  # how often it has ended lately, and when last
 
-    def due(self, cluster: Cluster, status: Mapping[str, Any], unresolved: Sequence[Incident], now: float,
-            wall: float) -> list[Due]:
+    def due(
+        self, cluster: Cluster, status: Mapping[str, Any], unresolved: Sequence[Incident], now: float, wall: float
+    ) -> list[Due]:
         """Without a leader the list of problems is incomplete, and the loss of quorum is an incident."""
         if not status["leader"] or "problems" not in status:
             self._gone_since.clear()
             return []
         view = _View(cluster, status, unresolved)
         present = {problem_key(problem): problem for problem in status["problems"]}
-        self._excused_at = {key: now if view.is_excused(one) else self._excused_at.get(key, float("-inf"))
-                            for key, one in present.items()}
-        due = list(self._open(cluster, [one for key, one in present.items()
-                                        if key not in self._opened and _has_lasted(one, now - self._excused_at[key])]))
+        self._excused_at = {
+            key: now if view.is_excused(one) else self._excused_at.get(key, float("-inf"))
+            for key, one in present.items()
+        }
+        due = list(
+            self._open(
+                cluster,
+                [
+                    one
+                    for key, one in present.items()
+                    if key not in self._opened and _has_lasted(one, now - self._excused_at[key])
+                ],
+            )
+        )
         for summary in _summaries(cluster, self._opened):
             present[problem_key(summary)] = summary
             if problem_key(summary) not in self._opened:
                 self._opened[problem_key(summary)] = Opened(summary, False)
                 due.append(Due(problem_message(cluster.name, summary), OPEN))
-        self._gone_since = {key: self._gone_since.get(key, now) for key, one in self._opened.items()
-                            if key not in present and view.shows_end_of(one.problem)}
+        self._gone_since = {
+            key: self._gone_since.get(key, now)
+            for key, one in self._opened.items()
+            if key not in present and view.shows_end_of(one.problem)
+        }
         return [*due, *self._resolve(cluster, now, wall)]
 
     @property
@@ -82,7 +97,7 @@ class Problems:
         self._flaps = {key: flaps for key, flaps in self._flaps.items() if now - flaps[1] < FLAPS_WITHIN_S}
         for key, since in list(self._gone_since.items()):
             count = self._flaps.get(key, (0, now))[0]
-            if now - since >= min(GONE_S * 2 ** count, LONGEST_GONE_S):
+            if now - since >= min(GONE_S * 2**count, LONGEST_GONE_S):
                 opened = self._opened.pop(key)
                 del self._gone_since[key]
                 self._flaps[key] = min(count + 1, 10), now
@@ -103,8 +118,9 @@ class _View:
         self._me = status["node"]
         self._up = {name for name, node in status["nodes"].items() if node["state"] == "up"}
         self._silenced = {one["node"] for one in problems if one["code"] in _SILENCING}
-        self._unheard = (status["nodes"].keys() - self._up) \
-            | {one["node"] for one in problems if one["code"] == "report-missing"}
+        self._unheard = (status["nodes"].keys() - self._up) | {
+            one["node"] for one in problems if one["code"] == "report-missing"
+        }
         self._is_incomplete = any(one["code"] == "health-failed" for one in problems)
         self._critical_groups = {one.get("group") for one in problems if one["severity"] == "critical"} - {None}
         self._lost = {one.node for incident in unresolved for one in incident.nodes if not one.back}
@@ -124,9 +140,9 @@ class _View:
         node = problem.get("node")
         reporting = self._up - self._silenced
         if self._me in self._silenced and reporting:
-            return True                 # The others have the better history.
+            return True  # The others have the better history.
         if node != self._me and node in reporting:
-            return True                 # It may be an incident of that node alone.
+            return True  # It may be an incident of that node alone.
         if problem.get("group"):
             return problem["group"] in self._troubled
         return node in (self._bad_hosts if problem["subject"]["kind"] == "monitor" else self._lost)
@@ -151,9 +167,14 @@ def _summaries(cluster: Cluster, opened: Mapping[str, Opened]) -> Iterator[Probl
         if one.summarised:
             rest.setdefault(one.problem["code"], []).append(one.problem)
     for code, problems in rest.items():
-        yield {**problems[0], "subject": {"kind": "cluster", "name": cluster.name}, "node": None, "group": None,
-               "message": f"{len(problems)} more of problem {code}, such as: {problems[0]['message']}",
-               "remedy": "'sundog health' lists them all"}
+        yield {
+            **problems[0],
+            "subject": {"kind": "cluster", "name": cluster.name},
+            "node": None,
+            "group": None,
+            "message": f"{len(problems)} more of problem {code}, such as: {problems[0]['message']}",
+            "remedy": "'sundog health' lists them all",
+        }
 
 
 def _audience(cluster: Cluster, opened: Opened) -> Optional[list[str]]:
@@ -163,5 +184,5 @@ def _audience(cluster: Cluster, opened: Opened) -> Optional[list[str]]:
 def _parse(row: Any) -> Opened:
     problem, summarised = row
     hash((problem["code"], problem.get("node"), problem.get("group")))
-    problem_message("", problem)        # raises if a field is missing
+    problem_message("", problem)  # raises if a field is missing
     return Opened(problem, bool(summarised))

@@ -2,6 +2,7 @@
 
 The files are read once. A message tells all about its incident or problem, so each alert keeps only the latest.
 """
+
 import contextlib
 import os
 import re
@@ -25,15 +26,16 @@ _FILE_NAME = re.compile(r"([0-9]{8,18})-.*\.json")
 @dataclass(eq=False)
 class Item:
     """Times are those of the steady clock."""
+
     path: str
     alert: str
-    at: float                           # when it was queued
-    wall: float                         # the same by the wall clock, for people and earlier versions
+    at: float  # when it was queued
+    wall: float  # the same by the wall clock, for people and earlier versions
     message: Message
-    state: str = ""                     # as messages.Due.state
-    serial: int = 0                     # of the last delivery about its key that was known when it was queued
-    error: str = ""                     # why it was not taken the last time
-    paused_until: float = 0.0           # as the receiver has asked
+    state: str = ""  # as messages.Due.state
+    serial: int = 0  # of the last delivery about its key that was known when it was queued
+    error: str = ""  # why it was not taken the last time
+    paused_until: float = 0.0  # as the receiver has asked
 
     @property
     def closes(self) -> bool:
@@ -46,11 +48,11 @@ class Queue:
 
     def __init__(self, folder: str, now: float) -> None:
         self._folder = folder
-        self._items: dict[str, dict[str, Item]] = {}            # by alert and key, the oldest first
+        self._items: dict[str, dict[str, Item]] = {}  # by alert and key, the oldest first
         self._unwritten: dict[str, Item] = {}
         self._obsolete: list[str] = []
         self._last_number = 0
-        self.damaged: list[str] = []                            # the files that could not be read
+        self.damaged: list[str] = []  # the files that could not be read
         self._load(now)
 
     def _load(self, now: float) -> None:
@@ -67,10 +69,11 @@ class Queue:
                 continue
             self._add(item)
             if item.message.incident == STATE:
-                self.drop(item)         # An earlier version queued the state of a light.
+                self.drop(item)  # An earlier version queued the state of a light.
 
-    def put(self, alert: str, message: Message, now: float, wall: float, state: str = "",
-            serial: int = 0) -> Optional[Item]:
+    def put(
+        self, alert: str, message: Message, now: float, wall: float, state: str = "", serial: int = 0
+    ) -> Optional[Item]:
         """Queue a message. Return the item that had to make room for it, if the queue was full."""
         self._last_number += 1
         path = os.path.join(self._folder, f"{self._last_number:08}-{alert}.json")
@@ -115,9 +118,19 @@ class Queue:
     def save(self) -> bool:
         """Bring the files up to date, and return whether every message has one. The rest is tried again next time."""
         for path, item in list(self._unwritten.items()):
-            if not write_object(path, {"alert": item.alert, "at": item.wall, "message": item.message,
-                                       "error": item.error, "steady": item.at, "state": item.state,
-                                       "serial": item.serial, "paused_until": item.paused_until}):
+            if not write_object(
+                path,
+                {
+                    "alert": item.alert,
+                    "at": item.wall,
+                    "message": item.message,
+                    "error": item.error,
+                    "steady": item.at,
+                    "state": item.state,
+                    "serial": item.serial,
+                    "paused_until": item.paused_until,
+                },
+            ):
                 break
             del self._unwritten[path]
         self._obsolete = [path for path in self._obsolete if not _remove(path)][-MOST:]
@@ -132,10 +145,19 @@ def summary(folder: str, alerts: Mapping[str, Alert]) -> list[dict[str, Any]]:
     for name, one in alerts.items():
         items = queue.items(name)
         limit = repeats.Repeats(folder, name, now)
-        rows.append({"alert": name, "type": one.type, "when": list(one.when), "groups": list(one.groups),
-                     "waiting": len(items), "trouble": next((item.error for item in items if item.error), ""),
-                     "held": sum(limit.holds(item.message, now) for item in items), "ping_s": one.ping_s or None,
-                     "keys": [item.message.key for item in items]})
+        rows.append(
+            {
+                "alert": name,
+                "type": one.type,
+                "when": list(one.when),
+                "groups": list(one.groups),
+                "waiting": len(items),
+                "trouble": next((item.error for item in items if item.error), ""),
+                "held": sum(limit.holds(item.message, now) for item in items),
+                "ping_s": one.ping_s or None,
+                "keys": [item.message.key for item in items],
+            }
+        )
     return rows
 
 
@@ -143,13 +165,32 @@ def _parse(path: str, kept: Mapping[str, Any], now: float) -> Item:
     """Raises one of MALFORMED."""
     message = Message(*kept["message"])
     message = message._replace(number=int(message.number), kinds=tuple(message.kinds))
-    texts = (kept["alert"], message.cluster, message.incident, message.headline, message.text, message.subject,
-             message.key, *message.kinds, *message.groups, *message.nodes, *repeats.subjects(message))
+    texts = (
+        kept["alert"],
+        message.cluster,
+        message.incident,
+        message.headline,
+        message.text,
+        message.subject,
+        message.key,
+        *message.kinds,
+        *message.groups,
+        *message.nodes,
+        *repeats.subjects(message),
+    )
     if not all(isinstance(text, str) for text in texts):
         raise TypeError("not a text")
-    return Item(path, kept["alert"], min(float(kept.get("steady", now)), now), float(kept["at"]), message,
-                str(kept.get("state", "")), int(kept.get("serial", 0)),
-                clean(str(kept["error"])), float(kept.get("paused_until", 0.0)))
+    return Item(
+        path,
+        kept["alert"],
+        min(float(kept.get("steady", now)), now),
+        float(kept["at"]),
+        message,
+        str(kept.get("state", "")),
+        int(kept.get("serial", 0)),
+        clean(str(kept["error"])),
+        float(kept.get("paused_until", 0.0)),
+    )
 
 
 def _remove(path: str) -> bool:
@@ -157,6 +198,6 @@ def _remove(path: str) -> bool:
         os.unlink(path)
     except FileNotFoundError:
         pass
-    except OSError:                     # A full ZFS file system may refuse this, too.
+    except OSError:  # A full ZFS file system may refuse this, too.
         return False
     return True

@@ -2,6 +2,7 @@
 
 Such a node sends what still waited here when this node is lost, and drops its own message when this one has sent it.
 """
+
 import os
 from typing import Any, Iterable, Optional
 

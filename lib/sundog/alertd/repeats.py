@@ -3,6 +3,7 @@
 That is the first message of an incident that is already resolved, if the last message about its groups and nodes
 said the same: "db serves again on n1", once more. Whatever opens or closes something is never held.
 """
+
 import os
 from typing import Any, NamedTuple, Optional
 
@@ -14,9 +15,9 @@ AGAIN_S = 3600.0
 
 
 class Sent(NamedTuple):
-    until: float                        # by the steady clock
-    missed: int                         # repetitions that were dropped since
-    places: str                         # where the groups ran
+    until: float  # by the steady clock
+    missed: int  # repetitions that were dropped since
+    places: str  # where the groups ran
     subjects: frozenset[str]
 
 
@@ -45,8 +46,11 @@ class Repeats:
         if message.problem:
             return
         about = subjects(message)
-        self._sent = {news: sent for news, sent in self._sent.items()
-                      if sent.until > now - AGAIN_S and about.isdisjoint(sent.subjects)}
+        self._sent = {
+            news: sent
+            for news, sent in self._sent.items()
+            if sent.until > now - AGAIN_S and about.isdisjoint(sent.subjects)
+        }
         if message.resolved:
             self._sent[_news(message)] = Sent(now + AGAIN_S, 0, _places(message), about)
         self._is_saved = False
@@ -57,9 +61,13 @@ class Repeats:
     def save(self) -> None:
         if not self._is_saved:
             # Earlier versions read the first two columns: the end of the limit by the wall clock, and the count.
-            self._is_saved = write_object(self._path, {
-                news: [0, sent.missed, sent.until, sent.places, sorted(sent.subjects)]
-                for news, sent in self._sent.items()})
+            self._is_saved = write_object(
+                self._path,
+                {
+                    news: [0, sent.missed, sent.until, sent.places, sorted(sent.subjects)]
+                    for news, sent in self._sent.items()
+                },
+            )
 
 
 def can_repeat(message: Message) -> bool:
@@ -86,6 +94,6 @@ def _places(message: Message) -> str:
 
 def _parse(row: Any, now: float) -> Sent:
     if len(row) == 2:
-        return Sent(now, int(row[1]), "", frozenset())          # of an earlier version: only the count is kept
+        return Sent(now, int(row[1]), "", frozenset())  # of an earlier version: only the count is kept
     _, missed, until, places, about = row
     return Sent(min(float(until), now + AGAIN_S), int(missed), str(places), frozenset(about))

@@ -3,6 +3,7 @@
 alertd sends a report every few seconds (operation `alert-report`). It is kept in memory, so a full disk does not hide
 it. `summary` is the evidence for problems and metrics about alerts.
 """
+
 from typing import Any, Callable, Collection, Mapping, Optional
 
 #: The states of a node's alertd. UNUSED: no alert is configured. FAILING: it runs, but cannot find out what to send.
@@ -52,20 +53,36 @@ class LatestReport:
         age_s = now - self._received_at
         error = str(self._report.get("error", ""))
         channels = self._report.get("channels", {})
-        return {"state": SILENT if age_s >= SILENT_S else FAILING if error else OK, "age_s": round(age_s, 1),
-                "error": error, "channels": [_channel(name, channels[name]) for name in alerts if name in channels]}
+        return {
+            "state": SILENT if age_s >= SILENT_S else FAILING if error else OK,
+            "age_s": round(age_s, 1),
+            "error": error,
+            "channels": [_channel(name, channels[name]) for name in alerts if name in channels],
+        }
 
     def for_peer(self, keys: Collection[str]) -> dict[str, Any]:
         """What the alertd of another node gets. `keys`: the deliveries that it asks for; empty: all."""
         summary = self.summary()
         report = self._report or {}
-        deliveries = {alert: {key: row for key, row in rows.items() if not keys or key in keys}
-                      for alert, rows in report.get("deliveries", {}).items() if rows}
-        return {"state": summary["state"], "age_s": summary["age_s"], "channels": report.get("channels", {}),
-                "deliveries": deliveries}
+        deliveries = {
+            alert: {key: row for key, row in rows.items() if not keys or key in keys}
+            for alert, rows in report.get("deliveries", {}).items()
+            if rows
+        }
+        return {
+            "state": summary["state"],
+            "age_s": summary["age_s"],
+            "channels": report.get("channels", {}),
+            "deliveries": deliveries,
+        }
 
 
 def _channel(name: str, reported: Mapping[str, Any]) -> dict[str, Any]:
-    return {"alert": name, "waiting": reported.get("waiting", 0), "held": reported.get("held", 0),
-            "oldest_s": reported.get("oldest_s", 0.0), "failing": bool(reported.get("failing")),
-            "error": reported.get("error", "")}
+    return {
+        "alert": name,
+        "waiting": reported.get("waiting", 0),
+        "held": reported.get("held", 0),
+        "oldest_s": reported.get("oldest_s", 0.0),
+        "failing": bool(reported.get("failing")),
+        "error": reported.get("error", ""),
+    }

@@ -1,4 +1,5 @@
 """The state of the cluster as one message, for alerts that show it all the time. Pure."""
+
 from typing import Any, Mapping, Sequence
 
 from sundog.alert import DEGRADED, STATE, Message
@@ -11,11 +12,15 @@ def state(cluster: str, found: Sequence[Incident], status: Mapping[str, Any], gr
     open_ones = [one for one in found if not one.ended and not one.asked]
     down = {one.group for incident in open_ones for one in incident.groups if one.state not in (SERVES, OFF)}
     if "groups" in status:
-        down &= set(status["groups"])                           # A group may be removed while it is down.
-    problems = [one for one in status.get("problems", ()) if not one.get("planned")
-                and (not groups or one.get("group") in groups)]
-    is_critical = any(one["severity"] == "critical" for one in problems) \
-        or any(one.leaderless or one.finding and not groups for one in open_ones)
+        down &= set(status["groups"])  # A group may be removed while it is down.
+    problems = [
+        one
+        for one in status.get("problems", ())
+        if not one.get("planned") and (not groups or one.get("group") in groups)
+    ]
+    is_critical = any(one["severity"] == "critical" for one in problems) or any(
+        one.leaderless or one.finding and not groups for one in open_ones
+    )
     if is_critical or down.intersection(groups or down):
         kind = words.AWAY
         severity = "error"

@@ -1,4 +1,5 @@
 """One look of alertd: find what is due, compare with the other nodes, send, and report to the coordinator."""
+
 import contextlib
 import json
 import os
@@ -39,8 +40,14 @@ class Coordinator(Protocol):
 class Teller:
     """`cluster` gives the configuration in force. `woken` is set when an attempt to send has ended."""
 
-    def __init__(self, var: str, cluster: Callable[[], Optional[Cluster]], coordinator: Coordinator,
-                 wall: Callable[[], float] = time.time, monotonic: Callable[[], float] = time.monotonic) -> None:
+    def __init__(
+        self,
+        var: str,
+        cluster: Callable[[], Optional[Cluster]],
+        coordinator: Coordinator,
+        wall: Callable[[], float] = time.time,
+        monotonic: Callable[[], float] = time.monotonic,
+    ) -> None:
         self._var = var
         self._folder = os.path.join(var, PLACE)
         self._cluster = cluster
@@ -55,7 +62,7 @@ class Teller:
         self._channels: dict[str, Channel] = {}
         self._beacons: dict[str, Beacon] = {}
         self._history_mark: Any = None
-        self._error = ""                # why the history cannot be read
+        self._error = ""  # why the history cannot be read
         self._last_wall = self._clock.last_wall or wall()
         self._asked_at = float("-inf")
         self._answered_at = now
@@ -117,8 +124,14 @@ class Teller:
             elif name in self._beacons:
                 self._beacons[name].reconfigure(one)
             elif name in queued:
-                self._channels[name] = Channel(one, self.queue, self._deliveries, Repeats(self._folder, name, now),
-                                               Outlet(self._clock.now, self.woken.set), now)
+                self._channels[name] = Channel(
+                    one,
+                    self.queue,
+                    self._deliveries,
+                    Repeats(self._folder, name, now),
+                    Outlet(self._clock.now, self.woken.set),
+                    now,
+                )
             else:
                 self._beacons[name] = Beacon(one, Outlet(self._clock.now, self.woken.set))
         for item in self.queue.items():
@@ -130,7 +143,7 @@ class Teller:
         try:
             file = os.stat(os.path.join(self._var, FILE))
         except OSError:
-            return                      # No coordinator has run here, or the file is being rotated.
+            return  # No coordinator has run here, or the file is being rotated.
         mark = file.st_ino, file.st_size, file.st_mtime_ns
         if mark != self._history_mark or self._notes.is_ripe(now):
             try:
@@ -162,8 +175,11 @@ class Teller:
         for report in reports.values():
             self._deliveries.merge(report["deliveries"])
         # A node that has just been upgraded has receipts, and no deliveries yet.
-        told = [receipts for node, receipts in answer.get("receipts", {}).items()
-                if not reports.get(node, {}).get("deliveries")]
+        told = [
+            receipts
+            for node, receipts in answer.get("receipts", {}).items()
+            if not reports.get(node, {}).get("deliveries")
+        ]
         states = {**self._notes.states, **self._problems.ending}
         for channel in self._channels.values():
             channel.settle(states, self._notes.late, told, now)
@@ -188,7 +204,7 @@ class Teller:
             return state(cluster.name, self._notes.unresolved, status, one.groups)
         failing = [channel.report(self._clock.now())["failing"] for channel in self._channels.values()]
         if self._error or (failing and all(failing)):
-            return None                 # This node could not send an alert.
+            return None  # This node could not send an alert.
         return ping_message(cluster.name, self._duty.me, one.ping_s, wall)
 
     def _send(self) -> None:
@@ -203,8 +219,10 @@ class Teller:
     def _report(self) -> None:
         now = self._clock.now()
         channels = {name: one.report(now) for name, one in self._senders().items()}
-        self._ask(op="alert-report", report=json.dumps(
-            {"error": self._error, "channels": channels, "deliveries": self._deliveries.records}))
+        self._ask(
+            op="alert-report",
+            report=json.dumps({"error": self._error, "channels": channels, "deliveries": self._deliveries.records}),
+        )
 
     def _save(self, cluster: Cluster, wall: float) -> None:
         with contextlib.suppress(OSError):

@@ -1,4 +1,5 @@
 """Test messages, for `sundog alert test` and the coordinator's operation."""
+
 import contextlib
 import os
 import time
@@ -38,8 +39,14 @@ def send_tests(file: str, wanted: str, folder: str, control: str) -> dict[str, A
                 alert.send(one.type, one.params, _present(cluster, one, folder, control))
         except SundogError as failure:
             error = describe(failure, one)
-        return {"alert": one.name, "type": one.type, "ok": not error, "error": error,
-                "hint": hint(one.params, cluster.name) if hint else ""}
+        return {
+            "alert": one.name,
+            "type": one.type,
+            "ok": not error,
+            "error": error,
+            "hint": hint(one.params, cluster.name) if hint else "",
+        }
+
     meant = _meant(cluster, wanted, file)
     with ThreadPoolExecutor(16) as pool:
         senders = pool.submit(_senders, control)
@@ -71,14 +78,22 @@ def trial(cluster: str, name: str, now: float) -> alert.Message:
     at = instant(now)
     test = Incident(f"test-{int(now)}", at, at, at, True, "somebody tries the alerts", (), (), "", False, True, ())
     said = f"this is a test of alert {name}, from {os.uname().nodename}"
-    return alert.Message(cluster, test.id, 0, (), "notice", said, f"{said}. Nothing has happened.\n",
-                         {**words.as_json(test), "headline": said})
+    return alert.Message(
+        cluster,
+        test.id,
+        0,
+        (),
+        "notice",
+        said,
+        f"{said}. Nothing has happened.\n",
+        {**words.as_json(test), "headline": said},
+    )
 
 
 def _present(cluster: Cluster, one: Alert, folder: str, control: str) -> alert.Message:
     found = []
     status = {}
-    with contextlib.suppress(SundogError):                      # An alert may be tried before the cluster runs.
+    with contextlib.suppress(SundogError):  # An alert may be tried before the cluster runs.
         found = incidents(read.entries(folder), time.time())
         status = Control(control).status()
     return state(cluster.name, found, status, one.groups)
@@ -89,6 +104,8 @@ def _meant(cluster: Cluster, wanted: str, file: str) -> list[Alert]:
         raise ConfigProblem(f"{file} has no alerts", "docs/reference/alerts.md shows how to write one")
     if wanted and wanted not in cluster.alerts:
         near = nearest(wanted, cluster.alerts)
-        raise ConfigProblem(f"{file} has no alert {quoted(wanted)}", (f"did you mean '{near}'? " if near else "")
-                            + f"it has {', '.join(cluster.alerts)}")
+        raise ConfigProblem(
+            f"{file} has no alert {quoted(wanted)}",
+            (f"did you mean '{near}'? " if near else "") + f"it has {', '.join(cluster.alerts)}",
+        )
     return [one for one in cluster.alerts.values() if wanted in ("", one.name)]

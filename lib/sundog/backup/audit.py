@@ -1,4 +1,5 @@
 """Journal entries of commands that work while no coordinator runs."""
+
 import os
 import syslog
 

@@ -1,4 +1,5 @@
 """What a backup holds, and its JSON form inside the envelope."""
+
 import base64
 import json
 from dataclasses import asdict, dataclass, field
@@ -28,6 +29,7 @@ class HostFile:
 @dataclass(frozen=True)
 class UserRights:
     """A user's own authorisations and profiles, as far as they are Sundog's."""
+
     user: str
     authorisations: tuple[str, ...]
     profiles: tuple[str, ...]
@@ -36,6 +38,7 @@ class UserRights:
 @dataclass(frozen=True)
 class Contents:
     """`source` and `files` are the configuration. `pools`: name -> GUID, or "". `omitted`: what -> why."""
+
     cluster: str
     host: str
     time: str
@@ -55,14 +58,23 @@ class Contents:
     def summary(self) -> dict[str, Any]:
         """What may be shown: names, and no contents."""
         return {
-            "cluster": self.cluster, "host": self.host, "time": self.time, "by": self.author, "release": self.release,
+            "cluster": self.cluster,
+            "host": self.host,
+            "time": self.time,
+            "by": self.author,
+            "release": self.release,
             "contents": {
-                "configuration": ["cluster.yaml", *self.files], "key": self.paths(KEY),
+                "configuration": ["cluster.yaml", *self.files],
+                "key": self.paths(KEY),
                 "credentials": self.paths(CREDENTIAL),
                 "secrets": [name for name, update in self.secrets.items() if update.value is not None],
-                "scripts": self.paths(SCRIPT), "console": self.paths(CONSOLE),
-                "rights": [one.user for one in self.rights], "pools": list(self.pools)},
-            "omitted": dict(self.omitted)}
+                "scripts": self.paths(SCRIPT),
+                "console": self.paths(CONSOLE),
+                "rights": [one.user for one in self.rights],
+                "pools": list(self.pools),
+            },
+            "omitted": dict(self.omitted),
+        }
 
 
 def to_json(contents: Contents) -> str:
@@ -74,11 +86,19 @@ def from_json(text: str, path: str) -> Contents:
     try:
         plain = json.loads(text)
         return Contents(
-            cluster=_text(plain["cluster"]), host=_text(plain["host"]), time=_text(plain["time"]),
-            author=_text(plain["author"]), release=_text(plain["release"]), source=_text(plain["source"]),
-            files=_texts(plain["files"]), host_files=tuple(map(_host_file, plain["host_files"])),
-            secrets=parse_updates(plain["secrets"]), rights=tuple(map(_rights, plain["rights"])),
-            pools=_texts(plain["pools"]), omitted=_texts(plain["omitted"]))
+            cluster=_text(plain["cluster"]),
+            host=_text(plain["host"]),
+            time=_text(plain["time"]),
+            author=_text(plain["author"]),
+            release=_text(plain["release"]),
+            source=_text(plain["source"]),
+            files=_texts(plain["files"]),
+            host_files=tuple(map(_host_file, plain["host_files"])),
+            secrets=parse_updates(plain["secrets"]),
+            rights=tuple(map(_rights, plain["rights"])),
+            pools=_texts(plain["pools"]),
+            omitted=_texts(plain["omitted"]),
+        )
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError, SundogError):
         raise BadBackup(f"{path} has malformed contents", "use a backup that 'sundog backup' has written") from None
 
@@ -93,10 +113,17 @@ def _texts(value: Any) -> dict[str, str]:
 
 
 def _host_file(plain: Any) -> HostFile:
-    return HostFile(_text(plain["path"]), _text(plain["kind"]), plain["mode"] & 0o777, _text(plain["owner"]),
-                    _text(plain["group"]), base64.b64decode(plain["data"], validate=True))
+    return HostFile(
+        _text(plain["path"]),
+        _text(plain["kind"]),
+        plain["mode"] & 0o777,
+        _text(plain["owner"]),
+        _text(plain["group"]),
+        base64.b64decode(plain["data"], validate=True),
+    )
 
 
 def _rights(plain: Any) -> UserRights:
-    return UserRights(_text(plain["user"]), tuple(map(_text, plain["authorisations"])),
-                      tuple(map(_text, plain["profiles"])))
+    return UserRights(
+        _text(plain["user"]), tuple(map(_text, plain["authorisations"])), tuple(map(_text, plain["profiles"]))
+    )

@@ -1,4 +1,5 @@
 """Gathers the contents of a backup on this host, and writes its file."""
+
 import contextlib
 import grp
 import os
@@ -38,14 +39,27 @@ def gather(cluster: Cluster, author: str, host: Host) -> Contents:
     managed = {store.path(name) for name, update in secrets.items() if update.value is not None}
     files = [one for one in _host_files(cluster, host, omitted) if one.path not in managed]
     if os.path.lexists(cluster.key_file) and not any(one.kind == KEY for one in files):
-        raise SundogError(f"the cluster key {cluster.key_file} cannot be included",
-                          f"keep it in {DIRECTORY}", omitted.get(cluster.key_file))
+        raise SundogError(
+            f"the cluster key {cluster.key_file} cannot be included",
+            f"keep it in {DIRECTORY}",
+            omitted.get(cluster.key_file),
+        )
     pools = _pools(cluster, omitted)
     _note_other_software(cluster, omitted)
     return Contents(
-        cluster=cluster.name, host=os.uname().nodename.split(".")[0], author=author, release=VERSION,
-        time=time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()), source=cluster.source, files=dict(cluster.files),
-        host_files=tuple(files), secrets=secrets, rights=rights.of_this_host(), pools=pools, omitted=omitted)
+        cluster=cluster.name,
+        host=os.uname().nodename.split(".")[0],
+        author=author,
+        release=VERSION,
+        time=time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()),
+        source=cluster.source,
+        files=dict(cluster.files),
+        host_files=tuple(files),
+        secrets=secrets,
+        rights=rights.of_this_host(),
+        pools=pools,
+        omitted=omitted,
+    )
 
 
 def _host_files(cluster: Cluster, host: Host, omitted: dict[str, str]) -> list[HostFile]:

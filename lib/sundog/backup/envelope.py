@@ -6,6 +6,7 @@ encrypts, with options that OpenSSL 1.0.2, 1.1.1 and 3 all document. Nothing is 
 
 The checksum and the passphrase check add no security. They tell a damaged file from a wrong passphrase.
 """
+
 import base64
 import hashlib
 import hmac
@@ -59,8 +60,10 @@ def derive_keys(passphrase: str, salt: bytes, rounds: int) -> Keys:
 def seal(text: str, passphrase: str) -> bytes:
     """The backup file for this ASCII text. Raises SundogError."""
     if HEADER.size + len(text) + _BLOCK + 2 * _DIGEST > MAX_BYTES:
-        raise SundogError(f"the backup would be larger than {MAX_BYTES >> 20} MiB",
-                          "install large scripts from a package, or keep them on a group's pool")
+        raise SundogError(
+            f"the backup would be larger than {MAX_BYTES >> 20} MiB",
+            "install large scripts from a package, or keep them on a group's pool",
+        )
     salt = os.urandom(16)
     keys = derive_keys(passphrase, salt, ROUNDS)
     ciphertext = base64.b64decode(_openssl_enc("-e", keys.cipher, text))
@@ -78,22 +81,30 @@ def read(path: str) -> bytes:
             raw = file.read(MAX_BYTES + 1)
     except OSError as error:
         raise BadBackup(f"{path}: {error.strerror}", "name a file that 'sundog backup' has written") from None
-    if not raw or not MAGIC.startswith(raw[:len(MAGIC)]):
-        raise BadBackup(f"{path} is {'' if raw else 'empty, and '}not a Sundog backup",
-                        "name a file that 'sundog backup' has written")
+    if not raw or not MAGIC.startswith(raw[: len(MAGIC)]):
+        raise BadBackup(
+            f"{path} is {'' if raw else 'empty, and '}not a Sundog backup",
+            "name a file that 'sundog backup' has written",
+        )
     if len(raw) > MAX_BYTES:
         raise BadBackup(f"{path} is larger than {MAX_BYTES >> 20} MiB, the limit of a backup", _OTHER_COPY)
     if len(raw) < HEADER.size:
         raise BadBackup(f"{path} is truncated: it ends after {len(raw)} bytes", _OTHER_COPY)
     _, version, rounds, _, _, length = HEADER.unpack_from(raw)
     if version > FORMAT:
-        raise BadBackup(f"{path} has backup format {version}, and this version of Sundog reads format {FORMAT}",
-                        "install the version of Sundog that wrote it, or a later one")
+        raise BadBackup(
+            f"{path} has backup format {version}, and this version of Sundog reads format {FORMAT}",
+            "install the version of Sundog that wrote it, or a later one",
+        )
     expected = HEADER.size + length + 2 * _DIGEST
     if len(raw) < expected <= MAX_BYTES:
         raise BadBackup(f"{path} is truncated: it has {len(raw)} of {expected} bytes", _OTHER_COPY)
-    if len(raw) != expected or hashlib.sha256(raw[:-_DIGEST]).digest() != raw[-_DIGEST:] \
-            or version != FORMAT or not 0 < rounds <= _MAX_ROUNDS:
+    if (
+        len(raw) != expected
+        or hashlib.sha256(raw[:-_DIGEST]).digest() != raw[-_DIGEST:]
+        or version != FORMAT
+        or not 0 < rounds <= _MAX_ROUNDS
+    ):
         raise BadBackup(f"{path} is damaged or was altered: its checksum or header is wrong", _OTHER_COPY)
     return raw
 
@@ -104,12 +115,12 @@ def unseal(raw: bytes, passphrase: str, path: str) -> str:
     keys = derive_keys(passphrase, salt, rounds)
     if not hmac.compare_digest(keys.check, check):
         raise WrongPassphrase(f"wrong passphrase for {path}", "use the passphrase that was given to 'sundog backup'")
-    body = raw[:-2 * _DIGEST]
-    mac = raw[-2 * _DIGEST:-_DIGEST]
+    body = raw[: -2 * _DIGEST]
+    mac = raw[-2 * _DIGEST : -_DIGEST]
     if not hmac.compare_digest(hmac.digest(keys.mac, body, "sha256"), mac):
         raise BadBackup(f"{path} was altered after it was written: its authentication fails", _OTHER_COPY)
-    ciphertext = base64.b64encode(body[HEADER.size:]).decode()
-    lines = (ciphertext[at:at + 64] + "\n" for at in range(0, len(ciphertext), 64))
+    ciphertext = base64.b64encode(body[HEADER.size :]).decode()
+    lines = (ciphertext[at : at + 64] + "\n" for at in range(0, len(ciphertext), 64))
     return _openssl_enc("-d", keys.cipher, "".join(lines))
 
 
@@ -119,11 +130,25 @@ def _openssl_enc(direction: str, key: bytes, text: str) -> str:
     openssl makes its key and IV of `key`, which is salted and stretched already, and used for one backup only.
     """
     try:
-        with tempfile.TemporaryDirectory(prefix="sundog-") as folder:           # mode 0700
+        with tempfile.TemporaryDirectory(prefix="sundog-") as folder:  # mode 0700
             key_file = os.path.join(folder, "key")
             write(key_file, key.hex().encode() + b"\n", 0o600)
-            done = run([openssl(), "enc", "-aes-256-cbc", direction, "-a", "-md", "sha256", "-nosalt",
-                        "-pass", f"file:{key_file}"], input=text, timeout_s=_WITHIN_S)
+            done = run(
+                [
+                    openssl(),
+                    "enc",
+                    "-aes-256-cbc",
+                    direction,
+                    "-a",
+                    "-md",
+                    "sha256",
+                    "-nosalt",
+                    "-pass",
+                    f"file:{key_file}",
+                ],
+                input=text,
+                timeout_s=_WITHIN_S,
+            )
     except OSError as error:
         raise SundogError(f"a temporary file cannot be written: {error.strerror}", "check 'df -h /tmp'") from None
     if not done.ok:

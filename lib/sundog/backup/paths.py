@@ -1,4 +1,5 @@
 """Which files of a host belong in a backup. A restore writes to no other paths."""
+
 import os
 import re
 from typing import Iterator
@@ -17,11 +18,43 @@ CONSOLE_SETTINGS = f"{DIRECTORY}/console.yaml"
 CONSOLE_CERTIFICATE = (f"{DIRECTORY}/console/certificate.pem", f"{DIRECTORY}/console/key.pem")
 
 #: What belongs to the operating system or to Sundog itself, or does not outlast a boot.
-_SYSTEM = tuple(f"{place}/" for place in (
-    "/bin", "/sbin", "/lib", "/usr/bin", "/usr/sbin", "/usr/lib", "/usr/gnu", "/usr/xpg4", "/usr/xpg6", "/usr/sfw",
-    "/usr/perl5", "/boot", "/kernel", "/platform", "/dev", "/devices", "/proc", "/system", "/run", "/var/run",
-    "/var/sundog", "/etc/svc", "/etc/security", "/etc/pam.d", "/etc/pam.conf", "/etc/passwd", "/etc/shadow",
-    "/etc/group", "/etc/user_attr", "/etc/system", "/etc/vfstab", "/etc/sundog/cluster.yaml"))
+_SYSTEM = tuple(
+    f"{place}/"
+    for place in (
+        "/bin",
+        "/sbin",
+        "/lib",
+        "/usr/bin",
+        "/usr/sbin",
+        "/usr/lib",
+        "/usr/gnu",
+        "/usr/xpg4",
+        "/usr/xpg6",
+        "/usr/sfw",
+        "/usr/perl5",
+        "/boot",
+        "/kernel",
+        "/platform",
+        "/dev",
+        "/devices",
+        "/proc",
+        "/system",
+        "/run",
+        "/var/run",
+        "/var/sundog",
+        "/etc/svc",
+        "/etc/security",
+        "/etc/pam.d",
+        "/etc/pam.conf",
+        "/etc/passwd",
+        "/etc/shadow",
+        "/etc/group",
+        "/etc/user_attr",
+        "/etc/system",
+        "/etc/vfstab",
+        "/etc/sundog/cluster.yaml",
+    )
+)
 _PATH = re.compile(r"""(?<![^\s;&|("'`=])/[^\s;&|()<>"'`$*?\\]+|(?<=")/[^"$`]+(?=")|(?<=')/[^']+(?=')""")
 _AFTER_INTERPRETER = re.compile(r"(?:^|[\s/])(?:\w*sh|ksh93|python[\d.]*|perl|ruby|source|\.)(?:\s+-\w+)*\s+['\"]?$")
 
@@ -45,7 +78,7 @@ def _paths_of_command(command: str) -> Iterator[tuple[str, bool]]:
     for program in programs.of([command]):
         yield os.path.normpath(program), True
     for match in _PATH.finditer(command):
-        before = command[:match.start()]
+        before = command[: match.start()]
         is_run = before.rstrip().endswith((";", "&", "|")) or _AFTER_INTERPRETER.search(before) is not None
         yield os.path.normpath(match[0]), is_run
 
@@ -72,7 +105,9 @@ def of_console(text: str) -> list[str]:
 
 def named(cluster: Cluster, console_settings: str) -> dict[str, str]:
     """Path -> kind, of every file that the configuration and the console's settings name."""
-    return {**dict.fromkeys(in_commands(cluster), SCRIPT),
-            **dict.fromkeys((CONSOLE_SETTINGS, *of_console(console_settings), *CONSOLE_CERTIFICATE), CONSOLE),
-            **dict.fromkeys(map(os.path.normpath, credential_files(cluster)), CREDENTIAL),
-            os.path.normpath(cluster.key_file): KEY}
+    return {
+        **dict.fromkeys(in_commands(cluster), SCRIPT),
+        **dict.fromkeys((CONSOLE_SETTINGS, *of_console(console_settings), *CONSOLE_CERTIFICATE), CONSOLE),
+        **dict.fromkeys(map(os.path.normpath, credential_files(cluster)), CREDENTIAL),
+        os.path.normpath(cluster.key_file): KEY,
+    }

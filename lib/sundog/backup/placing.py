@@ -1,4 +1,5 @@
 """Puts the files of a restore on this host: first beside their places, then all by renaming."""
+
 import contextlib
 import grp
 import os
@@ -30,8 +31,10 @@ def current_data(path: str) -> Optional[bytes]:
 def ids_of(file: HostFile) -> Optional[tuple[int, int]]:
     """The numbers of its owner and group, or None if this host lacks one of them."""
     try:
-        return (int(file.owner) if file.owner.isdecimal() else pwd.getpwnam(file.owner).pw_uid,
-                int(file.group) if file.group.isdecimal() else grp.getgrnam(file.group).gr_gid)
+        return (
+            int(file.owner) if file.owner.isdecimal() else pwd.getpwnam(file.owner).pw_uid,
+            int(file.group) if file.group.isdecimal() else grp.getgrnam(file.group).gr_gid,
+        )
     except (KeyError, ValueError):
         return None
 
@@ -57,7 +60,7 @@ class Staging:
                 os.unlink(path)
         for folder in reversed(self._folders):
             with contextlib.suppress(OSError):
-                os.rmdir(folder)        # only if it is empty
+                os.rmdir(folder)  # only if it is empty
 
     def add(self, files: Sequence[HostFile]) -> None:
         for file in files:

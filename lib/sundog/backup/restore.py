@@ -1,4 +1,5 @@
 """Plans a restore on this host, and carries it out. Everything that can be refused is refused while it is planned."""
+
 import asyncio
 import contextlib
 import os
@@ -28,6 +29,7 @@ REJOIN = "rejoin"
 @dataclass(frozen=True)
 class Options:
     """`votes`: RESET, KEEP, or "" to decide by what is found."""
+
     votes: str = ""
     force: Collection[str] = ()
 
@@ -35,6 +37,7 @@ class Options:
 @dataclass
 class Plan:
     """`cluster` is the backup's configuration, or that in force on `survivor`. `files` are those not in place yet."""
+
     backup: Backup
     node: str
     cluster: Cluster
@@ -48,12 +51,21 @@ class Plan:
     warnings: list[str] = field(default_factory=list)
 
 
-def make_plan(backup: Backup, options: Options, coordinator_runs: bool, run: Run, cleanup: contextlib.ExitStack,
-              step: Callable[[str], None]) -> Plan:
+def make_plan(
+    backup: Backup,
+    options: Options,
+    coordinator_runs: bool,
+    run: Run,
+    cleanup: contextlib.ExitStack,
+    step: Callable[[str], None],
+) -> Plan:
     """`cleanup` closes the connections to vote holders. `step` shows progress. Raises SundogError."""
     cluster = backup.cluster
-    has_key = verify.require_same_cluster(backup, placing.current_data(os.path.join(install.DIRECTORY, install.FILE)),
-                                          placing.current_data(cluster.key_file))
+    has_key = verify.require_same_cluster(
+        backup,
+        placing.current_data(os.path.join(install.DIRECTORY, install.FILE)),
+        placing.current_data(cluster.key_file),
+    )
     verify.require_inactive(coordinator_runs, run)
     plan = Plan(backup, verify.node_name(cluster, options.force), cluster)
     step("asking the other nodes")
@@ -66,8 +78,9 @@ def make_plan(backup: Backup, options: Options, coordinator_runs: bool, run: Run
         plan.holders = survey.stale
         plan.holders_snapshot = votes.require_idle(survey.stale)
         plan.warnings += survey.warnings + _signs_of_age(plan)
-    plan.warnings += [rights.describe_missing(one) for one in backup.contents.rights
-                      if not rights.has_account(one.user)]
+    plan.warnings += [
+        rights.describe_missing(one) for one in backup.contents.rights if not rights.has_account(one.user)
+    ]
     return plan
 
 
@@ -76,18 +89,23 @@ def _decide_on_votes(plan: Plan, wanted: str) -> None:
         has_own_votes = state.stored_ledger() is not None
     except SundogError:
         if wanted != RESET:
-            raise SundogError("this host's vote file cannot be read",
-                              "remove /var/sundog/ledger, or use --reset-votes") from None
+            raise SundogError(
+                "this host's vote file cannot be read", "remove /var/sundog/ledger, or use --reset-votes"
+            ) from None
         has_own_votes = True
     survivor = None if plan.cluster.single else asyncio.run(_find_survivor(plan))
     if survivor is not None:
         plan.survivor, plan.cluster = survivor
         if wanted == RESET:
-            raise SundogError(f"the cluster still runs on {plan.survivor}, so its votes cannot be reset",
-                              "leave out --reset-votes, or disable the coordinator there")
+            raise SundogError(
+                f"the cluster still runs on {plan.survivor}, so its votes cannot be reset",
+                "leave out --reset-votes, or disable the coordinator there",
+            )
         if plan.node not in plan.cluster.nodes:
-            raise SundogError(f"the cluster still runs on {plan.survivor}, and {plan.node} is no longer one of its "
-                              "nodes", "add the host with 'sundog invite' and 'sundog join'")
+            raise SundogError(
+                f"the cluster still runs on {plan.survivor}, and {plan.node} is no longer one of its nodes",
+                "add the host with 'sundog invite' and 'sundog join'",
+            )
         plan.votes = REJOIN
     else:
         plan.votes = wanted or (KEEP if has_own_votes else RESET)
@@ -103,31 +121,42 @@ async def _find_survivor(plan: Plan) -> Optional[tuple[str, Cluster]]:
             export = await peers.ask(node, {"op": "export"}, 30.0)
             return node, parse(export["source"], name=install.FILE, types=parameters(), files=export["files"])
         if not answer["ok"] and (answer.get("older") or not answer.get("unreachable")):
-            raise SundogError(f"a coordinator runs on {node}, and does not accept this backup's key or request",
-                              "the backup may be of another cluster, or older than a change of the key; "
-                              "to join that cluster, use 'sundog node replace'", answer["error"])
+            raise SundogError(
+                f"a coordinator runs on {node}, and does not accept this backup's key or request",
+                "the backup may be of another cluster, or older than a change of the key; "
+                "to join that cluster, use 'sundog node replace'",
+                answer["error"],
+            )
     return None
 
 
 def _plan_files(plan: Plan, has_key: bool) -> None:
     contents = plan.backup.contents
     same_host = contents.host == os.uname().nodename.split(".")[0]
-    files = [one for one in contents.host_files
-             if not (one.kind == KEY and has_key) and (same_host or one.path not in paths.CONSOLE_CERTIFICATE)]
+    files = [
+        one
+        for one in contents.host_files
+        if not (one.kind == KEY and has_key) and (same_host or one.path not in paths.CONSOLE_CERTIFICATE)
+    ]
     if not same_host and paths.CONSOLE_SETTINGS in contents.paths(CONSOLE):
-        plan.warnings.append(f"the console's settings are those of {contents.host}; "
-                             "check them with 'sundog-console --check'")
+        plan.warnings.append(
+            f"the console's settings are those of {contents.host}; check them with 'sundog-console --check'"
+        )
     # cluster.yaml is the last of these, so a restore that is cut short leaves a fresh host unconfigured.
     for path, text in install.places(plan.cluster.source, plan.cluster.files, install.DIRECTORY).items():
-        files.append(HostFile(path, "configuration", install.PRIVATE, str(os.geteuid()), str(os.getegid()),
-                              text.encode()))
+        files.append(
+            HostFile(path, "configuration", install.PRIVATE, str(os.geteuid()), str(os.getegid()), text.encode())
+        )
     for file in files:
         if paths.is_system(os.path.realpath(os.path.dirname(file.path))):
             raise SundogError(f"{file.path} leads into a system directory on this host", "remove the symbolic link")
     plan.files = [one for one in files if not placing.is_in_place(one)]
     plan.replaced = [one.path for one in plan.files if placing.current_data(one.path) not in (None, one.data)]
-    plan.warnings += [f"{one.path} belongs to root, because this host lacks its owner {one.owner}:{one.group}"
-                      for one in plan.files if placing.ids_of(one) is None]
+    plan.warnings += [
+        f"{one.path} belongs to root, because this host lacks its owner {one.owner}:{one.group}"
+        for one in plan.files
+        if placing.ids_of(one) is None
+    ]
 
 
 def _signs_of_age(plan: Plan) -> list[str]:

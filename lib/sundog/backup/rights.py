@@ -1,4 +1,5 @@
 """Users' rights in the cluster, as this host's /etc/user_attr has them."""
+
 import pwd
 import re
 
@@ -13,16 +14,22 @@ _AUTHORISATION = re.compile(r"solaris\.(?:sundog\.[a-z*]+|smf\.manage\.sundog(?:
 
 def is_valid(rights: UserRights) -> bool:
     """A restore grants nothing but Sundog's own rights."""
-    return rbac.is_user_name(rights.user) and set(rights.profiles) <= set(PROFILES) \
+    return (
+        rbac.is_user_name(rights.user)
+        and set(rights.profiles) <= set(PROFILES)
         and all(map(_AUTHORISATION.fullmatch, rights.authorisations))
+    )
 
 
 def of_this_host(path: str = rbac.USER_ATTR) -> tuple[UserRights, ...]:
     """Raises SundogError."""
     found = []
     for user, attributes in rbac.all_attributes(path).items():
-        rights = UserRights(user, tuple(filter(_AUTHORISATION.fullmatch, rbac.items(attributes, "auths"))),
-                            tuple(one for one in rbac.items(attributes, "profiles") if one in PROFILES))
+        rights = UserRights(
+            user,
+            tuple(filter(_AUTHORISATION.fullmatch, rbac.items(attributes, "auths"))),
+            tuple(one for one in rbac.items(attributes, "profiles") if one in PROFILES),
+        )
         if (rights.authorisations or rights.profiles) and is_valid(rights):
             found.append(rights)
     return tuple(found)
@@ -37,10 +44,15 @@ def has_account(user: str) -> bool:
 
 
 def describe_missing(rights: UserRights) -> str:
-    options = [f"{option} '{','.join(names)}'"
-               for option, names in (("-A", rights.authorisations), ("-P", rights.profiles)) if names]
-    return (f"user {rights.user} does not exist on this host, and gets no rights; "
-            f"create the account, then run: usermod {' '.join(options)} {rights.user}")
+    options = [
+        f"{option} '{','.join(names)}'"
+        for option, names in (("-A", rights.authorisations), ("-P", rights.profiles))
+        if names
+    ]
+    return (
+        f"user {rights.user} does not exist on this host, and gets no rights; "
+        f"create the account, then run: usermod {' '.join(options)} {rights.user}"
+    )
 
 
 def grant(run: Run, users: tuple[UserRights, ...]) -> tuple[bool, list[str]]:

@@ -1,4 +1,5 @@
 """The coordinator's own state on this host: what a backup reads of it, and what a restore sets aside."""
+
 import contextlib
 import os
 import tempfile

@@ -1,4 +1,5 @@
 """Opens a backup, and checks that it is whole and is for this host. Nothing here changes anything."""
+
 import os
 import re
 import socket
@@ -34,14 +35,18 @@ class HostActive(SundogError):
 
 class Backup(NamedTuple):
     """`key` is None for a single host that has never been started."""
+
     contents: Contents
     cluster: Cluster
     key: Optional[Key]
 
     def data_by_path(self) -> dict[str, bytes]:
         store = SecretStore()
-        secrets = {store.path(name): update.value.encode() for name, update in self.contents.secrets.items()
-                   if update.value is not None}
+        secrets = {
+            store.path(name): update.value.encode()
+            for name, update in self.contents.secrets.items()
+            if update.value is not None
+        }
         return {**{one.path: one.data for one in self.contents.host_files}, **secrets}
 
 
@@ -54,8 +59,9 @@ def open_backup(raw: bytes, passphrase: str, path: str) -> Backup:
         cluster = parse(contents.source, name=FILE, types=parameters(), files=contents.files)
         keys = [parse_key(one.data, one.path) for one in contents.host_files if one.kind == KEY]
     except ConfigProblem as error:
-        raise BadBackup(f"{path}, written by Sundog {contents.release}, has an invalid configuration: {error.what}",
-                        error.remedy) from None
+        raise BadBackup(
+            f"{path}, written by Sundog {contents.release}, has an invalid configuration: {error.what}", error.remedy
+        ) from None
     if contents.cluster != cluster.name or not (keys or cluster.single):
         raise BadBackup(f"{path} has malformed contents", _GENUINE)
     _check_entries(contents, cluster, path)
@@ -67,8 +73,11 @@ def _check_entries(contents: Contents, cluster: Cluster, path: str) -> None:
     console = next((one.data for one in contents.host_files if one.path == paths.CONSOLE_SETTINGS), b"")
     allowed = paths.named(cluster, console.decode("utf-8-sig", "replace"))
     pools = {pool for group in cluster.groups.values() for pool in group.pools}
-    strays = [one.path for one in contents.host_files
-              if allowed.pop(one.path, None) != one.kind or paths.is_system(one.path) or "\0" in one.path]
+    strays = [
+        one.path
+        for one in contents.host_files
+        if allowed.pop(one.path, None) != one.kind or paths.is_system(one.path) or "\0" in one.path
+    ]
     strays += sorted(contents.files.keys() - cluster.files.keys()) + sorted(contents.pools.keys() ^ pools)
     if strays:
         raise BadBackup(f"{path} has an entry outside the allowed places: {shorten(strays[0], 200)!r}", _GENUINE)
@@ -82,14 +91,18 @@ def node_name(cluster: Cluster, force: Collection[str]) -> str:
         return cluster.name
     host = os.uname().nodename.split(".")[0]
     if host not in cluster.nodes:
-        raise OtherCluster(f"the backup is of another cluster: {cluster.name} has the nodes "
-                           f"{', '.join(cluster.nodes)}, and this host is {host}",
-                           "use this cluster's backup, or give the host the name of the node that it replaces")
+        raise OtherCluster(
+            f"the backup is of another cluster: {cluster.name} has the nodes "
+            f"{', '.join(cluster.nodes)}, and this host is {host}",
+            "use this cluster's backup, or give the host the name of the node that it replaces",
+        )
     addresses = cluster.nodes[host].addresses
     if addresses and ADDRESSES not in force and not any(map(_is_own, addresses)):
-        raise OtherCluster(f"the backup may be of another cluster: node {host} of {cluster.name} has the addresses "
-                           f"{', '.join(addresses)}, and this host has none of them",
-                           f"configure them; or use --force {ADDRESSES}, and correct cluster.yaml after the restore")
+        raise OtherCluster(
+            f"the backup may be of another cluster: node {host} of {cluster.name} has the addresses "
+            f"{', '.join(addresses)}, and this host has none of them",
+            f"configure them; or use --force {ADDRESSES}, and correct cluster.yaml after the restore",
+        )
     return host
 
 
@@ -110,27 +123,38 @@ def require_same_cluster(backup: Backup, configuration: Optional[bytes], key_tex
     cluster = backup.cluster
     found = re.search(rb"""(?m)^['"]?cluster['"]? *: *['"]?([\w-]+)""", configuration or b"")
     if found and found[1].decode() != cluster.name:
-        raise OtherCluster(f"the backup is of another cluster: it is of {cluster.name}, and this host belongs to "
-                           f"{found[1].decode()}", f"use a backup of {found[1].decode()}; if the host has left that "
-                           f"cluster for good, remove what is in {DIRECTORY} and /var/sundog")
+        raise OtherCluster(
+            f"the backup is of another cluster: it is of {cluster.name}, and this host belongs to {found[1].decode()}",
+            f"use a backup of {found[1].decode()}; if the host has left that "
+            f"cluster for good, remove what is in {DIRECTORY} and /var/sundog",
+        )
     try:
         own = parse_key(key_text or b"", cluster.key_file)
     except ConfigProblem:
         return False
     if backup.key is not None and set(accepted(own)).isdisjoint(accepted(backup.key)):
-        raise OtherCluster("the backup is of another cluster, or older than a change of the key: "
-                           f"{cluster.key_file} holds another key",
-                           f"use the right backup; to restore this one all the same, move {cluster.key_file} away")
+        raise OtherCluster(
+            "the backup is of another cluster, or older than a change of the key: "
+            f"{cluster.key_file} holds another key",
+            f"use the right backup; to restore this one all the same, move {cluster.key_file} away",
+        )
     return True
 
 
 def require_inactive(coordinator_runs: bool, run: Run) -> None:
     """Raises HostActive, SundogError."""
     if coordinator_runs:
-        raise HostActive("this host is a running member of the cluster",
-                         f"use 'sundog apply' to change a running cluster; to restore, first run: {END}")
-    active = [fmri for fmri, seen in smf.states(run, "svc:/system/sundog/resource/*").items()
-              if seen.moving or seen.state in ("online", "degraded")]
+        raise HostActive(
+            "this host is a running member of the cluster",
+            f"use 'sundog apply' to change a running cluster; to restore, first run: {END}",
+        )
+    active = [
+        fmri
+        for fmri, seen in smf.states(run, "svc:/system/sundog/resource/*").items()
+        if seen.moving or seen.state in ("online", "degraded")
+    ]
     if active:
-        raise HostActive(f"a resource of the cluster is running on this host: {active[0]}",
-                         "stop its group, or reboot the host with Sundog disabled")
+        raise HostActive(
+            f"a resource of the cluster is running on this host: {active[0]}",
+            "stop its group, or reboot the host with Sundog disabled",
+        )

@@ -4,6 +4,7 @@ A restored cluster cannot form while a holder has the old ledger, because that n
 Clearing gives the holder a new life, so it never again counts for a surviving node of the old cluster. A holder that
 is being written to is never cleared. Holders without a ledger are left alone: another restored host may be using them.
 """
+
 import contextlib
 import os
 import tempfile
@@ -33,6 +34,7 @@ class ForeignPath(SundogError):
 @dataclass(frozen=True)
 class StaleHolder:
     """`activity` returns something else whenever the holder has been written to."""
+
     name: str
     action: str
     ledger: Optional[Ledger]
@@ -46,6 +48,7 @@ class Survey:
 
     `files`: the backup's, by path. `force`: the kinds of content that a vote disk may lose.
     """
+
     cluster: Cluster
     node: str
     key: bytes = field(repr=False)
@@ -71,8 +74,10 @@ class Survey:
                 raise
             except SundogError as error:
                 # That is safe: a new cluster forms only when every holder has answered that it has no ledger.
-                self.warnings.append(f"vote holder {holder.name} was not checked: {error}. The cluster waits for it; "
-                                     "if it returns with old votes, repeat the restore")
+                self.warnings.append(
+                    f"vote holder {holder.name} was not checked: {error}. The cluster waits for it; "
+                    "if it returns with old votes, repeat the restore"
+                )
 
     def _inspect_disk(self, holder: DiskHolder) -> None:
         device = holder.on(self.node)
@@ -80,22 +85,27 @@ class Survey:
         nodes = tuple(sorted(self.cluster.nodes))
         found, blocks = initdisk.inspect(device, name, nodes, self.key)
         if found is None:
-            return                      # the first coordinator labels a blank partition
+            return  # the first coordinator labels a blank partition
         ledger = newest_ledger(blocks or ())
         if blocks is not None and ledger is None:
             return
         if blocks is None and found.kind not in self.force:
-            raise DiskUnusable(f"the vote disk {device} holds {found.text}",
-                               "check that this is the right backup and disk; "
-                               f"to overwrite the disk, use --force {found.kind}")
+            raise DiskUnusable(
+                f"the vote disk {device} holds {found.text}",
+                f"check that this is the right backup and disk; to overwrite the disk, use --force {found.kind}",
+            )
         # The restore has watched it for writes already.
         relabel = partial(initdisk.initialise, device, name, nodes, self.key, found.kind, idle_s=0.0)
-        self.stale.append(StaleHolder(holder.name, f"relabel the vote disk {device}", ledger,
-                                      partial(initdisk.fingerprint, device), relabel))
+        self.stale.append(
+            StaleHolder(
+                holder.name, f"relabel the vote disk {device}", ledger, partial(initdisk.fingerprint, device), relabel
+            )
+        )
 
     def _inspect_witness(self, holder: WitnessHolder) -> None:
-        witness = Witness(holder.address, holder.port, self.cluster.name, "sundog-restore", self.key, _WITHIN_S,
-                          holder.name)
+        witness = Witness(
+            holder.address, holder.port, self.cluster.name, "sundog-restore", self.key, _WITHIN_S, holder.name
+        )
         self.cleanup.callback(witness.close)
         ledger = newest_ledger(witness.exchange(None))
 
@@ -105,8 +115,11 @@ class Survey:
             return witness.exchange(None)
 
         if ledger is not None:
-            self.stale.append(StaleHolder(holder.name, f"clear the old votes on witness {holder.name}", ledger,
-                                          activity, witness.clear))
+            self.stale.append(
+                StaleHolder(
+                    holder.name, f"clear the old votes on witness {holder.name}", ledger, activity, witness.clear
+                )
+            )
 
     def _inspect_zookeeper(self, holder: ZooKeeperHolder) -> None:
         ensemble = ZooKeeper(self._with_credentials(holder), self.cluster.name, self.key, _WITHIN_S, anew=False)
@@ -116,11 +129,20 @@ class Survey:
         except PathGone:
             return
         except HolderRefused as error:
-            raise ForeignPath(error.what, "check that this is the right backup; if that path is left over, "
-                              "delete it from the ensemble") from None
+            raise ForeignPath(
+                error.what,
+                "check that this is the right backup; if that path is left over, delete it from the ensemble",
+            ) from None
         if ledger is not None:
-            self.stale.append(StaleHolder(holder.name, f"delete the old ledger in ZooKeeper at {holder.path}", ledger,
-                                          partial(ensemble.exchange, None), ensemble.clear))
+            self.stale.append(
+                StaleHolder(
+                    holder.name,
+                    f"delete the old ledger in ZooKeeper at {holder.path}",
+                    ledger,
+                    partial(ensemble.exchange, None),
+                    ensemble.clear,
+                )
+            )
 
     def _with_credentials(self, holder: ZooKeeperHolder) -> ZooKeeperHolder:
         """The holder with temporary copies of its password and certificates, which are not restored yet."""
@@ -136,9 +158,12 @@ class Survey:
                 raise HolderFailed(f"{folder}: {error.strerror}") from None
             return os.path.join(folder, name)
 
-        return replace(holder, password_file=copy(holder.password_file, "password"),
-                       certificate=copy(holder.certificate, "servers"),
-                       client_certificate=copy(holder.client_certificate, "client"))
+        return replace(
+            holder,
+            password_file=copy(holder.password_file, "password"),
+            certificate=copy(holder.certificate, "servers"),
+            client_certificate=copy(holder.client_certificate, "client"),
+        )
 
 
 def snapshot(holders: list[StaleHolder]) -> tuple[object, ...]:
@@ -149,9 +174,11 @@ def require_unchanged(holders: list[StaleHolder], before: tuple[object, ...]) ->
     """Raises SundogError if a holder has been written to since the snapshot."""
     for holder, then, now in zip(holders, before, snapshot(holders)):
         if then != now:
-            raise SundogError(f"vote holder {holder.name} is in use: a running cluster writes to it",
-                              "if that is this cluster, repair the network to its nodes, or use --keep-votes; "
-                              "otherwise disable its coordinators first")
+            raise SundogError(
+                f"vote holder {holder.name} is in use: a running cluster writes to it",
+                "if that is this cluster, repair the network to its nodes, or use --keep-votes; "
+                "otherwise disable its coordinators first",
+            )
 
 
 def require_idle(holders: list[StaleHolder]) -> tuple[object, ...]:

@@ -1,4 +1,5 @@
 """`sundog alert`: who is told of incidents, and whether that works."""
+
 import os
 from typing import Any, Optional
 
@@ -41,19 +42,38 @@ def list_alerts(session: Session) -> None:
     except NoDaemon:
         answer = {"ok": True, "alerts": _from_files()}
     found = answer["alerts"]
-    rows = [(one["alert"], one["type"], _topics(one), str(one["waiting"]),
-             one["trouble"] or (f"none; {one['held']} held back: the same was told lately" if one.get("held") else "-"))
-            for one in found]
-    session.say(show.table(HEAD, rows) if rows else "there is no alert: docs/reference/alerts.md has examples",
-                answer)
-    _warn(session, [f"alertd does not work on {node}; see 'sundog health'"
-                    for node, state in answer.get("senders", {}).items() if state in (report.SILENT, report.FAILING)])
+    rows = [
+        (
+            one["alert"],
+            one["type"],
+            _topics(one),
+            str(one["waiting"]),
+            one["trouble"] or (f"none; {one['held']} held back: the same was told lately" if one.get("held") else "-"),
+        )
+        for one in found
+    ]
+    session.say(show.table(HEAD, rows) if rows else "there is no alert: docs/reference/alerts.md has examples", answer)
+    _warn(
+        session,
+        [
+            f"alertd does not work on {node}; see 'sundog health'"
+            for node, state in answer.get("senders", {}).items()
+            if state in (report.SILENT, report.FAILING)
+        ],
+    )
 
 
 @command.command("test", epilog=EXITS)
 @click.argument("alert", required=False)
-@click.option("--file", "-f", default=IN_FORCE, show_default=True, type=click.Path(), callback=names.exported_file,
-              help="The configuration that has it, applied or not.")
+@click.option(
+    "--file",
+    "-f",
+    default=IN_FORCE,
+    show_default=True,
+    type=click.Path(),
+    callback=names.exported_file,
+    help="The configuration that has it, applied or not.",
+)
 @json_option
 @pass_session
 def test(session: Session, alert: Optional[str], file: str) -> int:
@@ -70,12 +90,16 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
         answer = Control(session.path, TEST_S).ask(op="alert-test", alert=alert or "")
     else:
         from sundog.alertd.testing import send_tests
+
         answer = send_tests(file, alert or "", DIRECTORY, session.path)
     results = answer["alerts"]
     warnings = answer.get("warnings", [])
     ok = all(one["ok"] for one in results)
-    lines = [f"{one['alert']}: {'sent' if one['ok'] else show.printable(one['error'])}"
-             + (f" ({one['hint']})" if one["hint"] else "") for one in results]
+    lines = [
+        f"{one['alert']}: {'sent' if one['ok'] else show.printable(one['error'])}"
+        + (f" ({one['hint']})" if one["hint"] else "")
+        for one in results
+    ]
     session.say("\n".join(lines), {"ok": ok, "alerts": results, "warnings": warnings})
     _warn(session, warnings)
     return 0 if ok else FAILED
@@ -94,4 +118,5 @@ def _from_files() -> list[dict[str, Any]]:
     from sundog.alertd.queue import PLACE, summary
     from sundog.config.load import load
     from sundog.resource import parameters
+
     return summary(os.path.join(DIRECTORY, PLACE), load(IN_FORCE, parameters()).alerts)

@@ -1,4 +1,5 @@
 """`sundog allow`: give a user rights on all hosts, take them away, or show them."""
+
 from typing import Any, Mapping
 
 import click
@@ -37,19 +38,30 @@ def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, 
         answer = session.control.ask(op="rights")
         session.say(f"{answer['user']} {described(answer['rights'])}", answer)
         return
-    answer = session.control.ask(op="allow", user=user, groups=groups, rights=rights, remove=remove, here=here,
-                                 by=asker())
+    answer = session.control.ask(
+        op="allow", user=user, groups=groups, rights=rights, remove=remove, here=here, by=asker()
+    )
     hosts = session.facts["hosts"] = answer["hosts"]
     if groups or rights:
-        session.record_change(answer.get("changed", True))      # An earlier coordinator does not say.
+        session.record_change(answer.get("changed", True))  # An earlier coordinator does not say.
     failed = [node for node, one in hosts.items() if one["error"]]
     if not (failed and session.json):
-        session.say("\n".join(f"{node}: " + (one["error"] or f"{user} {described(one['rights'])}")
-                              for node, one in hosts.items()), answer)
+        session.say(
+            "\n".join(
+                f"{node}: " + (one["error"] or f"{user} {described(one['rights'])}") for node, one in hosts.items()
+            ),
+            answer,
+        )
     if failed:
         raise Failed(f"not done on {', '.join(failed)}", "mend that, then repeat the command")
-    if remove and any(one["rights"][right] for one in hosts.values() for right in rights) or remove and any(
-            one["rights"]["manage"] or group in one["rights"]["groups"] for one in hosts.values() for group in groups):
+    if (
+        remove
+        and any(one["rights"][right] for one in hosts.values() for right in rights)
+        or remove
+        and any(
+            one["rights"]["manage"] or group in one["rights"]["groups"] for one in hosts.values() for group in groups
+        )
+    ):
         click.echo(f"sundog: {user} keeps it by another right, a profile or a zone: see 'auths {user}'", err=True)
 
 

@@ -1,4 +1,5 @@
 """`sundog apply`: make a configuration the cluster's; on a host where no coordinator runs, lay it down for it."""
+
 import os
 from pathlib import Path
 from typing import Optional
@@ -19,19 +20,39 @@ from sundog.solaris.log import harmless
 
 @click.command(epilog=EXITS)
 @click.argument("file", type=click.Path(), callback=names.exported_file)
-@click.option("--into", default=DIRECTORY, show_default=True, metavar="DIRECTORY",
-              help="Where to lay it down if no coordinator runs on this host.")
-@click.option("--base", type=click.IntRange(1), metavar="VERSION",
-              help="Refuse unless this version is in force. Default: the one that FILE was exported from.")
-@click.option("--rollback/--no-rollback", default=None,
-              help="Undo the change if a healthy group is not healthy after it. Default: at a terminal.")
+@click.option(
+    "--into",
+    default=DIRECTORY,
+    show_default=True,
+    metavar="DIRECTORY",
+    help="Where to lay it down if no coordinator runs on this host.",
+)
+@click.option(
+    "--base",
+    type=click.IntRange(1),
+    metavar="VERSION",
+    help="Refuse unless this version is in force. Default: the one that FILE was exported from.",
+)
+@click.option(
+    "--rollback/--no-rollback",
+    default=None,
+    help="Undo the change if a healthy group is not healthy after it. Default: at a terminal.",
+)
 @changes.confirming
 @changes.checking
 @comment_option
 @json_option
 @pass_session
-def command(session: Session, file: str, into: str, base: Optional[int], rollback: Optional[bool], yes: bool,
-            check: bool, comment: str) -> None:
+def command(
+    session: Session,
+    file: str,
+    into: str,
+    base: Optional[int],
+    rollback: Optional[bool],
+    yes: bool,
+    check: bool,
+    comment: str,
+) -> None:
     """Make FILE the configuration of the cluster.
 
     The files that it names go with it. Every host checks it first; a file with an error is not applied, not even in
@@ -64,14 +85,23 @@ def command(session: Session, file: str, into: str, base: Optional[int], rollbac
         path = install(cluster.source, cluster.files, into)
         lacks = "" if cluster.single else without_key(cluster.key_file)
         others = without_secrets(cluster)
-        session.say(f"{lacks or f'installed {path}'}; no coordinator runs here, so {path if lacks else 'it'} takes "
-                    f"effect when that starts: {START}" + "".join(f"\nwarning: {text}" for text in others),
-                    {"ok": True, "installed": path, "version": None, "host": [lacks, *others] if lacks else others})
+        session.say(
+            f"{lacks or f'installed {path}'}; no coordinator runs here, so {path if lacks else 'it'} takes "
+            f"effect when that starts: {START}" + "".join(f"\nwarning: {text}" for text in others),
+            {"ok": True, "installed": path, "version": None, "host": [lacks, *others] if lacks else others},
+        )
         return
     stop = changes.agreed(session, change, file, yes)
     verifies = changes.is_interactive(session) if rollback is None else rollback
-    answer = changes.carry_out(session, op="apply", **changes.texts(cluster), base_version=change["version"] or None,
-                               stop=stop, comment=comment, **({"rollback": True} if verifies else {}))
+    answer = changes.carry_out(
+        session,
+        op="apply",
+        **changes.texts(cluster),
+        base_version=change["version"] or None,
+        stop=stop,
+        comment=comment,
+        **({"rollback": True} if verifies else {}),
+    )
     if verifies and "rolled_back" not in answer:
         click.echo("sundog: warning: the change was not verified: the coordinator runs an earlier version", err=True)
     if exported is not None and not answer.get("not_rolled_back"):
@@ -85,8 +115,10 @@ def command(session: Session, file: str, into: str, base: Optional[int], rollbac
 def is_installed(cluster: Cluster, directory: str) -> bool:
     """Does the directory hold exactly this configuration already?"""
     try:
-        return all(Path(path).read_bytes() == text.encode()
-                   for path, text in places(cluster.source, cluster.files, directory).items())
+        return all(
+            Path(path).read_bytes() == text.encode()
+            for path, text in places(cluster.source, cluster.files, directory).items()
+        )
     except OSError:
         return False
 
@@ -100,8 +132,14 @@ def foretold(session: Session, cluster: Cluster, base: Optional[int], check: boo
             raise
     status = session.control.status()
     outdated = f"configuration {base} is no longer in force" if base not in (None, status["config_version"]) else None
-    return {"version": status["config_version"], "refusal": outdated, "interrupts": False, "hosts": {},
-            "groups": [], "nodes_removed": [name for name in status["nodes"] if name not in cluster.nodes]}
+    return {
+        "version": status["config_version"],
+        "refusal": outdated,
+        "interrupts": False,
+        "hosts": {},
+        "groups": [],
+        "nodes_removed": [name for name in status["nodes"] if name not in cluster.nodes],
+    }
 
 
 def put_in_force(session: Session, cluster: Cluster, comment: str = "", base: Optional[int] = None) -> tuple[str, int]:
@@ -123,6 +161,7 @@ def without_secrets(cluster: Cluster) -> list[str]:
     """The passwords, keys and packages that monitors, alerts and cluster links do not find on this host."""
     from sundog import monitor
     from sundog.cli.here.lacks import message_objections
+
     host = os.uname().nodename.split(".")[0]
     groups = [group for group in cluster.groups.values() if cluster.single or host in group.nodes]
     monitors = [*cluster.monitors, *(one for group in groups for one in group.monitors)]

@@ -1,4 +1,5 @@
 """`sundog backup`: write what is needed to rebuild the cluster into one encrypted file."""
+
 import os
 from typing import TYPE_CHECKING, Optional
 
@@ -35,6 +36,7 @@ def command(session: Session, file: str, passphrase_file: Optional[str], dry_run
     """
     from sundog.backup import contents, create, envelope
     from sundog.solaris.host import Host
+
     require_root("backup")
     if file == "-":
         raise click.UsageError("a backup is not written to standard output; name a file")
@@ -55,8 +57,10 @@ def command(session: Session, file: str, passphrase_file: Optional[str], dry_run
         _audit(session, os.path.abspath(file))
     summary = gathered.summary()
     headline = f"{file} {'would hold' if dry_run else 'holds'} a backup of cluster {gathered.cluster}:"
-    session.say("\n".join([headline, *describe(summary), *(f"warning: {text}" for text in warnings)]),
-                {"ok": True, "file": file, "bytes": size, "dry_run": dry_run, **summary, "warnings": warnings})
+    session.say(
+        "\n".join([headline, *describe(summary), *(f"warning: {text}" for text in warnings)]),
+        {"ok": True, "file": file, "bytes": size, "dry_run": dry_run, **summary, "warnings": warnings},
+    )
 
 
 def _configuration(session: Session, warnings: list[str]) -> "Cluster":
@@ -64,19 +68,22 @@ def _configuration(session: Session, warnings: list[str]) -> "Cluster":
     from sundog.cli.here import configuration
     from sundog.config.load import parse
     from sundog.resource import parameters
+
     try:
         export = session.control.ask(op="export")
     except (NoDaemon, Refused) as error:
         if not os.path.exists(configuration.path()):
             raise Failed("there is nothing to back up", NOWHERE) from None
-        warnings.append(f"the backup has {configuration.path()}, which may not be the configuration in force: "
-                        f"{error.what}")
+        warnings.append(
+            f"the backup has {configuration.path()}, which may not be the configuration in force: {error.what}"
+        )
         return configuration.on_disk()
     return parse(export["source"], name="cluster.yaml", types=parameters(), files=export["files"])
 
 
 def _audit(session: Session, path: str) -> None:
     from sundog.backup.audit import record
+
     try:
         session.control.ask(op="backup-written", file=path, by=asker())
     except (NoDaemon, Refused):

@@ -1,4 +1,5 @@
 """`sundog balance`: show the moves that even out the load, and carry them out one by one."""
+
 import sys
 import time
 from typing import Any, Mapping
@@ -20,8 +21,14 @@ _AGAIN = "no further move was begun; 'sundog balance' shows what is left"
 @click.command(epilog=EXITS)
 @click.option("--yes", is_flag=True, help="Carry out the moves without asking.")
 @click.option("--dry-run", "-n", is_flag=True, help="Only show the moves.")
-@click.option("--timeout", default="5m", metavar="DURATION", callback=seconds, show_default=True,
-              help="How long to wait for each move.")
+@click.option(
+    "--timeout",
+    default="5m",
+    metavar="DURATION",
+    callback=seconds,
+    show_default=True,
+    help="How long to wait for each move.",
+)
 @json_option
 @pass_session
 def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:

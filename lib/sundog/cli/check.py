@@ -1,4 +1,5 @@
 """`sundog check`: every mistake of a configuration, without a cluster, and what a host has other than assumed."""
+
 import os
 from typing import Any, NamedTuple, Optional, Sized
 
@@ -21,14 +22,17 @@ IN_FORCE = "/etc/sundog/cluster.yaml"
 
 class Host(NamedTuple):
     """What was found on this host: what it lacks, what is worth a thought, and each thing that was looked at."""
+
     lacks: list[str] = []
     warnings: list[str] = []
     assumptions: list[dict[str, Any]] = []
 
     @property
     def lines(self) -> list[str]:
-        return [*(f"this host: {text}" for text in self.lacks),
-                *(f"this host: warning: {text}" for text in self.warnings)]
+        return [
+            *(f"this host: {text}" for text in self.lacks),
+            *(f"this host: warning: {text}" for text in self.warnings),
+        ]
 
     @property
     def lacking(self) -> str:
@@ -71,21 +75,39 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
     file = file or IN_FORCE
     reading = read(file)
     host = looked_at(reading.cluster) if here else Host()
-    refusals, unchecked = ask_hosts(session, reading.cluster) if reading.cluster and file != IN_FORCE and not offline \
-        else ([], [])
+    refusals, unchecked = (
+        ask_hosts(session, reading.cluster) if reading.cluster and file != IN_FORCE and not offline else ([], [])
+    )
     voting = reading.cluster if reading.cluster and not reading.cluster.single else None
     fencing = protection(voting) if voting else []
     votes = survival(voting) if voting else None
-    lines = [*map(str, reading.problems), *fencing, *(votes.lines() if votes else ()),
-             *(votes.assumptions() if votes and explain else ()), *host.lines, *refusals, *unchecked,
-             f"{file}: the hosts refuse it; it cannot be applied" if refusals else summary(file, reading)]
+    lines = [
+        *map(str, reading.problems),
+        *fencing,
+        *(votes.lines() if votes else ()),
+        *(votes.assumptions() if votes and explain else ()),
+        *host.lines,
+        *refusals,
+        *unchecked,
+        f"{file}: the hosts refuse it; it cannot be applied" if refusals else summary(file, reading),
+    ]
     if here:
         lines.append(f"the file is good; this host {host.lacking}" if reading.cluster and host.lacks else host.verdict)
     ok = reading.cluster is not None and not host.lacks and not refusals
-    session.say("\n".join(lines), {
-        "ok": ok, "problems": [problem.plain() for problem in reading.problems], "fencing": fencing,
-        "host": host.lacks, "host_warnings": host.warnings, "assumptions": host.assumptions,
-        "votes": votes.plain() if votes else None, "refusals": refusals, "unchecked": unchecked})
+    session.say(
+        "\n".join(lines),
+        {
+            "ok": ok,
+            "problems": [problem.plain() for problem in reading.problems],
+            "fencing": fencing,
+            "host": host.lacks,
+            "host_warnings": host.warnings,
+            "assumptions": host.assumptions,
+            "votes": votes.plain() if votes else None,
+            "refusals": refusals,
+            "unchecked": unchecked,
+        },
+    )
     return 0 if ok else BAD
 
 
@@ -95,6 +117,7 @@ def ask_hosts(session: Session, cluster: Cluster) -> tuple[list[str], list[str]]
     Both are empty where no coordinator of that cluster runs.
     """
     from sundog.cli.parts import changes, stamp
+
     try:
         if session.control.status()["cluster"] != cluster.name:
             return [], []
@@ -104,9 +127,14 @@ def ask_hosts(session: Session, cluster: Cluster) -> tuple[list[str], list[str]]
         if isinstance(error, NoDaemon) and error.absent:
             return [], []
         return [], [f"warning: the hosts have not checked it, so 'sundog apply' may still refuse it: {error}"]
-    return ([f"{node}: error: {text}" for node, verdict in hosts.items() for text in verdict["errors"]],
-            [f"{node}: warning: {'; '.join(verdict['warnings']) or 'not checked'}"
-             for node, verdict in hosts.items() if not verdict["checked"]])
+    return (
+        [f"{node}: error: {text}" for node, verdict in hosts.items() for text in verdict["errors"]],
+        [
+            f"{node}: warning: {'; '.join(verdict['warnings']) or 'not checked'}"
+            for node, verdict in hosts.items()
+            if not verdict["checked"]
+        ],
+    )
 
 
 def looked_at(cluster: Optional[Cluster]) -> Host:
@@ -114,12 +142,14 @@ def looked_at(cluster: Optional[Cluster]) -> Host:
     from sundog.cli.here import table
     from sundog.resource import names as type_names
     from sundog.solaris.host import Host as ThisHost
-    types = type_names() if cluster is None else \
-        {one.type for group in cluster.groups.values() for one in group.resources}
+
+    types = (
+        type_names() if cluster is None else {one.type for group in cluster.groups.values() for one in group.resources}
+    )
     found = table.looked_at(ThisHost(), types)
     lacks = [str(one) for one in found if one.lacks]
     warnings = [str(one) for one in found if one.state != table.AS_ASSUMED and not one.lacks]
-    if cluster and len(found) > 1:      # on another system nothing but that is looked at
+    if cluster and len(found) > 1:  # on another system nothing but that is looked at
         try:
             name = cluster.name if cluster.single else os.uname().nodename.split(".")[0]
             warnings += refused(cluster, name, ThisHost())
@@ -137,21 +167,36 @@ def of_this_host() -> dict[str, Any]:
 
 def say_host(session: Session, host: Host) -> int:
     """The answer where there is no configuration."""
-    session.say("\n".join([*host.lines, f"{host.verdict}; there is no {IN_FORCE} yet"]), {
-        "ok": not host.lacks, "problems": [], "fencing": [], "host": host.lacks, "host_warnings": host.warnings,
-        "assumptions": host.assumptions, "votes": None, "refusals": [], "unchecked": []})
+    session.say(
+        "\n".join([*host.lines, f"{host.verdict}; there is no {IN_FORCE} yet"]),
+        {
+            "ok": not host.lacks,
+            "problems": [],
+            "fencing": [],
+            "host": host.lacks,
+            "host_warnings": host.warnings,
+            "assumptions": host.assumptions,
+            "votes": None,
+            "refusals": [],
+            "unchecked": [],
+        },
+    )
     return BAD if host.lacks else 0
 
 
 def read(file: str) -> Reading:
     from sundog.resource import parameters
+
     return examine_file(file, parameters())
 
 
 def summary(file: str, reading: Reading) -> str:
     severities = [problem.severity for problem in reading.problems]
-    said = ", ".join(f"{severities.count(severity)} {severity}{'s' if severities.count(severity) > 1 else ''}"
-                     for severity in (ERROR, WARNING, RISK) if severity in severities)
+    said = ", ".join(
+        f"{severities.count(severity)} {severity}{'s' if severities.count(severity) > 1 else ''}"
+        for severity in (ERROR, WARNING, RISK)
+        if severity in severities
+    )
     if reading.cluster is None:
         return f"{file}: {said}; it cannot be used"
     cluster = reading.cluster

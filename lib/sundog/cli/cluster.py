@@ -1,4 +1,5 @@
 """`sundog cluster`: stop every group on all hosts, and start them again."""
+
 import sys
 import time
 from typing import Any, Mapping
@@ -51,8 +52,10 @@ def stop(session: Session, yes: bool, wait: bool, timeout: float, anyway: bool) 
     if not yes and sys.stdin.isatty() and not click.confirm("Stop it?", err=True):
         raise Failed("it was not done")
     # A group that is offline by an operator's wish stays so; one that the cluster's stop has reached is left alone.
-    changed = any(entry.get("wanted") == "online" or is_restarting(entry)
-                  or anyway and entry["state"] == "stopping" for entry in status["groups"].values())
+    changed = any(
+        entry.get("wanted") == "online" or is_restarting(entry) or anyway and entry["state"] == "stopping"
+        for entry in status["groups"].values()
+    )
     carry_out(session, "stop-cluster-anyway" if anyway else "stop-cluster", running, timeout if wait else None, changed)
 
 
@@ -83,7 +86,7 @@ def tell(session: Session, text: str) -> None:
 
 
 def where(groups: Groups) -> str:
-    """"stops web, db on n1, mail on n2"."""
+    """ "stops web, db on n1, mail on n2"."""
     nodes: dict[str, list[str]] = {}
     for name, entry in groups.items():
         nodes.setdefault(str(entry["owner"]), []).append(name)
@@ -126,8 +129,10 @@ def carry_out(session: Session, request: str, groups: Groups, timeout: "float | 
         raise (TimedOut if late else Failed)("; ".join(said for said, _ in troubles), remedy)
     took = time.monotonic() - begin
     state = "stopped" if stops else "started"
-    session.say(f"the cluster is {state}, after {took:.1f} s",
-                {"ok": True, "state": state, "groups": ends, "elapsed_s": round(took, 3)})
+    session.say(
+        f"the cluster is {state}, after {took:.1f} s",
+        {"ok": True, "state": state, "groups": ends, "elapsed_s": round(took, 3)},
+    )
 
 
 def ask(session: Session, request: str) -> str:
@@ -137,5 +142,7 @@ def ask(session: Session, request: str) -> str:
     except Refused as refused:
         if not has_older_leader(refused):
             raise
-        raise Failed("the node that leads runs an earlier version of Sundog, which does not know of this",
-                     "sundog group offline GROUP or online GROUP for each, or update that node first") from refused
+        raise Failed(
+            "the node that leads runs an earlier version of Sundog, which does not know of this",
+            "sundog group offline GROUP or online GROUP for each, or update that node first",
+        ) from refused

@@ -1,4 +1,5 @@
 """`sundog collect`: one archive with what somebody who helps from far away asks first. No secrets are in it."""
+
 import base64
 import glob
 import io
@@ -28,14 +29,22 @@ COMMAND_S = 20.0
 #: Of each log of SMF: its end.
 LOG_BYTES = 256 << 10
 COMMANDS = (
-    ("services", "/usr/bin/svcs", "-xv"), ("services", "/usr/bin/svcs", "-o", "state,stime,fmri", "*sundog*"),
-    ("system", "/usr/bin/uname", "-a"), ("system", "/usr/bin/uptime"), ("pools", "/usr/sbin/zpool", "list"),
-    ("pools", "/usr/sbin/zpool", "status", "-x"), ("network", "/usr/sbin/ipadm", "show-addr"),
-    ("network", "/usr/sbin/dladm", "show-link"), ("zones", "/usr/sbin/zoneadm", "list", "-cv"))
+    ("services", "/usr/bin/svcs", "-xv"),
+    ("services", "/usr/bin/svcs", "-o", "state,stime,fmri", "*sundog*"),
+    ("system", "/usr/bin/uname", "-a"),
+    ("system", "/usr/bin/uptime"),
+    ("pools", "/usr/sbin/zpool", "list"),
+    ("pools", "/usr/sbin/zpool", "status", "-x"),
+    ("network", "/usr/sbin/ipadm", "show-addr"),
+    ("network", "/usr/sbin/dladm", "show-link"),
+    ("zones", "/usr/sbin/zoneadm", "list", "-cv"),
+)
 
 #: The lines of 'zpool list' and 'zoneadm list -cv' that name one: a host may have some that no group has.
-LISTED = {"pool": ("pools.txt", r"^([A-Za-z]\S*) +(?:[\d.,]+[BKMGTPE]?|-) "),
-          "zone": ("zones.txt", r"^ *(?:\d+|-) +(\S+) +[a-z_]+ +/")}
+LISTED = {
+    "pool": ("pools.txt", r"^([A-Za-z]\S*) +(?:[\d.,]+[BKMGTPE]?|-) "),
+    "zone": ("zones.txt", r"^ *(?:\d+|-) +(\S+) +[a-z_]+ +/"),
+}
 #: The parts that only name releases. They stay as they are in an anonymous archive.
 RELEASES = ("about.txt", "release", "os-release")
 
@@ -63,9 +72,15 @@ def command(session: Session, output: str, anonymous: bool) -> None:
     path = output or f"{name}.tar.gz"
     write(path, name, texts)
     lines = [f"{part} is not to be had: {why}" for part, why in missing.items()]
-    session.say("\n".join([*lines, f"{path} has {len(texts)} files, {os.path.getsize(path) >> 10} KB; look through it "
-                           "before you send it"]),
-                {"ok": True, "file": path, "parts": list(texts), "missing": missing})
+    session.say(
+        "\n".join(
+            [
+                *lines,
+                f"{path} has {len(texts)} files, {os.path.getsize(path) >> 10} KB; look through it before you send it",
+            ]
+        ),
+        {"ok": True, "file": path, "parts": list(texts), "missing": missing},
+    )
 
 
 def for_download(control: str, anonymous: bool) -> dict[str, Any]:
@@ -96,48 +111,85 @@ def gathered(session: Session, anonymous: bool) -> tuple[str, dict[str, str], di
         clean = cleaner(anonymous, host, had)
         if anonymous and "cluster.yaml" not in missing:
             from sundog.cli.parts.anonymous.anonymizer import without_comments
+
             had["cluster.yaml"] = without_comments(had["cluster.yaml"])
-        return name, {clean(part) if part.startswith("log/") else part: text if part in RELEASES else clean(text)
-                      for part, text in had.items()}, missing
+        return (
+            name,
+            {
+                clean(part) if part.startswith("log/") else part: text if part in RELEASES else clean(text)
+                for part, text in had.items()
+            },
+            missing,
+        )
 
 
 def parts(session: Session) -> list[Part]:
     """Name in the archive, and what brings its text; several may add to one."""
     control = session.control
-    files = [os.path.join(ETC, "cluster.yaml"), "/etc/release", "/etc/os-release",
-             *(os.path.join(VAR, name) for name in ("journal.1", "journal", "chronicle.1", "chronicle",
-                                                    "history", "last-words", "audit.1", "audit",
-                                                    "refusals", "notes"))]
-    return [("about.txt", about), ("status.txt", lambda: overview(control.status())),
-            ("status.json", lambda: as_json(control.status())), ("quorum.json", lambda: as_json(control.quorum())),
-            ("links.json", lambda: as_json(control.links())), ("check.txt", check),
-            ("cluster-log", lambda: cluster_log(session)),
-            *((os.path.basename(path), lambda path=path: content(path)) for path in files
-              if os.path.exists(path) or path.endswith(("cluster.yaml", "journal"))),
-            *((f"log/{os.path.basename(path)}", lambda path=path: content(path, LOG_BYTES))
-              for path in sorted(glob.glob(f"{LOGS}/*sundog*.log"))),
-            *((f"{part}.txt", lambda argv=argv: answer(argv)) for part, *argv in COMMANDS)]
+    files = [
+        os.path.join(ETC, "cluster.yaml"),
+        "/etc/release",
+        "/etc/os-release",
+        *(
+            os.path.join(VAR, name)
+            for name in (
+                "journal.1",
+                "journal",
+                "chronicle.1",
+                "chronicle",
+                "history",
+                "last-words",
+                "audit.1",
+                "audit",
+                "refusals",
+                "notes",
+            )
+        ),
+    ]
+    return [
+        ("about.txt", about),
+        ("status.txt", lambda: overview(control.status())),
+        ("status.json", lambda: as_json(control.status())),
+        ("quorum.json", lambda: as_json(control.quorum())),
+        ("links.json", lambda: as_json(control.links())),
+        ("check.txt", check),
+        ("cluster-log", lambda: cluster_log(session)),
+        *(
+            (os.path.basename(path), lambda path=path: content(path))
+            for path in files
+            if os.path.exists(path) or path.endswith(("cluster.yaml", "journal"))
+        ),
+        *(
+            (f"log/{os.path.basename(path)}", lambda path=path: content(path, LOG_BYTES))
+            for path in sorted(glob.glob(f"{LOGS}/*sundog*.log"))
+        ),
+        *((f"{part}.txt", lambda argv=argv: answer(argv)) for part, *argv in COMMANDS),
+    ]
 
 
 def cluster_log(session: Session) -> str:
     from sundog.cli.parts.journals import of_cluster
     from sundog.incident.entries import RECENT, Choice
+
     return "".join(as_json(entry) + "\n" for entry in of_cluster(session, RECENT, False, Choice()))
 
 
 def about() -> str:
     from sundog.version import VERSION
+
     return f"sundog {VERSION}, python {platform.python_version()}, {time.strftime('%Y-%m-%d %H:%M:%S %z')}\n"
 
 
 def overview(status: dict[str, Any]) -> str:
     from sundog.cli.parts.overview import overview
+
     return overview(status, {}, show.Page()) + "\n"
 
 
 def check() -> str:
     """What 'sundog check --here' says."""
     from sundog.cli.check import looked_at, read
+
     path = os.path.join(ETC, "cluster.yaml")
     reading = read(path) if os.path.exists(path) else None
     host = looked_at(reading.cluster if reading else None)
@@ -179,20 +231,27 @@ def _anonymizer(path: str, host: str, parts: Mapping[str, str], secrets: list[st
     from sundog.cli.check import read
     from sundog.cli.parts.anonymous import sources
     from sundog.cli.parts.anonymous.anonymizer import Anonymizer
+
     cluster = read(path).cluster if os.access(path, os.R_OK) else None
     if cluster is None and os.path.exists(path):
-        raise Failed(f"{path} cannot be read, so the names to replace are not known",
-                     "see 'sundog check', or collect without --anonymous")
+        raise Failed(
+            f"{path} cannot be read, so the names to replace are not known",
+            "see 'sundog check', or collect without --anonymous",
+        )
     names = [("host", host), ("domain", os.uname().nodename.partition(".")[2])]
     if cluster is not None:
         names += [("host", node) for node in cluster.nodes] + [("group", group) for group in cluster.groups]
         names += [("domain", name) for name in (cluster.name, *cluster.cluster_links)]
         names += sources.in_configuration(cluster)
     # SMF keeps the logs of groups that were removed.
-    names += [("group", log.rpartition(":")[2].partition(".")[0])
-              for log in sorted(glob.glob(f"{LOGS}/*sundog-group:*.log"))]
-    names += [(kind, name) for kind, (part, line) in LISTED.items()
-              for name in re.findall(line, parts.get(part, ""), re.MULTILINE)]
+    names += [
+        ("group", log.rpartition(":")[2].partition(".")[0]) for log in sorted(glob.glob(f"{LOGS}/*sundog-group:*.log"))
+    ]
+    names += [
+        (kind, name)
+        for kind, (part, line) in LISTED.items()
+        for name in re.findall(line, parts.get(part, ""), re.MULTILINE)
+    ]
     for text in parts.values():
         names += sources.in_text(text)
     anonymizer = Anonymizer()

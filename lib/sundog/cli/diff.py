@@ -1,4 +1,5 @@
 """`sundog diff`: what applying a file would do to the running cluster."""
+
 import click
 
 from sundog.cli.parts import changes, names

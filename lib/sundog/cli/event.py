@@ -1,4 +1,5 @@
 """`sundog event`: the events between this cluster and those that it has links with."""
+
 import time
 
 import click
@@ -38,8 +39,10 @@ def list_events(session: Session, lines: int) -> None:
       sundog event list --json | jq '.events[] | select(.state == "waiting")'
     """
     answer = session.control.ask(op="events", lines=lines)
-    rows = [(when(one["time"]), f"{one['direction']} {one['link']}", one["event"], one["state"], one["text"] or "-")
-            for one in answer["events"]]
+    rows = [
+        (when(one["time"]), f"{one['direction']} {one['link']}", one["event"], one["state"], one["text"] or "-")
+        for one in answer["events"]
+    ]
     session.say(show.table(HEAD, rows) if rows else "there has been no event", answer)
 
 
@@ -47,8 +50,14 @@ def list_events(session: Session, lines: int) -> None:
 @click.argument("cluster")
 @click.argument("event")
 @click.option("--id", "name", default="", metavar="ID", help="Sent again with this id, it is not carried out again.")
-@click.option("--timeout", type=click.FloatRange(0), default=60, show_default=True, metavar="SECONDS",
-              help="How long to wait for the result.")
+@click.option(
+    "--timeout",
+    type=click.FloatRange(0),
+    default=60,
+    show_default=True,
+    metavar="SECONDS",
+    help="How long to wait for the result.",
+)
 @click.option("--no-wait", is_flag=True, help="End when the event is queued.")
 @json_option
 @pass_session
@@ -62,7 +71,7 @@ def send(session: Session, cluster: str, event: str, name: str, timeout: float, 
     """
     answer = session.control.ask(op="event-send", link=cluster, event=event, id=name, by=asker())
     name = session.facts["id"] = answer["id"]
-    session.record_change(answer.get("changed", True))          # An earlier coordinator does not say.
+    session.record_change(answer.get("changed", True))  # An earlier coordinator does not say.
     try:
         text = "queued" if no_wait else _result(session, cluster, event, name, time.monotonic() + timeout)
     except KeyboardInterrupt:
@@ -74,8 +83,14 @@ def _result(session: Session, cluster: str, event: str, name: str, until: float)
     """Raises Failed, TimedOut."""
     with Progress() as progress:
         while True:
-            row = next((one for one in session.control.ask(op="events", id=name, lines=1000)["events"]
-                        if (one["direction"], one["link"], one["event"]) == ("to", cluster, event)), None)
+            row = next(
+                (
+                    one
+                    for one in session.control.ask(op="events", id=name, lines=1000)["events"]
+                    if (one["direction"], one["link"], one["event"]) == ("to", cluster, event)
+                ),
+                None,
+            )
             if row is None or row["state"] == "failed":
                 raise Failed(f"{cluster}: {row['text'] if row else 'this host knows the event no more'}")
             if row["state"] == "done":

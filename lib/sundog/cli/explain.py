@@ -1,4 +1,5 @@
 """`sundog explain`: why a group is where it is, and what speaks against every other node."""
+
 import click
 
 from sundog.cli.parts import names, show
@@ -24,8 +25,9 @@ def command(session: Session, group: str) -> None:
     busy = explained.get("doing") or explained.get("waits_for_groups")
     moving = show.under_way(explained["group"], explained) if busy else ""
     first += "".join(f"\n{line}" for line in (moving, explained.get("waits")) if line)
-    first += "".join(f"\n{show.printable(one['text'])}" for one in explained.get("strays") or ()
-                     if one["text"] not in first)
+    first += "".join(
+        f"\n{show.printable(one['text'])}" for one in explained.get("strays") or () if one["text"] not in first
+    )
     first += "".join(f"\n{line}" for line in show.stale_pools(group, explained))
     rows = [(candidate["node"], candidate["verdict"]) for candidate in explained["candidates"]]
     if explained["seen_by"] is None:

@@ -1,4 +1,5 @@
 """`sundog export`: the cluster's configuration as files, to edit, to keep, or to make the next cluster's from."""
+
 import os
 from pathlib import Path
 from typing import Mapping, Optional
@@ -19,13 +20,25 @@ from sundog.resource import parameters
 @click.argument("directory", type=click.Path(file_okay=False), required=False)
 @click.option("--version", type=click.IntRange(1), help="An earlier configuration; see 'sundog rollback --list'.")
 @click.option("--overlay", type=click.Path(), metavar="FILE", help="Replace names and addresses as FILE says.")
-@click.option("--from", "origin", type=click.Path(), metavar="FILE", callback=names.exported_file,
-              help="Read this file; no cluster is needed.")
+@click.option(
+    "--from",
+    "origin",
+    type=click.Path(),
+    metavar="FILE",
+    callback=names.exported_file,
+    help="Read this file; no cluster is needed.",
+)
 @click.option("--force", is_flag=True, help="Overwrite files in DIRECTORY.")
 @json_option
 @pass_session
-def command(session: Session, directory: Optional[str], version: Optional[int], overlay: Optional[str],
-            origin: Optional[str], force: bool) -> None:
+def command(
+    session: Session,
+    directory: Optional[str],
+    version: Optional[int],
+    overlay: Optional[str],
+    origin: Optional[str],
+    force: bool,
+) -> None:
     """Write the configuration and the files that it names into DIRECTORY.
 
     Without DIRECTORY, cluster.yaml is printed. Keys and password files are never exported. The first line names the
@@ -44,8 +57,11 @@ def command(session: Session, directory: Optional[str], version: Optional[int], 
     """
     if origin and version:
         raise click.UsageError("--from and --version exclude each other")
-    found = changes.texts(changes.from_file(session, origin)[0]) if origin \
+    found = (
+        changes.texts(changes.from_file(session, origin)[0])
+        if origin
         else session.control.ask(op="export", version=version)
+    )
     source = found["source"]
     files = found["files"]
     if overlay:

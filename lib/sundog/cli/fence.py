@@ -1,4 +1,5 @@
 """`sundog fence`: switch a node off by its devices, look at the devices, confirm that a node is off."""
+
 from typing import Any, Mapping, Optional
 
 import click
@@ -12,8 +13,9 @@ HEAD = ("NODE", "LEVEL", "DEVICE", "POWER", "TESTED", "TROUBLE")
 class NodeOrCommand(click.Group):
     """A first word that is no subcommand is a node: `sundog fence n1` is `sundog fence off n1`."""
 
-    def resolve_command(self, ctx: click.Context,
-                        args: list[str]) -> tuple[Optional[str], Optional[click.Command], list[str]]:
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[Optional[str], Optional[click.Command], list[str]]:
         if args and args[0] not in self.commands and not args[0].startswith("-"):
             return "off", self.commands["off"], args
         return super().resolve_command(ctx, args)
@@ -113,6 +115,7 @@ def test(session: Session, node: str) -> int:
 def agree(session: Session, question: str, yes: bool) -> None:
     """Raises Failed unless the operator means it."""
     import sys
+
     if yes:
         return
     if session.json or not sys.stdin.isatty():
@@ -122,5 +125,8 @@ def agree(session: Session, question: str, yes: bool) -> None:
 
 
 def rows(levels: Mapping[str, Any]) -> list[tuple[str, ...]]:
-    return [(node, str(number), level["device"], level["state"], level["tested"] or "-", level["error"] or "-")
-            for node, found in levels.items() for number, level in enumerate(found, 1)]
+    return [
+        (node, str(number), level["device"], level["state"], level["tested"] or "-", level["error"] or "-")
+        for node, found in levels.items()
+        for number, level in enumerate(found, 1)
+    ]

@@ -1,4 +1,5 @@
 """`sundog group`: bring a group online, take it offline, move it, leave it alone; forget what it failed or was."""
+
 import time
 from contextlib import contextmanager
 from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
@@ -17,8 +18,8 @@ from sundog.cli.parts.wait import Aim, End, Entry, has_lost_owner, hopeless, is_
 from sundog.control.asker import asker
 from sundog.control.client import Lines, Refused
 
-QUIET_S = 1.0                           # how long nothing must happen before it is asked whether there is hope
-KNOWN_AFTER_S = 3.0                     # an accepted request is to be seen on every node that hears the leader
+QUIET_S = 1.0  # how long nothing must happen before it is asked whether there is hope
+KNOWN_AFTER_S = 3.0  # an accepted request is to be seen on every node that hears the leader
 
 
 @click.group(epilog=EXITS)
@@ -37,25 +38,38 @@ def command() -> None:
 def waiting(handler: Callable[..., Any]) -> Callable[..., Any]:
     """The options of everything that takes its time."""
     for option in (
-            click.option("--timeout", default="5m", metavar="DURATION", callback=seconds, show_default=True,
-                         help="How long to wait. The default grows by the timeouts of the resources."),
-            click.option("--wait/--no-wait", default=True, show_default=True,
-                         help="Wait until it is done, or failed.")):
+        click.option(
+            "--timeout",
+            default="5m",
+            metavar="DURATION",
+            callback=seconds,
+            show_default=True,
+            help="How long to wait. The default grows by the timeouts of the resources.",
+        ),
+        click.option("--wait/--no-wait", default=True, show_default=True, help="Wait until it is done, or failed."),
+    ):
         handler = option(handler)
     return json_option(pass_session(handler))
 
 
 def several(handler: Callable[..., Any]) -> Callable[..., Any]:
     """Groups by name or pattern, and the option that only says what would happen to them."""
-    handler = click.option("-n", "--dry-run", is_flag=True, help="Only say what would stop and start, how long that "
-                           "has taken before, and what could hold it up.")(handler)
+    handler = click.option(
+        "-n",
+        "--dry-run",
+        is_flag=True,
+        help="Only say what would stop and start, how long that has taken before, and what could hold it up.",
+    )(handler)
     return click.argument("groups", nargs=-1, required=True, metavar="GROUP...", shell_complete=names.groups)(handler)
 
 
 def anyway(handler: Callable[..., Any]) -> Callable[..., Any]:
     """The option of everything that stops a group for an operator."""
-    return click.option("--anyway", is_flag=True, help="Stop it though somebody uses what is to be stopped. If it does "
-                        "not stop then, its host may be reset.")(handler)
+    return click.option(
+        "--anyway",
+        is_flag=True,
+        help="Stop it though somebody uses what is to be stopped. If it does not stop then, its host may be reset.",
+    )(handler)
 
 
 @command.command("list", epilog=EXITS)
@@ -79,13 +93,22 @@ def list_groups(session: Session, groups: Sequence[str]) -> None:
 
 @command.command(epilog=EXITS)
 @several
-@click.option("--node", default="", metavar="NODE", shell_complete=names.nodes,
-              help="Bring it up there, rather than where the cluster places it.")
-@click.option("--accept-loss", is_flag=True, help="Start one group although only stale devices of its pool are left. "
-              "All newer data is given up.")
+@click.option(
+    "--node",
+    default="",
+    metavar="NODE",
+    shell_complete=names.nodes,
+    help="Bring it up there, rather than where the cluster places it.",
+)
+@click.option(
+    "--accept-loss",
+    is_flag=True,
+    help="Start one group although only stale devices of its pool are left. All newer data is given up.",
+)
 @waiting
-def online(session: Session, groups: Sequence[str], dry_run: bool, node: str, accept_loss: bool, wait: bool,
-           timeout: float) -> None:
+def online(
+    session: Session, groups: Sequence[str], dry_run: bool, node: str, accept_loss: bool, wait: bool, timeout: float
+) -> None:
     """Bring each GROUP online. GROUP is a name or a shell pattern.
 
     A group does not start on a half of a mirror that has missed writes. --accept-loss allows that for one start,
@@ -146,12 +169,18 @@ def offline(session: Session, groups: Sequence[str], dry_run: bool, wait: bool, 
 
 @command.command(epilog=EXITS)
 @several
-@click.option("--node", default="", metavar="NODE", shell_complete=names.nodes,
-              help="Where to; the next best node if it is not given.")
+@click.option(
+    "--node",
+    default="",
+    metavar="NODE",
+    shell_complete=names.nodes,
+    help="Where to; the next best node if it is not given.",
+)
 @anyway
 @waiting
-def move(session: Session, groups: Sequence[str], dry_run: bool, node: str, wait: bool, timeout: float,
-         anyway: bool) -> None:
+def move(
+    session: Session, groups: Sequence[str], dry_run: bool, node: str, wait: bool, timeout: float, anyway: bool
+) -> None:
     """Move each GROUP in an orderly way: stop it, see it stopped, start it on another node.
 
     If somebody uses it, a shell in its pool for instance, it stays where it is, and the command says who.
@@ -233,7 +262,7 @@ def accept(session: Session, group: str) -> None:
     """
     answer = session.control.ask(op="request", request="accept", group=group, node="", by=asker())
     text = answer.get("text", "")
-    session.record_change(answer.get("changed", True))          # An earlier coordinator does not say.
+    session.record_change(answer.get("changed", True))  # An earlier coordinator does not say.
     session.say(text or f"{group}: what it was known by is forgotten", {"ok": True, "group": group, "text": text})
 
 
@@ -264,8 +293,7 @@ def suspend(session: Session, group: str, reason: str, for_s: int, fail_over: bo
     Example:
       sundog group suspend web --for 2h --reason "database upgrade"
     """
-    maintenance.ask(session, "suspend", group=group, reason=reason, for_s=for_s,
-                    fail_over=fail_over)
+    maintenance.ask(session, "suspend", group=group, reason=reason, for_s=for_s, fail_over=fail_over)
 
 
 @command.command(epilog=EXITS)
@@ -289,15 +317,23 @@ def ask(session: Session, request: str, group: str, node: str, anyway: bool) -> 
     except Refused as refused:
         if code_of(refused) == causes.IN_MAINTENANCE:
             remedy = maintenance.resuming(session.control.status(), [group], node)
-            raise Refused(refused.what, remedy or refused.remedy, code=causes.IN_MAINTENANCE,
-                          fields=refused.fields) from refused
+            raise Refused(
+                refused.what, remedy or refused.remedy, code=causes.IN_MAINTENANCE, fields=refused.fields
+            ) from refused
         if not anyway or not has_older_leader(refused, group):
             raise
     return session.control.request(request, group, node)
 
 
-def operate(session: Session, request: str, words: Sequence[str], dry_run: bool, node: str, timeout: Optional[float],
-            anyway: bool = False) -> None:
+def operate(
+    session: Session,
+    request: str,
+    words: Sequence[str],
+    dry_run: bool,
+    node: str,
+    timeout: Optional[float],
+    anyway: bool = False,
+) -> None:
     """Nothing is asked for unless every word names a group. A pattern moves only the groups that run."""
     if len(words) == 1 and not is_pattern(words[0]) and not dry_run:
         carry_out(session, request, words[0], node, timeout, anyway)
@@ -305,8 +341,11 @@ def operate(session: Session, request: str, words: Sequence[str], dry_run: bool,
     status = session.control.status()
     before = status["groups"]
     hosts = () if request == "offline" else status["nodes"]
-    aims = [Aim(request, name, node, before[name]) for name in matching(words, before, hosts)
-            if request != "move" or name in words or before[name]["state"] != "offline"]
+    aims = [
+        Aim(request, name, node, before[name])
+        for name in matching(words, before, hosts)
+        if request != "move" or name in words or before[name]["state"] != "offline"
+    ]
     if not aims:
         raise Failed(f"no group that matches {' '.join(words)} is running", "see 'sundog status'")
     session.record_change(False)
@@ -328,7 +367,7 @@ def carry_out_all(session: Session, aims: Sequence[Aim], timeout: Optional[float
     for aim in (aim for aim in aims if timeout is not None and ends[aim.group].ok):
         status = status or session.control.status()
         end = judge(aim, group_of(status, aim))
-        if end is not None and end.ok:                  # a wait of its own would cost each group two whole statuses
+        if end is not None and end.ok:  # a wait of its own would cost each group two whole statuses
             ends[aim.group] = end
             continue
         status = {}
@@ -344,14 +383,25 @@ def carry_out_all(session: Session, aims: Sequence[Aim], timeout: Optional[float
 def report_all(session: Session, request: str, ends: Mapping[str, End], late: Sequence[str] = ()) -> None:
     """Print how it ended for each group. Raises Failed, or TimedOut if only the `late` ones are not done."""
     failed = [name for name, end in ends.items() if not end.ok]
-    session.facts["groups"] = [{"group": name, "ok": end.ok, "text": end.text, "remedy": end.remedy,
-                                **({"code": end.code} if end.code else {})} for name, end in ends.items()]
+    session.facts["groups"] = [
+        {
+            "group": name,
+            "ok": end.ok,
+            "text": end.text,
+            "remedy": end.remedy,
+            **({"code": end.code} if end.code else {}),
+        }
+        for name, end in ends.items()
+    ]
     if not (failed and session.json):
-        session.say("\n".join("; ".join(filter(None, (end.text, end.remedy))) for end in ends.values()),
-                    {"ok": True, **session.facts})
+        session.say(
+            "\n".join("; ".join(filter(None, (end.text, end.remedy))) for end in ends.values()),
+            {"ok": True, **session.facts},
+        )
     if failed:
         raise (TimedOut if failed == list(late) else Failed)(
-            f"{request} is not done for {len(failed)} of {len(ends)} groups: {', '.join(failed)}")
+            f"{request} is not done for {len(failed)} of {len(ends)} groups: {', '.join(failed)}"
+        )
 
 
 def all_begun(session: Session, aims: Sequence[Aim], anyway: bool) -> dict[str, End]:
@@ -362,11 +412,19 @@ def all_begun(session: Session, aims: Sequence[Aim], anyway: bool) -> dict[str, 
             ends[aim.group] = begun(session, aim, anyway)
     except KeyboardInterrupt:
         left = ", ".join(aim.group for aim in aims if aim.group not in ends)
-        raise Failed(f"{aims[0].request} goes on for {len(ends)} of {len(aims)} groups, and was interrupted before "
-                     f"{left}", "the same command with these names asks for them") from None
+        raise Failed(
+            f"{aims[0].request} goes on for {len(ends)} of {len(aims)} groups, and was interrupted before {left}",
+            "the same command with these names asks for them",
+        ) from None
     # A node is refused to a group until those that it runs after have been asked for.
-    return {**ends, **{aim.group: begun(session, aim, anyway) for aim in reversed(aims)
-                       if aim.request == "online" and aim.node and not ends[aim.group].ok}}
+    return {
+        **ends,
+        **{
+            aim.group: begun(session, aim, anyway)
+            for aim in reversed(aims)
+            if aim.request == "online" and aim.node and not ends[aim.group].ok
+        },
+    }
 
 
 def begun(session: Session, aim: Aim, anyway: bool) -> End:
@@ -383,8 +441,9 @@ def begun(session: Session, aim: Aim, anyway: bool) -> End:
     return End(True, text)
 
 
-def carry_out(session: Session, request: str, group: str, node: str, timeout: Optional[float],
-              anyway: bool = False) -> None:
+def carry_out(
+    session: Session, request: str, group: str, node: str, timeout: Optional[float], anyway: bool = False
+) -> None:
     """Ask for it, and wait for its end if there is a `timeout` (seconds). Raises Failed or TimedOut."""
     if request != "online":
         warn(session, [group], request, node)
@@ -411,10 +470,18 @@ def carry_out(session: Session, request: str, group: str, node: str, timeout: Op
         raise Failed(end.text, end.remedy or f"see 'sundog explain {group}' and 'sundog log'", code=end.code)
     later = session.control.status()["groups"]
     now = later.get(group, {})
-    others = [f"meanwhile {name} went offline: {one['why']}" for name, one in later.items() if request == "offline"
-              and name != group and one["state"] == "offline" and earlier.get(name, {}).get("state") == "online"]
-    session.say("\n".join([f"{end.text}, after {took:.1f} s", *others]), {
-        "ok": True, "group": group, "state": now.get("state"), "owner": now.get("owner"), "elapsed_s": round(took, 3)})
+    others = [
+        f"meanwhile {name} went offline: {one['why']}"
+        for name, one in later.items()
+        if request == "offline"
+        and name != group
+        and one["state"] == "offline"
+        and earlier.get(name, {}).get("state") == "online"
+    ]
+    session.say(
+        "\n".join([f"{end.text}, after {took:.1f} s", *others]),
+        {"ok": True, "group": group, "state": now.get("state"), "owner": now.get("owner"), "elapsed_s": round(took, 3)},
+    )
 
 
 @contextmanager
@@ -443,12 +510,19 @@ def follow(session: Session, aim: Aim, lines: Lines, deadline: float, progress: 
         progress.step(present(aim, now))
         if time.monotonic() >= deadline:
             state = "unknown" if now is None else "without a live owner" if has_lost_owner(now) else now["state"]
-            raise TimedOut(f"{aim.group} is {state} after the time allowed; it goes on",
-                           f"see 'sundog explain {aim.group}', 'sundog status --watch'")
+            raise TimedOut(
+                f"{aim.group} is {state} after the time allowed; it goes on",
+                f"see 'sundog explain {aim.group}', 'sundog status --watch'",
+            )
         if time.monotonic() >= doubt_at:
             # Nothing happened to the group for a while: is there hope? And did an answer cross with the request?
-            end = hopeless(session.control.explain(aim.group)) if waits_for_a_node(aim, now) \
-                else unmoved(aim, now) if time.monotonic() >= known_at else None
+            end = (
+                hopeless(session.control.explain(aim.group))
+                if waits_for_a_node(aim, now)
+                else unmoved(aim, now)
+                if time.monotonic() >= known_at
+                else None
+            )
             if end is not None:
                 return end
             told = group_of(session.control.status(), aim)

@@ -1,4 +1,5 @@
 """`sundog health`: the cluster's verdict and problems, as a check for Nagios, Icinga and their like."""
+
 from collections import Counter
 from typing import Any, Mapping
 
@@ -25,6 +26,7 @@ Exit status: 0 ok; 1 degraded, or stopped by an operator; 2 critical;
 
 class PluginUsageError(click.UsageError):
     """A monitoring system would read the usual status 2 of a usage error as critical."""
+
     exit_code = NO_VERDICT
 
 
@@ -34,7 +36,7 @@ class PluginCommand(click.Command):
             return super().parse_args(ctx, args)
         except click.UsageError as error:
             if not ctx.ensure_object(Session).json:
-                click.echo(plugin_line(NO_VERDICT, error.format_message()))     # only standard output is shown there
+                click.echo(plugin_line(NO_VERDICT, error.format_message()))  # only standard output is shown there
             raise PluginUsageError(error.format_message(), ctx) from error
 
 
@@ -45,8 +47,15 @@ def plugin_seconds(context: click.Context, option: click.Parameter, value: str) 
 
 @click.command(cls=PluginCommand, epilog=EXITS)
 @click.option("--all", "every", is_flag=True, help="A line for each problem, even if many have the same code.")
-@click.option("-t", "--timeout", default="10s", metavar="DURATION", callback=plugin_seconds, show_default=True,
-              help="How long to wait for the coordinator; a plain number is in seconds.")
+@click.option(
+    "-t",
+    "--timeout",
+    default="10s",
+    metavar="DURATION",
+    callback=plugin_seconds,
+    show_default=True,
+    help="How long to wait for the coordinator; a plain number is in seconds.",
+)
 @json_option
 @pass_session
 def command(session: Session, every: bool, timeout: float) -> int:
@@ -68,8 +77,10 @@ def command(session: Session, every: bool, timeout: float) -> int:
     exit_status = EXIT_STATUSES.get(status["health"], NO_VERDICT)
     details = problems.lines(status["problems"], every, lambda one: f"[{one['severity']}] {one['code']}: ")
     first = f"{plugin_line(exit_status, summary(status))} | {performance_data(status)}"
-    session.say("\n".join([first, *map(without_separator, details)]),
-                {"ok": True, **{key: status.get(key) for key in ("cluster", "node", "health", "problems", "reports")}})
+    session.say(
+        "\n".join([first, *map(without_separator, details)]),
+        {"ok": True, **{key: status.get(key) for key in ("cluster", "node", "health", "problems", "reports")}},
+    )
     return exit_status
 
 
@@ -77,8 +88,11 @@ def ask_status(path: str, timeout: float) -> Status:
     """Raises SundogError."""
     status: Status = Control(path, timeout).status()
     if "health" not in status:
-        raise SundogError("the coordinator is of an earlier version, which reports no health",
-                          "restart it after the upgrade, or see 'sundog status'", code="no-health")
+        raise SundogError(
+            "the coordinator is of an earlier version, which reports no health",
+            "restart it after the upgrade, or see 'sundog status'",
+            code="no-health",
+        )
     return status
 
 
@@ -96,9 +110,11 @@ def summary(status: Status) -> str:
     counts = _counts(status)
     found = status["problems"]
     unknown = f" ({counts['groups_unknown']} unknown)" if counts["groups_unknown"] else ""
-    text = (f"cluster {status['cluster']} is {status['health']}: "
-            f"{counts['groups_serving']} of {counts['groups_wanted']} groups serving{unknown}, "
-            f"{counts['nodes_up']} of {len(status['nodes'])} nodes up")
+    text = (
+        f"cluster {status['cluster']} is {status['health']}: "
+        f"{counts['groups_serving']} of {counts['groups_wanted']} groups serving{unknown}, "
+        f"{counts['nodes_up']} of {len(status['nodes'])} nodes up"
+    )
     if not found:
         return text
     return f"{text}; {found[0]['message']}" + (f" (and {len(found) - 1} more)" if len(found) > 1 else "")
@@ -108,13 +124,20 @@ def performance_data(status: Status) -> str:
     """label=value;warn;crit;min;max. There are no thresholds: the coordinator judges."""
     counts = _counts(status)
     severities = Counter(problem["severity"] for problem in status["problems"])
-    return " ".join([f"groups_serving={counts['groups_serving']};;;0;{counts['groups_wanted']}",
-                     f"nodes_up={counts['nodes_up']};;;0;{len(status['nodes'])}",
-                     *(f"problems_{severity}={severities[severity]};;;0" for severity in SEVERITIES)])
+    return " ".join(
+        [
+            f"groups_serving={counts['groups_serving']};;;0;{counts['groups_wanted']}",
+            f"nodes_up={counts['nodes_up']};;;0;{len(status['nodes'])}",
+            *(f"problems_{severity}={severities[severity]};;;0" for severity in SEVERITIES),
+        ]
+    )
 
 
 def _counts(status: Status) -> dict[str, int]:
     wanted = [group for group in status["groups"].values() if group["wanted"] != "offline"]
-    return {"groups_wanted": len(wanted), "groups_serving": sum(group.get("serving") is True for group in wanted),
-            "groups_unknown": sum(group.get("serving") is None for group in wanted),
-            "nodes_up": sum(node["state"] == "up" for node in status["nodes"].values())}
+    return {
+        "groups_wanted": len(wanted),
+        "groups_serving": sum(group.get("serving") is True for group in wanted),
+        "groups_unknown": sum(group.get("serving") is None for group in wanted),
+        "nodes_up": sum(node["state"] == "up" for node in status["nodes"].values()),
+    }

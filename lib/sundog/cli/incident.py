@@ -1,4 +1,5 @@
 """`sundog incident`: what has happened, with its cause and the downtime of each group."""
+
 import contextlib
 import os
 from typing import Any
@@ -17,8 +18,13 @@ from sundog.language import local
 #: The files are read as they are if the coordinator has not brought them up to date by then.
 _FETCH_S = 6.0
 HEAD = ("ID", "BEGAN", "LASTED", "WHAT", "CAUSE")
-from_directory = click.option("--directory", default=DIRECTORY, show_default=True, metavar="PATH",
-                              help="The folder with history and chronicle, of this host or copied from another.")
+from_directory = click.option(
+    "--directory",
+    default=DIRECTORY,
+    show_default=True,
+    metavar="PATH",
+    help="The folder with history and chronicle, of this host or copied from another.",
+)
 
 
 @click.group(epilog=EXITS)
@@ -72,8 +78,10 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
     if not answer["incidents"]:
         raise ConfigProblem("there has been no incident", "'sundog log' has what the coordinators did")
     one = answer["incidents"][0]
-    session.say(f"{one['headline']}\n\n{words.told(one, local)}".rstrip(),
-                {"ok": True, "incident": one, "skipped": answer["skipped"]})
+    session.say(
+        f"{one['headline']}\n\n{words.told(one, local)}".rstrip(),
+        {"ok": True, "incident": one, "skipped": answer["skipped"]},
+    )
 
 
 def _found(session: Session, directory: str, lines: int, wanted: str = "", planned: bool = False) -> dict[str, Any]:

@@ -1,4 +1,5 @@
 """`sundog invite`: show the code by which one more host joins the cluster, and let it in."""
+
 import time
 
 import click
@@ -26,8 +27,13 @@ _TOLD_WITHIN_S = 2.0
 
 @click.command(epilog=EXITS)
 @click.option("--port", default=PORT, show_default=True, type=click.IntRange(1, 65535), help="The TCP port to wait on.")
-@click.option("--hosts", default=1, show_default=True, type=click.IntRange(1, 32),
-              help="How many hosts join by this code, all together.")
+@click.option(
+    "--hosts",
+    default=1,
+    show_default=True,
+    type=click.IntRange(1, 32),
+    help="How many hosts join by this code, all together.",
+)
 @json_option
 @pass_session
 def command(session: Session, port: int, hosts: int) -> None:
@@ -49,20 +55,32 @@ def command(session: Session, port: int, hosts: int) -> None:
     new = home.cluster()
     joined = {guest.name: list(new.nodes[guest.name].addresses) for guest in guests}
     warnings = brought(cluster, new)
-    session.say("\n".join((*(f"{name} has joined cluster {cluster.name}, at {', '.join(addresses)}"
-                             for name, addresses in sorted(joined.items())), *warnings)),
-                {"ok": True, "joined": joined, "warnings": warnings})
+    session.say(
+        "\n".join(
+            (
+                *(
+                    f"{name} has joined cluster {cluster.name}, at {', '.join(addresses)}"
+                    for name, addresses in sorted(joined.items())
+                ),
+                *warnings,
+            )
+        ),
+        {"ok": True, "joined": joined, "warnings": warnings},
+    )
 
 
-def receive(session: Session, home: Home, cluster: Cluster, port: int, hosts: int,
-            again: str = "sundog invite") -> list[Guest]:
+def receive(
+    session: Session, home: Home, cluster: Cluster, port: int, hosts: int, again: str = "sundog invite"
+) -> list[Guest]:
     """Show a code, and return the hosts that have joined by it. `again`: the command that shows another one."""
     own = here.own_name()
     if cluster.single:
         raise SundogError("this host is in single mode, and takes no other host", "docs/single.md tells more")
     if own not in cluster.nodes:
-        raise SundogError(f"this host is called {own}, the cluster has the nodes {', '.join(cluster.nodes)}",
-                          "invite from one of them")
+        raise SundogError(
+            f"this host is called {own}, the cluster has the nodes {', '.join(cluster.nodes)}",
+            "invite from one of them",
+        )
     load_key_text(cluster.key_file)
 
     def tell(text: str) -> None:
@@ -76,23 +94,27 @@ def receive(session: Session, home: Home, cluster: Cluster, port: int, hosts: in
     except PortInUse:
         if port != PORT:
             raise
-        port += 1                       # the console has the same usual port
+        port += 1  # the console has the same usual port
         listening = door.open(cluster.nodes[own].addresses, port)
     try:
         at = [address for address, _ in listening]
         typed = f"sundog join {at[0]}" + (f" --port {port}" if port != PORT else "")
         session.record_change(False)
-        session.say(f"On {who(hosts)} to join cluster {cluster.name}, type within {LASTS_S / 60:.0f} minutes:\n\n"
-                    f"    {typed}\n\nand there, when it asks for the code:\n\n    {words}\n\n"
-                    f"Waiting on TCP port {port} of {', '.join(at)}; control-C ends it.",
-                    {"ok": True, "code": words, "addresses": at, "port": listening[0][1], "seconds": LASTS_S})
+        session.say(
+            f"On {who(hosts)} to join cluster {cluster.name}, type within {LASTS_S / 60:.0f} minutes:\n\n"
+            f"    {typed}\n\nand there, when it asks for the code:\n\n    {words}\n\n"
+            f"Waiting on TCP port {port} of {', '.join(at)}; control-C ends it.",
+            {"ok": True, "code": words, "addresses": at, "port": listening[0][1], "seconds": LASTS_S},
+        )
         wait(reception, LASTS_S)
     finally:
         door.close()
     session.record_change(bool(reception.joined))
     if not reception.over.is_set():
-        raise TimedOut(f"{who(hosts)} to join {'has' if hosts == 1 else 'have'} not, and the code counts no more",
-                       f"'{again}' shows another one")
+        raise TimedOut(
+            f"{who(hosts)} to join {'has' if hosts == 1 else 'have'} not, and the code counts no more",
+            f"'{again}' shows another one",
+        )
     return reception.joined
 
 

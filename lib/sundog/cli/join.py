@@ -1,4 +1,5 @@
 """`sundog join`: make this host a node of the cluster that another host is in."""
+
 from typing import Optional, TextIO
 
 import click
@@ -22,10 +23,19 @@ PLACES = Places()
 
 @click.command(epilog=EXITS)
 @click.argument("host")
-@click.option("--port", default=PORT, show_default=True, type=click.IntRange(1, 65535),
-              help="The TCP port that 'sundog invite' waits on.")
-@click.option("--code-file", type=click.File(errors="replace"), metavar="FILE",
-              help="Read the code from FILE, or from standard input if that is '-'. Else it is asked for.")
+@click.option(
+    "--port",
+    default=PORT,
+    show_default=True,
+    type=click.IntRange(1, 65535),
+    help="The TCP port that 'sundog invite' waits on.",
+)
+@click.option(
+    "--code-file",
+    type=click.File(errors="replace"),
+    metavar="FILE",
+    help="Read the code from FILE, or from standard input if that is '-'. Else it is asked for.",
+)
 @click.option("--yes", is_flag=True, help="Join whatever cluster it is, without a question.")
 @json_option
 @pass_session
@@ -49,8 +59,10 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
     code = read(code_file.read(4096)) if code_file is not None else asked()
 
     def agrees(offer: Offer) -> bool:
-        return yes or click.confirm(f"Cluster {offer.cluster} has {', '.join(offer.nodes)}. Join it as {offer.node}, "
-                                    f"at {', '.join(offer.addresses)}?")
+        return yes or click.confirm(
+            f"Cluster {offer.cluster} has {', '.join(offer.nodes)}. Join it as {offer.node}, "
+            f"at {', '.join(offer.addresses)}?"
+        )
 
     line = knock(host.strip(), port, code)
     try:
@@ -59,11 +71,19 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
         line.close()
     session.record_change()
     from sundog.cli.here.lacks import objections
+
     lacks = objections(cluster)
     addresses = list(cluster.nodes[guest.name].addresses)
-    session.say("\n".join((f"this host is {guest.name} of cluster {cluster.name}, at {', '.join(addresses)}",
-                           *(f"it lacks yet: {text}" for text in lacks), f"next: {starts()}")),
-                {"ok": True, "cluster": cluster.name, "node": guest.name, "addresses": addresses, "host": lacks})
+    session.say(
+        "\n".join(
+            (
+                f"this host is {guest.name} of cluster {cluster.name}, at {', '.join(addresses)}",
+                *(f"it lacks yet: {text}" for text in lacks),
+                f"next: {starts()}",
+            )
+        ),
+        {"ok": True, "cluster": cluster.name, "node": guest.name, "addresses": addresses, "host": lacks},
+    )
 
 
 def asked() -> str:

@@ -1,4 +1,5 @@
 """`sundog key`: change the cluster's key while groups run, and make the key of a witness."""
+
 import asyncio
 import os
 import time
@@ -22,7 +23,8 @@ COORDINATOR = "svc:/system/sundog/coordinator:default"
 STEPS = {
     "accepts": "accepts the new key beside the old one; do the same on every other node, then here again",
     "speaks": "speaks with the new key, and accepts the old one; do the same on every other node, then here again",
-    "over": "has the new key alone; do the same on every other node, and remove {file}"}
+    "over": "has the new key alone; do the same on every other node, and remove {file}",
+}
 _BACK_WITHIN_S = 60.0
 _LOOK_S = 0.2
 
@@ -42,8 +44,13 @@ def command() -> None:
 
 @command.command(epilog=EXITS)
 @click.argument("file", type=click.Path())
-@click.option("--without", "away", metavar="NODE", multiple=True,
-              help="A node that is switched off: it is given the key file before its coordinator starts again.")
+@click.option(
+    "--without",
+    "away",
+    metavar="NODE",
+    multiple=True,
+    help="A node that is switched off: it is given the key file before its coordinator starts again.",
+)
 @json_option
 @pass_session
 def change(session: Session, file: str, away: tuple[str, ...]) -> None:
@@ -62,8 +69,11 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
     if here not in cluster.nodes:
         raise ConfigProblem(f"this host is called {here}, and is no node of {cluster.name}", "type it on the nodes")
     if not os.path.exists(file):
-        raise ConfigProblem(f"{file} is not there", "all nodes need the same one: copy it from the node that has it; "
-                            f"on the first alone make it: (umask 077; openssl rand -base64 32 > {file})")
+        raise ConfigProblem(
+            f"{file} is not there",
+            "all nodes need the same one: copy it from the node that has it; "
+            f"on the first alone make it: (umask 077; openssl rand -base64 32 > {file})",
+        )
     own = load_key(cluster.key_file)
     new = load_key(file)
     if new.also:
@@ -72,7 +82,8 @@ def change(session: Session, file: str, away: tuple[str, ...]) -> None:
         raise ConfigProblem(
             f"{cluster.key_file}: a change to another key than that in {file} is under way here",
             "end that first, with its own file; or, if no other node has that key, give it up: (umask 077; head -1 "
-            f"{cluster.key_file} > {file}.before); sundog key change {file}.before")
+            f"{cluster.key_file} > {file}.before); sundog key change {file}.before",
+        )
     step = rekey.next_step(own, new)
     if accepted(step) != accepted(own):
         hindered = hindrances(cluster, here, own, new, away) if new in accepted(own) else []
@@ -96,15 +107,18 @@ def hindrances(cluster: Cluster, here: str, own: Key, new: Key, away: tuple[str,
     wanted = (rekey.SPEAKS,) if own == new else (rekey.SPEAKS, rekey.ACCEPTS)
     found = []
     for node in cluster.nodes:
-        stands = rekey.SPEAKS if node in away else \
-            asyncio.run(rekey.standing(paths.seats(cluster, node).values(), own, new))
+        stands = (
+            rekey.SPEAKS if node in away else asyncio.run(rekey.standing(paths.seats(cluster, node).values(), own, new))
+        )
         if stands == rekey.SILENT:
             found.append(f"{node} does not answer: start its coordinator, or, if it is switched off, --without {node}")
         elif stands == rekey.UNKNOWN:
             found.append(f"{node} runs an earlier version of Sundog, or has no openssl: update it first")
         elif stands not in wanted:
-            found.append(f"{node} has yet to make the step before: "
-                         + (f"svcadm restart {COORDINATOR}" if node == here else "type the same there first"))
+            found.append(
+                f"{node} has yet to make the step before: "
+                + (f"svcadm restart {COORDINATOR}" if node == here else "type the same there first")
+            )
     return found + (unchanged(cluster, here, new) if own == new else [])
 
 
@@ -112,13 +126,17 @@ def unchanged(cluster: Cluster, here: str, new: Key) -> list[str]:
     """What keeps votes, or shows pulses, under the old key."""
     from sundog.link.partition import initdisk
     from sundog.link.witness import Witness
+
     found = []
-    disks = [one for one in (*cluster.holders.values(), *cluster.links.values())
-             if isinstance(one, (DiskHolder, DiskLink))]
+    disks = [
+        one for one in (*cluster.holders.values(), *cluster.links.values()) if isinstance(one, (DiskHolder, DiskLink))
+    ]
     for device in dict.fromkeys(one.devices.get(here, one.device) for one in disks):
         if not initdisk.life(device, cluster.name, new):
-            found.append(f"{device} has the old key: sundog quorum init-disk {device} --force sundog, then wait until "
-                         "'sundog quorum status' says that it answers")
+            found.append(
+                f"{device} has the old key: sundog quorum init-disk {device} --force sundog, then wait until "
+                "'sundog quorum status' says that it answers"
+            )
     for holder in cluster.holders.values():
         if isinstance(holder, WitnessHolder):
             line = Witness(holder.address, holder.port, cluster.name, "new-key", new, 5.0, holder.name)
@@ -135,6 +153,7 @@ def restart(session: Session, seats: Seats, old: Key, key: Key, new: Key) -> Non
     """Have the coordinator of this host, if one runs, read its key file, and wait until it has a lease again."""
     from sundog.solaris import smf
     from sundog.solaris.run import run
+
     try:
         session.control.status()
     except NoDaemon as error:
@@ -143,13 +162,14 @@ def restart(session: Session, seats: Seats, old: Key, key: Key, new: Key) -> Non
         raise
     smf.act(run, "restart", [], [COORDINATOR])
     # Which key it must show to take another way than before the restart, and how.
-    shown, wanted = (new, rekey.ACCEPTS if key != new else rekey.SPEAKS) if key.also else \
-        (old.also[0], rekey.REFUSES)
+    shown, wanted = (new, rekey.ACCEPTS if key != new else rekey.SPEAKS) if key.also else (old.also[0], rekey.REFUSES)
     until = time.monotonic() + _BACK_WITHIN_S
     while asyncio.run(rekey.standing(seats, key, shown)) != wanted or not leased(session):
         if time.monotonic() > until:
-            raise TimedOut("the coordinator of this host has restarted, and has no lease yet",
-                           "'sundog status' tells why; go on with the next node when it has")
+            raise TimedOut(
+                "the coordinator of this host has restarted, and has no lease yet",
+                "'sundog status' tells why; go on with the next node when it has",
+            )
         session.step("the coordinator of this host restarts, and has no lease yet")
         time.sleep(_LOOK_S)
 

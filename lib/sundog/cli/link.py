@@ -1,4 +1,5 @@
 """`sundog link`: the heartbeat paths."""
+
 from typing import Any
 
 import click
@@ -44,7 +45,9 @@ def list_links(session: Session, lost: bool) -> None:
 
 
 def overview(answer: dict[str, Any]) -> str:
-    rows = [(one["to"], one["from"], one["link"], one["state"],
-             "-" if one["for_s"] is None else show.age(one["for_s"])) for one in answer["links"]]
+    rows = [
+        (one["to"], one["from"], one["link"], one["state"], "-" if one["for_s"] is None else show.age(one["for_s"]))
+        for one in answer["links"]
+    ]
     text = show.table(HEAD, rows) if rows else "no link is lost"
     return text if answer["leader"] else f"{text}\nnobody leads: only what {answer['node']} hears itself is known"

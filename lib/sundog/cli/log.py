@@ -1,4 +1,5 @@
 """`sundog log`: what coordinators decided and saw, from their journals; and a line of the operator's own."""
+
 import os
 from contextlib import suppress
 from datetime import datetime
@@ -26,31 +27,59 @@ def time_option(context: click.Context, option: click.Parameter, value: str) -> 
 
 
 @click.command(epilog=EXITS)
-@click.option("-n", "--lines", type=click.IntRange(0, 100000),
-              help="How many of the last entries.  [default: 20; with --since, up to 10000]")
+@click.option(
+    "-n",
+    "--lines",
+    type=click.IntRange(0, 100000),
+    help="How many of the last entries.  [default: 20; with --since, up to 10000]",
+)
 @click.option("-f", "--follow", is_flag=True, help="Go on with new entries, until control-C.")
 @click.option("--advice", is_flag=True, help="Add what to do about a line, where anything is to be done.")
-@click.option("--group", "groups", multiple=True, metavar="GROUP", shell_complete=names.groups,
-              help="Only what is about it.")
-@click.option("--node", "nodes", multiple=True, metavar="NODE", shell_complete=names.nodes,
-              help="Only what is about it.")
+@click.option(
+    "--group", "groups", multiple=True, metavar="GROUP", shell_complete=names.groups, help="Only what is about it."
+)
+@click.option(
+    "--node", "nodes", multiple=True, metavar="NODE", shell_complete=names.nodes, help="Only what is about it."
+)
 @click.option("--code", "codes", multiple=True, metavar="CODE", help="Only lines with it, as TAKEOVER.")
 @click.option("--severity", type=click.Choice(SEVERITIES, case_sensitive=False), help="Only that, and what is worse.")
 @click.option("--since", default="", metavar="TIME", callback=time_option, help=f"From then on: {entries.TIMES}.")
 @click.option("--until", default="", metavar="TIME", callback=time_option, help="Up to then.")
-@click.option("--file", "files", multiple=True, metavar="FILE", shell_complete=names.files,
-              help="Read this journal. Those of several hosts are merged by time.")
-@click.option("--host", "hosts", multiple=True, metavar="NODE", shell_complete=names.nodes,
-              help="Only what it has written.")
+@click.option(
+    "--file",
+    "files",
+    multiple=True,
+    metavar="FILE",
+    shell_complete=names.files,
+    help="Read this journal. Those of several hosts are merged by time.",
+)
+@click.option(
+    "--host", "hosts", multiple=True, metavar="NODE", shell_complete=names.nodes, help="Only what it has written."
+)
 @click.option("--grep", default="", metavar="TEXT", help="Only lines with this text, in any case.")
 @click.option("--local", is_flag=True, help="Only the journal of this host; no other is asked.")
 @click.option("--say", default=None, metavar="TEXT", help="The same as the argument TEXT.")
 @click.argument("text", required=False)
 @json_option
 @pass_session
-def command(session: Session, lines: Optional[int], follow: bool, advice: bool, groups: Sequence[str],
-            nodes: Sequence[str], codes: Sequence[str], severity: str, since: str, until: str, files: Sequence[str],
-            hosts: Sequence[str], grep: str, local: bool, say: Optional[str], text: Optional[str]) -> None:
+def command(
+    session: Session,
+    lines: Optional[int],
+    follow: bool,
+    advice: bool,
+    groups: Sequence[str],
+    nodes: Sequence[str],
+    codes: Sequence[str],
+    severity: str,
+    since: str,
+    until: str,
+    files: Sequence[str],
+    hosts: Sequence[str],
+    grep: str,
+    local: bool,
+    say: Optional[str],
+    text: Optional[str],
+) -> None:
     """Show the journals of all hosts, merged by time, or write TEXT into the journal.
 
     Each line is time (UTC), severity, code, [the host that wrote it], group and node, text. It can be read while this
@@ -78,8 +107,16 @@ def command(session: Session, lines: Optional[int], follow: bool, advice: bool, 
     cut_unasked = lines is None and not follow
     if lines is None:
         lines = entries.MOST_LINES if since else 20
-    choice = Choice(tuple(groups), tuple(nodes), tuple(code.upper() for code in codes), (severity or "").lower(),
-                    since, until, grep, tuple(hosts))
+    choice = Choice(
+        tuple(groups),
+        tuple(nodes),
+        tuple(code.upper() for code in codes),
+        (severity or "").lower(),
+        since,
+        until,
+        grep,
+        tuple(hosts),
+    )
     source = journals.of_this_host if local else journals.of_cluster
     found = journals.of_files(files, lines, choice) if files else source(session, lines, follow, choice)
     told = 0
@@ -101,9 +138,11 @@ def mistyped(session: Session, choice: Choice, files: Sequence[str]) -> Iterator
     """A line for each word of the choice that names nothing."""
     from sundog.cli.parts.overview import named
     from sundog.codes import CODES
+
     yield from (f"there is no code {code!r}{meant(code, CODES)}" for code in choice.codes if code not in CODES)
-    asked = dict.fromkeys([*(("group", name) for name in choice.groups),
-                           *(("node", name) for name in (*choice.nodes, *choice.hosts))])
+    asked = dict.fromkeys(
+        [*(("group", name) for name in choice.groups), *(("node", name) for name in (*choice.nodes, *choice.hosts))]
+    )
     lacks, known = known_names(session, files) if asked else ("", {})
     for kind, name in asked:
         if known.get(kind) and name not in known[kind]:
@@ -112,6 +151,7 @@ def mistyped(session: Session, choice: Choice, files: Sequence[str]) -> Iterator
 
 def meant(word: str, known: Collection[str]) -> str:
     from difflib import get_close_matches
+
     return "".join(f"; did you mean {one}?" for one in get_close_matches(word, list(known), 1))
 
 

@@ -2,6 +2,7 @@
 
 A subcommand's module is imported only when it is called: the command starts fast.
 """
+
 import gc
 
 if __name__ == "__main__":
@@ -25,8 +26,10 @@ from sundog.solaris.output import printing
 
 #: Each other file of this folder is a subcommand, and has a `command`.
 SUBCOMMANDS: Mapping[str, str] = {
-    file[:-3].replace("_", "-"): f"sundog.cli.{file[:-3]}" for file in sorted(os.listdir(os.path.dirname(__file__)))
-    if file.endswith(".py") and file[0].isalpha() and file != "main.py"}
+    file[:-3].replace("_", "-"): f"sundog.cli.{file[:-3]}"
+    for file in sorted(os.listdir(os.path.dirname(__file__)))
+    if file.endswith(".py") and file[0].isalpha() and file != "main.py"
+}
 
 
 class Lazy(click.Group):
@@ -41,13 +44,16 @@ class Lazy(click.Group):
         command: click.Command = import_module(SUBCOMMANDS[cmd_name]).command
         return command
 
-    def resolve_command(self, ctx: click.Context,
-                        args: list[str]) -> tuple[Optional[str], Optional[click.Command], list[str]]:
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[Optional[str], Optional[click.Command], list[str]]:
         word = args[0]
         if word not in SUBCOMMANDS and not word.startswith("-") and not ctx.resilient_parsing:
             from difflib import get_close_matches
-            meant = [f"{name} {word}" for name in SUBCOMMANDS
-                     if word in getattr(self.get_command(ctx, name), "commands", ())]
+
+            meant = [
+                f"{name} {word}" for name in SUBCOMMANDS if word in getattr(self.get_command(ctx, name), "commands", ())
+            ]
             hint = " or ".join(f"'sundog {one}'" for one in meant or get_close_matches(word, list(SUBCOMMANDS), 1, 0.8))
             if hint:
                 ctx.fail(f"No such command {word!r}. Did you mean {hint}?")
@@ -57,15 +63,16 @@ class Lazy(click.Group):
 def version(context: click.Context, _: click.Parameter, value: bool) -> None:
     if value and not context.resilient_parsing:
         from sundog.version import VERSION
+
         click.echo(f"sundog {VERSION}")
         context.exit()
 
 
-@click.command(cls=Lazy, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
-               epilog=EXITS)
+@click.command(
+    cls=Lazy, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100}, epilog=EXITS
+)
 @click.option("--control", default=CONTROL, show_default=True, metavar="PATH", help="The coordinator's control socket.")
-@click.option("--version", is_flag=True, is_eager=True, expose_value=False, callback=version,
-              help="Print the version.")
+@click.option("--version", is_flag=True, is_eager=True, expose_value=False, callback=version, help="Print the version.")
 @click.pass_context
 def sundog(context: click.Context, control: str) -> None:
     """Operate a Sundog cluster from any of its nodes.
@@ -97,7 +104,7 @@ def help_on(error: click.ClickException) -> str:
 def run(args: Optional[Sequence[str]] = None) -> int:
     """Run the command with `args` (sys.argv without its first, if None). Its exit status."""
     words = sys.argv[1:] if args is None else list(args)
-    session = Session(json="--json" in words)           # where the words cannot be read it is not told otherwise
+    session = Session(json="--json" in words)  # where the words cannot be read it is not told otherwise
     try:
         with closing(session):
             status: Any = sundog.main(args=words, prog_name="sundog", obj=session, standalone_mode=False)
@@ -121,7 +128,7 @@ def run(args: Optional[Sequence[str]] = None) -> int:
 
 def main() -> None:
     status = printing("sundog", run)
-    gc.freeze()                         # or Python searches all modules for garbage, several times, as it ends
+    gc.freeze()  # or Python searches all modules for garbage, several times, as it ends
     sys.exit(status)
 
 

@@ -1,4 +1,5 @@
 """`sundog monitor`: what monitors are answered now, what they were answered, and freezing one."""
+
 import os
 import time
 from collections import Counter
@@ -51,21 +52,49 @@ def list_monitors(session: Session, group: str) -> None:
     """
     answer = session.control.ask(op="monitors", group=group)
     found = answer["monitors"]
-    rows = [(one["group"] or "-", one["monitor"], one["type"], one["resource"] or "-", one["node"] or "-",
-             one["state"] + (", frozen" if one["frozen"] else ""), show.age(one["for_s"]), _took(one["took_s"]),
-             show.printable(one["said"]) or "-") for one in found]
-    _say(session, answer, [
-        show.table(HEAD, rows) if rows else "there is no monitor: docs/reference/monitors.md shows how to write one",
-        *(f"warning: {freezing.label(one['group'], one['monitor'])} on {one['node']}: {show.printable(one['warning'])}"
-          for one in found if one.get("warning"))])
+    rows = [
+        (
+            one["group"] or "-",
+            one["monitor"],
+            one["type"],
+            one["resource"] or "-",
+            one["node"] or "-",
+            one["state"] + (", frozen" if one["frozen"] else ""),
+            show.age(one["for_s"]),
+            _took(one["took_s"]),
+            show.printable(one["said"]) or "-",
+        )
+        for one in found
+    ]
+    _say(
+        session,
+        answer,
+        [
+            show.table(HEAD, rows)
+            if rows
+            else "there is no monitor: docs/reference/monitors.md shows how to write one",
+            *(
+                f"warning: {freezing.label(one['group'], one['monitor'])} on {one['node']}: "
+                f"{show.printable(one['warning'])}"
+                for one in found
+                if one.get("warning")
+            ),
+        ],
+    )
 
 
 @command.command(epilog=EXITS)
 @click.argument("monitor", shell_complete=names.monitors)
-@click.option("--file", "-f", type=click.Path(), callback=names.exported_file,
-              help=f"The configuration that has it, applied or not.  [default: {IN_FORCE}]")
-@click.option("--node", metavar="NODE", shell_complete=names.nodes,
-              help="Ask from this host, by the configuration in force.")
+@click.option(
+    "--file",
+    "-f",
+    type=click.Path(),
+    callback=names.exported_file,
+    help=f"The configuration that has it, applied or not.  [default: {IN_FORCE}]",
+)
+@click.option(
+    "--node", metavar="NODE", shell_complete=names.nodes, help="Ask from this host, by the configuration in force."
+)
 @json_option
 @pass_session
 def test(session: Session, monitor: str, file: Optional[str], node: Optional[str]) -> int:
@@ -84,11 +113,22 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
     answer = _ask(session, "monitor-test", monitor, node=asked) if asked else _tested(file or IN_FORCE, monitor)
     answer["ok"] = answer["state"] == "good"
     owner = "" if answer["ok"] or node or not answer["group"] else _other_owner(session, answer["group"])
-    _say(session, answer, [
-        f"{_name(answer)}: {answer['state']} after {answer['took_s']:.3f} s: {show.printable(answer['said'])}",
-        *([f"warning: {show.printable(answer['warning'])}"] if answer["warning"] else []),
-        *([f"{answer['group']} runs on {owner}, not on this host: "
-           + ("try the file there" if file else f"add --node {owner}")] if owner else [])])
+    _say(
+        session,
+        answer,
+        [
+            f"{_name(answer)}: {answer['state']} after {answer['took_s']:.3f} s: {show.printable(answer['said'])}",
+            *([f"warning: {show.printable(answer['warning'])}"] if answer["warning"] else []),
+            *(
+                [
+                    f"{answer['group']} runs on {owner}, not on this host: "
+                    + ("try the file there" if file else f"add --node {owner}")
+                ]
+                if owner
+                else []
+            ),
+        ],
+    )
     return 0 if answer["ok"] else FAILED
 
 
@@ -107,21 +147,27 @@ def _tested(file: str, wanted: str) -> Plain:
     from sundog.config.load import examine_file, required
     from sundog.monitord import questions, trial
     from sundog.resource import parameters
+
     cluster = required(examine_file(file, parameters()))
     every = {(name, one.name): one for name, group in cluster.groups.items() for one in group.monitors}
     every.update({("", one.name): one for one in cluster.monitors})
     group, name = freezing.chosen(wanted, list(every), "monitor", file)
     asked = [every[group, one] for one in every[group, name].members or (name,)]
     verified = questions.read_verified()
-    found = {one.name: trial.ask_once(one.type, one.params, one.watch.within_s, one.zone,
-                                      questions.question_key(group, one) in verified) for one in asked}
+    found = {
+        one.name: trial.ask_once(
+            one.type, one.params, one.watch.within_s, one.zone, questions.question_key(group, one) in verified
+        )
+        for one in asked
+    }
     return {"group": group, "monitor": name, **trial.outcome(every[group, name], found)}
 
 
 @command.command(epilog=EXITS)
 @click.argument("monitor", shell_complete=names.monitors)
-@click.option("--since", "since_s", default="6h", show_default=True, metavar="DURATION", callback=lasting,
-              help="How far back.")
+@click.option(
+    "--since", "since_s", default="6h", show_default=True, metavar="DURATION", callback=lasting, help="How far back."
+)
 @click.option("--points", default=24, show_default=True, type=click.IntRange(1, 2000), help="In how many steps.")
 @json_option
 @pass_session
@@ -133,10 +179,26 @@ def answers(session: Session, monitor: str, since_s: int, points: int) -> None:
       sundog monitor answers db.sql --since 7d
     """
     answer = _ask(session, "monitor-answers", monitor, since_s=since_s, points=points)
-    rows = [(_when(one["time"]), one["node"], str(one["count"]), one["state"], _took(one["took_s"]),
-             f"{100 * one['took_s'] / answer['within_s']:.0f} %") for one in answer["points"]]
-    _say(session, answer, [show.table(("FROM", "NODE", "ANSWERS", "WORST", "SLOWEST", "OF LIMIT"), rows) if rows else
-                           f"{_name(answer)} has no stored answers in that time"])
+    rows = [
+        (
+            _when(one["time"]),
+            one["node"],
+            str(one["count"]),
+            one["state"],
+            _took(one["took_s"]),
+            f"{100 * one['took_s'] / answer['within_s']:.0f} %",
+        )
+        for one in answer["points"]
+    ]
+    _say(
+        session,
+        answer,
+        [
+            show.table(("FROM", "NODE", "ANSWERS", "WORST", "SLOWEST", "OF LIMIT"), rows)
+            if rows
+            else f"{_name(answer)} has no stored answers in that time"
+        ],
+    )
 
 
 def _limit(context: click.Context, option: click.Parameter, value: Optional[str]) -> Optional[float]:
@@ -150,8 +212,9 @@ def _limit(context: click.Context, option: click.Parameter, value: Optional[str]
 @click.argument("monitor", shell_complete=names.monitors)
 @click.option("--within", "within_s", metavar="DURATION", callback=_limit, help="Another time limit for one answer.")
 @click.option("--tries", type=click.IntRange(1, 20), help="Another number of bad answers in a row.")
-@click.option("--since", "since_s", default="28d", show_default=True, metavar="DURATION", callback=lasting,
-              help="How far back.")
+@click.option(
+    "--since", "since_s", default="28d", show_default=True, metavar="DURATION", callback=lasting, help="How far back."
+)
 @json_option
 @pass_session
 def replay(session: Session, monitor: str, within_s: Optional[float], tries: Optional[int], since_s: int) -> None:
@@ -167,8 +230,11 @@ def replay(session: Session, monitor: str, within_s: Optional[float], tries: Opt
     answer = _ask(session, "monitor-replay", monitor, within_s=within_s, tries=tries, since_s=since_s)
     lines = [f"{_name(answer)} has no stored answers in that time"]
     if answer["answers"]:
-        lines = [f"{_name(answer)}: {answer['answers']} answers since {_when(answer['first'])}; the slowest good one "
-                 f"took {_took(answer['slowest_s'])}", *_replayed("as configured", answer["present"])]
+        lines = [
+            f"{_name(answer)}: {answer['answers']} answers since {_when(answer['first'])}; the slowest good one "
+            f"took {_took(answer['slowest_s'])}",
+            *_replayed("as configured", answer["present"]),
+        ]
         lines += _replayed("as proposed", answer["proposed"]) if within_s or tries else []
     _say(session, answer, lines)
 
@@ -176,10 +242,15 @@ def replay(session: Session, monitor: str, within_s: Optional[float], tries: Opt
 def _replayed(title: str, setting: Plain) -> list[str]:
     failures = setting["failures"]
     counts = ", ".join(f"{count} x {action}" for action, count in Counter(one["action"] for one in failures).items())
-    return ["", f"{title} (within {setting['within_s']:g}s, tries {setting['tries']}): {counts or 'no failure'}",
-            *([f"  the last {SHOWN_FAILURES}; --json has more"] if len(failures) > SHOWN_FAILURES else []),
-            *(f"  {_when(one['time'])}  {one['node']}  {one['action']}: {one['why']}"
-              for one in failures[-SHOWN_FAILURES:])]
+    return [
+        "",
+        f"{title} (within {setting['within_s']:g}s, tries {setting['tries']}): {counts or 'no failure'}",
+        *([f"  the last {SHOWN_FAILURES}; --json has more"] if len(failures) > SHOWN_FAILURES else []),
+        *(
+            f"  {_when(one['time'])}  {one['node']}  {one['action']}: {one['why']}"
+            for one in failures[-SHOWN_FAILURES:]
+        ),
+    ]
 
 
 @command.command(epilog=EXITS)

@@ -1,4 +1,5 @@
 """`sundog node`: the hosts of the cluster."""
+
 from typing import Any, Callable, Optional
 
 import click
@@ -44,8 +45,14 @@ def list_nodes(session: Session) -> None:
 
 @command.command(epilog=EXITS)
 @click.argument("name")
-@click.option("--address", "addresses", metavar="ADDRESS", multiple=True, required=True,
-              help="Of the host on one of the cluster's networks; once for each.")
+@click.option(
+    "--address",
+    "addresses",
+    metavar="ADDRESS",
+    multiple=True,
+    required=True,
+    help="Of the host on one of the cluster's networks; once for each.",
+)
 @comment_option
 @json_option
 @pass_session
@@ -63,6 +70,7 @@ def add(session: Session, name: str, addresses: tuple[str, ...], comment: str) -
     from sundog.cli.here.configuration import brought, in_force, of_nodes
     from sundog.config.edit import CannotEdit, with_node
     from sundog.config.install import DIRECTORY
+
     base = session.control.status()["config_version"]
     old = in_force(session)
     if name in old.nodes:
@@ -73,9 +81,11 @@ def add(session: Session, name: str, addresses: tuple[str, ...], comment: str) -
     session.record_change()
     warnings = brought(old, new)
     told = "\n".join((text, *warnings))
-    session.say(f"{told}\nleft to do: put {DIRECTORY} and the key {new.key_file} of this host on {name}, and there "
-                f"'{START}'; name {name} among the nodes of the groups that it may run",
-                {"ok": True, "text": text, "version": version, "warnings": warnings})
+    session.say(
+        f"{told}\nleft to do: put {DIRECTORY} and the key {new.key_file} of this host on {name}, and there "
+        f"'{START}'; name {name} among the nodes of the groups that it may run",
+        {"ok": True, "text": text, "version": version, "warnings": warnings},
+    )
 
 
 @command.command(epilog=EXITS)
@@ -98,6 +108,7 @@ def remove(session: Session, name: str, comment: str) -> None:
     from sundog.cli.apply import put_in_force
     from sundog.cli.here.configuration import in_force, of_nodes, removal_warnings
     from sundog.config.edit import without_node
+
     base = session.control.status()["config_version"]
     old = in_force(session)
     new = of_nodes(without_node(old.source, name), {*old.nodes} - {name})
@@ -105,15 +116,22 @@ def remove(session: Session, name: str, comment: str) -> None:
     session.record_change()
     warnings = removal_warnings(old, new)
     told = "\n".join((text, *warnings))
-    session.say(f"{told}\nleft to do: on {name}, '{END}'; if it is off now, once it is on again",
-                {"ok": True, "text": text, "version": version, "warnings": warnings})
+    session.say(
+        f"{told}\nleft to do: on {name}, '{END}'; if it is off now, once it is on again",
+        {"ok": True, "text": text, "version": version, "warnings": warnings},
+    )
 
 
 @command.command(epilog=EXITS)
 @click.argument("name", shell_complete=names.nodes)
 @click.option("--port", type=click.IntRange(1, 65535), help="The TCP port to wait on, as for 'sundog invite'.")
-@click.option("--invite/--no-invite", "invites", default=True, show_default=True,
-              help="Show a code, and wait for 'sundog join'. Without it, copy /etc/sundog to the host yourself.")
+@click.option(
+    "--invite/--no-invite",
+    "invites",
+    default=True,
+    show_default=True,
+    help="Show a code, and wait for 'sundog join'. Without it, copy /etc/sundog to the host yourself.",
+)
 @click.option("-n", "--dry-run", is_flag=True, help="Only say whether the node can be replaced.")
 @comment_option
 @json_option
@@ -134,6 +152,7 @@ def replace(session: Session, name: str, port: Optional[int], invites: bool, dry
       sundog node replace n2 --comment "new system disk"
       sundog node replace n2 --no-invite
     """
+
     def ask(check: bool) -> dict[str, Any]:
         return session.ask(_REPLACES_WITHIN_S, op="node-replace", node=name, dry_run=check, by=asker(), comment=comment)
 
@@ -159,6 +178,7 @@ def invite_replacement(session: Session, name: str, port: Optional[int], revoke:
     from sundog.joining.line import PORT
     from sundog.joining.replacing import ReplacingHome
     from sundog.solaris.host import Host
+
     home = ReplacingHome(session.control, invite.PLACES, Host(), name, revoke)
     try:
         invite.receive(session, home, home.cluster(), port or PORT, 1, f"sundog node replace {name}")
@@ -169,10 +189,20 @@ def invite_replacement(session: Session, name: str, port: Optional[int], revoke:
 
 @command.command(epilog=EXITS)
 @click.argument("name", shell_complete=names.nodes)
-@click.option("--reason", metavar="TEXT", callback=maintenance.said,
-              help="Why; shown in every status until it is over. Required, except with --dry-run.")
-@click.option("--for", "for_s", default="", metavar="DURATION", callback=maintenance.lasting,
-              help="When it ends by itself; without it, with 'sundog node resume'.")
+@click.option(
+    "--reason",
+    metavar="TEXT",
+    callback=maintenance.said,
+    help="Why; shown in every status until it is over. Required, except with --dry-run.",
+)
+@click.option(
+    "--for",
+    "for_s",
+    default="",
+    metavar="DURATION",
+    callback=maintenance.lasting,
+    help="When it ends by itself; without it, with 'sundog node resume'.",
+)
 @click.option("-n", "--dry-run", is_flag=True, help="Only say which group would go where, and which would stay.")
 @waiting
 def drain(session: Session, name: str, reason: str, for_s: int, dry_run: bool, wait: bool, timeout: float) -> None:

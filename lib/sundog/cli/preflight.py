@@ -1,4 +1,5 @@
 """`sundog preflight`: could every standby take its groups now?"""
+
 from typing import Sequence
 
 import click
@@ -35,9 +36,13 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
     warn(session, chosen or status["groups"])
     standbys = [one for one in rows if one["state"] != "active"]
     ready = sum(one["state"] == "ready" for one in standbys)
-    table = show.table(("GROUP", "NODE", "STATE", "PROBLEMS"), [
-        (one["group"], one["node"], one["state"], "; ".join(one["problems"]) or "-")
-        for one in sorted(rows, key=lambda one: not one["problems"])])
+    table = show.table(
+        ("GROUP", "NODE", "STATE", "PROBLEMS"),
+        [
+            (one["group"], one["node"], one["state"], "; ".join(one["problems"]) or "-")
+            for one in sorted(rows, key=lambda one: not one["problems"])
+        ],
+    )
     summary = f"{ready} of {len(standbys)} standbys are ready" if standbys else "there is no standby"
     notes = [f"note: {line}" for line in set_aside(status)]
     session.say("\n".join([table, summary, *notes]), {"ok": ready == len(standbys), "preflight": rows})

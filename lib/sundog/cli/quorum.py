@@ -1,4 +1,5 @@
 """`sundog quorum`: who votes, and changing that while groups run."""
+
 import time
 from typing import Any, Callable, Optional
 
@@ -47,9 +48,16 @@ def status(session: Session) -> None:
 
 
 def overview(answer: dict[str, Any]) -> str:
-    rows = [(name, one["kind"], one["life"] or one["seen_life"] or "-",
-             "-" if one["answered_s"] is None else f"{one['answered_s']:.1f} s ago", one["state"])
-            for name, one in answer["holders"].items()]
+    rows = [
+        (
+            name,
+            one["kind"],
+            one["life"] or one["seen_life"] or "-",
+            "-" if one["answered_s"] is None else f"{one['answered_s']:.1f} s ago",
+            one["state"],
+        )
+        for name, one in answer["holders"].items()
+    ]
     lines = [show.table(("HOLDER", "KIND", "LIFE", "ANSWERED", "STATE"), rows), ""]
     voting = sum(one["votes"] for one in answer["holders"].values())
     majority = " and ".join(map(str, answer["majority"])) or "-"
@@ -62,8 +70,9 @@ def overview(answer: dict[str, Any]) -> str:
         lines.append("if the missing votes are lost, 'sundog quorum force --dry-run' shows how to go on without them")
     forced = answer.get("forced")
     if forced and forced["absent"]:
-        lines.append(f"quorum was forced by {forced['by']} at {forced['time']}; not back since: "
-                     f"{', '.join(forced['absent'])}")
+        lines.append(
+            f"quorum was forced by {forced['by']} at {forced['time']}; not back since: {', '.join(forced['absent'])}"
+        )
     if answer["this_node"]["distrust"]:
         lines.append(f"this node does not vote: {answer['this_node']['distrust']}")
     return "\n".join(lines)
@@ -71,8 +80,13 @@ def overview(answer: dict[str, Any]) -> str:
 
 @command.command(epilog=EXITS)
 @click.argument("name")
-@click.option("--disk", "disks", metavar="[NODE=]DEVICE", multiple=True,
-              help="A raw partition that all nodes share; once for each node where they have other paths to it.")
+@click.option(
+    "--disk",
+    "disks",
+    metavar="[NODE=]DEVICE",
+    multiple=True,
+    help="A raw partition that all nodes share; once for each node where they have other paths to it.",
+)
 @click.option("--witness", metavar="ADDRESS[:PORT]", help="A host where sundogd --witness runs; IPv6 in brackets.")
 @comment_option
 @json_option
@@ -90,6 +104,7 @@ def add(session: Session, name: str, disks: tuple[str, ...], witness: Optional[s
       sundog quorum add w1 --witness 10.9.0.9
     """
     from sundog.config.edit import with_holder
+
     if bool(disks) == (witness is not None):
         raise click.UsageError("name what is to vote: --disk DEVICE or --witness ADDRESS")
     spec = disk_spec(disks) if witness is None else witness_spec(witness)
@@ -111,8 +126,11 @@ def witness_spec(where: str) -> str:
     address = where
     port = ""
     if where.startswith("[") or where.count(":") == 1:
-        address, _, port = where.strip("[").replace("]", "").rpartition(":") if not where.endswith("]") \
+        address, _, port = (
+            where.strip("[").replace("]", "").rpartition(":")
+            if not where.endswith("]")
             else (where.strip("[]"), "", "")
+        )
     return f"{{type: witness, address: '{address}'" + (f", port: {port}}}" if port else "}")
 
 
@@ -132,6 +150,7 @@ def remove(session: Session, name: str, comment: str) -> None:
       sundog quorum remove disk1
     """
     from sundog.config.edit import without_holder
+
     change(session, lambda text: without_holder(text, name), (), (name,), comment)
 
 
@@ -139,6 +158,7 @@ def change(session: Session, edit: Edit, coming: tuple[str, ...], going: tuple[s
     """Edit the configuration in force, apply it, and wait until the ledger has these holders."""
     from sundog.cli.here.configuration import brought, in_force, must_be_usable, of_holders
     from sundog.config.limits import must_suit_coordinator
+
     old = in_force(session)
     new = of_holders(edit(old.source), {*old.holders, *coming} - {*going})
     for name in coming:
@@ -154,13 +174,17 @@ def change(session: Session, edit: Edit, coming: tuple[str, ...], going: tuple[s
             break
         if time.monotonic() > until:
             why = answer["waits"] or "no reason told"
-            raise TimedOut(f"applied, but the ledger's voters have not changed yet: {why}",
-                           "sundog quorum status tells when they have")
+            raise TimedOut(
+                f"applied, but the ledger's voters have not changed yet: {why}",
+                "sundog quorum status tells when they have",
+            )
         session.step(answer["waits"] or "the voters change")
         time.sleep(_LOOK_S)
     warnings = brought(old, new)
-    session.say("\n".join((f"the vote holders are {', '.join(sorted(names))}", *warnings)),
-                {"ok": True, "voters": sorted(names), "warnings": warnings})
+    session.say(
+        "\n".join((f"the vote holders are {', '.join(sorted(names))}", *warnings)),
+        {"ok": True, "voters": sorted(names), "warnings": warnings},
+    )
 
 
 @command.command("force", epilog=EXITS)
@@ -187,23 +211,31 @@ def force_quorum(session: Session, yes: bool, dry_run: bool) -> None:
     session.record_change(False)
     plan = forcing.ask(session, dry_run or not yes)
     if dry_run:
-        session.say(f"{forcing.described(plan)}\n\ndry run: nothing was changed",
-                    {"ok": True, "dry_run": True, **plan, "risks": forcing.risks(plan)})
+        session.say(
+            f"{forcing.described(plan)}\n\ndry run: nothing was changed",
+            {"ok": True, "dry_run": True, **plan, "risks": forcing.risks(plan)},
+        )
         return
     if not yes:
         forcing.confirm(session, plan)
         plan = forcing.ask(session, False, plan["lost_nodes"])
     leader = forcing.wait_for_leader(session, plan)
     done = f"quorum is forced: the cluster goes on with {', '.join(plan['survivors'])}; leader: {leader}"
-    session.say(f"{forcing.described(plan)}\n\n{done}" if yes else done,
-                {"ok": True, "dry_run": False, **plan, "risks": forcing.risks(plan), "leader": leader})
+    session.say(
+        f"{forcing.described(plan)}\n\n{done}" if yes else done,
+        {"ok": True, "dry_run": False, **plan, "risks": forcing.risks(plan), "leader": leader},
+    )
 
 
 @command.command("init-disk", epilog=EXITS)
 @click.argument("device")
-@click.option("--force", default="", metavar="WHAT",
-              help="Give up what it holds, by the name that the refusal tells: zfs, ufs, hsfs, efi, vtoc, pcfs, fdisk, "
-                   "sundog (this cluster's votes), sundog:CLUSTER (another's) or unknown.")
+@click.option(
+    "--force",
+    default="",
+    metavar="WHAT",
+    help="Give up what it holds, by the name that the refusal tells: zfs, ufs, hsfs, efi, vtoc, pcfs, fdisk, "
+    "sundog (this cluster's votes), sundog:CLUSTER (another's) or unknown.",
+)
 @json_option
 @pass_session
 def init_disk(session: Session, device: str, force: str) -> None:
@@ -221,9 +253,12 @@ def init_disk(session: Session, device: str, force: str) -> None:
     from sundog.cli.here.configuration import on_disk
     from sundog.link.key import load_key
     from sundog.link.partition.initdisk import initialise
+
     cluster = on_disk()
     nodes: list[str] = sorted(cluster.nodes)
     life = initialise(device, cluster.name, tuple(nodes), load_key(cluster.key_file), force)
     session.record_change()
-    session.say(f"{device} is labelled for cluster {cluster.name}, life {life}",
-                {"ok": True, "device": device, "cluster": cluster.name, "life": life})
+    session.say(
+        f"{device} is labelled for cluster {cluster.name}, life {life}",
+        {"ok": True, "device": device, "cluster": cluster.name, "life": life},
+    )

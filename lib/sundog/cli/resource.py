@@ -1,4 +1,5 @@
 """`sundog resource`: list resources; restart or suspend one while the rest of its group runs on."""
+
 import math
 import time
 from typing import Sequence
@@ -64,29 +65,43 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
       sundog resource restart db --timeout 10m --json
     """
     if timeout > LONGEST_RESTART_WAIT_S:
-        raise click.BadParameter(f"at most {LONGEST_RESTART_WAIT_S // 3600}h; for a longer restart use --no-wait and "
-                                 "'sundog status --watch'", param_hint="'--timeout'")
+        raise click.BadParameter(
+            f"at most {LONGEST_RESTART_WAIT_S // 3600}h; for a longer restart use --no-wait and "
+            "'sundog status --watch'",
+            param_hint="'--timeout'",
+        )
     group, name = freezing.in_force(session, "resource", resource)
     if wait:
         timeout = min(timeout + extension_s([session.control.status()["groups"][group]]), LONGEST_RESTART_WAIT_S)
     label = freezing.label(group, name)
     begin = time.monotonic()
     with goes_on(f"the restart of {label}"):
-        answer = resources.ask(session, f"sundog group restart {group}", math.ceil(timeout) if wait else 0,
-                               op="resource-restart", group=group, resource=name, by=asker())
+        answer = resources.ask(
+            session,
+            f"sundog group restart {group}",
+            math.ceil(timeout) if wait else 0,
+            op="resource-restart",
+            group=group,
+            resource=name,
+            by=asker(),
+        )
     took = time.monotonic() - begin
     node = answer["node"]
     session.record_change()
     session.facts.update(group=group, resource=name, node=node, resources=answer["resources"], result=answer["result"])
     if answer["result"] == "failed":
-        raise Failed(f"the restart of {label} failed on {node}: {answer['reason']}",
-                     f"see 'sundog status {group}' and 'sundog log'")
+        raise Failed(
+            f"the restart of {label} failed on {node}: {answer['reason']}",
+            f"see 'sundog status {group}' and 'sundog log'",
+        )
     if answer["result"] == "running" and wait:
         raise TimedOut(f"{label} is still restarting on {node}", "follow it by 'sundog status --watch'")
     text = f"{label} restarted on {node} in {took:.1f} s" if wait else f"{label} is restarting on {node}"
     dependents = ", ".join(one for one in answer["resources"] if one != name)
-    session.say(f"{text}; with its dependents {dependents}" if dependents else text,
-                {"ok": True, **session.facts, "elapsed_s": round(took, 3)})
+    session.say(
+        f"{text}; with its dependents {dependents}" if dependents else text,
+        {"ok": True, **session.facts, "elapsed_s": round(took, 3)},
+    )
 
 
 @command.command(epilog=EXITS)

@@ -1,4 +1,5 @@
 """`sundog restore`: rebuild this host's part of a cluster from a backup."""
+
 import contextlib
 from typing import TYPE_CHECKING, Optional
 
@@ -19,16 +20,33 @@ if TYPE_CHECKING:
 @passphrase_option
 @click.option("--list", "list_only", is_flag=True, help="Only verify the backup and show what it holds.")
 @click.option("--dry-run", is_flag=True, help="Make all checks and show the plan; change nothing.")
-@click.option("--keep-votes", is_flag=True, help="Restore files only, because nodes that are down still have the "
-              "cluster's state. The default on a host that has its own votes.")
+@click.option(
+    "--keep-votes",
+    is_flag=True,
+    help="Restore files only, because nodes that are down still have the "
+    "cluster's state. The default on a host that has its own votes.",
+)
 @click.option("--reset-votes", is_flag=True, help="Discard this host's own votes too, and begin a new cluster.")
-@click.option("--force", multiple=True, metavar="WHAT", help="Override a refusal, by the word that it names: "
-              "'addresses', or what the vote disk holds.")
+@click.option(
+    "--force",
+    multiple=True,
+    metavar="WHAT",
+    help="Override a refusal, by the word that it names: 'addresses', or what the vote disk holds.",
+)
 @click.option("--yes", is_flag=True, help="Replace files and votes that this host has, without a question.")
 @json_option
 @pass_session
-def command(session: Session, file: str, passphrase_file: Optional[str], list_only: bool, dry_run: bool,
-            keep_votes: bool, reset_votes: bool, force: tuple[str, ...], yes: bool) -> None:
+def command(
+    session: Session,
+    file: str,
+    passphrase_file: Optional[str],
+    list_only: bool,
+    dry_run: bool,
+    keep_votes: bool,
+    reset_votes: bool,
+    force: tuple[str, ...],
+    yes: bool,
+) -> None:
     """Restore this host from the backup in FILE. Run it on each node, then start Sundog.
 
     If no node runs the cluster any more, the old votes on vote disks, witnesses and ZooKeeper are cleared, and the
@@ -43,6 +61,7 @@ def command(session: Session, file: str, passphrase_file: Optional[str], list_on
     from sundog.backup import audit, envelope, restore, verify
     from sundog.solaris.globalzone import require_global_zone
     from sundog.solaris.run import run
+
     if keep_votes and reset_votes:
         raise click.UsageError("--keep-votes and --reset-votes exclude each other")
     session.record_change(False)
@@ -69,18 +88,35 @@ def command(session: Session, file: str, passphrase_file: Optional[str], list_on
             audit.record("RESTORED", "; ".join([f"{asker()} has restored this host from {origin}", *_actions(plan)]))
             plan.warnings += _lacks(plan)
     next_steps = _next_steps(plan)
-    lines = [f"{'would restore' if dry_run else 'restored'} {plan.node} from {origin}:", *describe(summary),
-             *(f"{'to do' if dry_run else 'done'}: {text}" for text in _actions(plan)),
-             *(f"warning: {text}" for text in plan.warnings), *(f"next: {text}" for text in next_steps)]
-    session.say("\n".join(lines), {
-        "ok": True, "file": file, "dry_run": dry_run, **summary, "node": plan.node, "votes": plan.votes,
-        "cleared": [holder.name for holder in plan.holders], "written": [one.path for one in plan.files],
-        "replaced": plan.replaced, "warnings": plan.warnings, "next": next_steps})
+    lines = [
+        f"{'would restore' if dry_run else 'restored'} {plan.node} from {origin}:",
+        *describe(summary),
+        *(f"{'to do' if dry_run else 'done'}: {text}" for text in _actions(plan)),
+        *(f"warning: {text}" for text in plan.warnings),
+        *(f"next: {text}" for text in next_steps),
+    ]
+    session.say(
+        "\n".join(lines),
+        {
+            "ok": True,
+            "file": file,
+            "dry_run": dry_run,
+            **summary,
+            "node": plan.node,
+            "votes": plan.votes,
+            "cleared": [holder.name for holder in plan.holders],
+            "written": [one.path for one in plan.files],
+            "replaced": plan.replaced,
+            "warnings": plan.warnings,
+            "next": next_steps,
+        },
+    )
 
 
 def _losses(plan: "Plan") -> list[str]:
     """What the restore takes away of this host's own."""
     from sundog.backup.placing import KEPT
+
     losses = [f"replace {path}, and keep the old file as {path}{KEPT}" for path in plan.replaced]
     if plan.discards_own_votes:
         losses.append("discard this host's votes")
@@ -89,6 +125,7 @@ def _losses(plan: "Plan") -> list[str]:
 
 def _actions(plan: "Plan") -> list[str]:
     from sundog.backup.restore import KEEP
+
     actions = [*_losses(plan), *(holder.action for holder in plan.holders)]
     if plan.survivor:
         actions.append(f"keep all votes and take the configuration of {plan.survivor}, where the cluster still runs")
@@ -111,6 +148,7 @@ def _confirm(session: Session, plan: "Plan") -> None:
 
 def _lacks(plan: "Plan") -> list[str]:
     from sundog.cli.here.lacks import objections
+
     return [f"this host is not ready yet: {text}" for text in objections(plan.cluster)]
 
 
@@ -118,6 +156,7 @@ def _next_steps(plan: "Plan") -> list[str]:
     from sundog.backup.contents import CONSOLE
     from sundog.backup.restore import RESET
     from sundog.cli.init import starts
+
     others = [node for node in plan.cluster.nodes if node != plan.node]
     steps = []
     if plan.votes == RESET and others:

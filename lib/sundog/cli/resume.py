@@ -1,4 +1,5 @@
 """`sundog resume`: the end of `sundog suspend`."""
+
 import click
 
 from sundog.cli.parts.maintenance import ask

@@ -1,4 +1,5 @@
 """`sundog rollback`: put an earlier configuration in force again."""
+
 from datetime import datetime
 from functools import partial
 from typing import Optional
@@ -21,8 +22,9 @@ _CHANGE_COLUMNS = 32
 @comment_option
 @json_option
 @pass_session
-def command(session: Session, version: Optional[int], listed: bool, dry_run: bool, yes: bool, check: bool,
-            comment: str) -> int:
+def command(
+    session: Session, version: Optional[int], listed: bool, dry_run: bool, yes: bool, check: bool, comment: str
+) -> int:
     """Go back to the previous configuration, or to VERSION.
 
     It is checked and applied like any other, and gets a new version number. So a second rollback undoes the first.
@@ -38,10 +40,16 @@ def command(session: Session, version: Optional[int], listed: bool, dry_run: boo
     if listed:
         # At a terminal a change of many groups would push author and comment out of sight.
         shown = partial(show.shortened, room=_CHANGE_COLUMNS) if show.page().width else str
-        rows = [(f"{one['version']}{' (in force)' * (one['version'] == base)}",
-                 f"{datetime.fromtimestamp(one['time']):%Y-%m-%d %H:%M:%S}",
-                 shown(one["change"] or "-"), one.get("author") or "-", one.get("comment") or "-")
-                for one in kept["versions"]]
+        rows = [
+            (
+                f"{one['version']}{' (in force)' * (one['version'] == base)}",
+                f"{datetime.fromtimestamp(one['time']):%Y-%m-%d %H:%M:%S}",
+                shown(one["change"] or "-"),
+                one.get("author") or "-",
+                one.get("comment") or "-",
+            )
+            for one in kept["versions"]
+        ]
         session.say(show.table(("VERSION", "SAVED", "CHANGE", "AUTHOR", "COMMENT"), rows), kept)
         return 0
     if version is None and base < 2:
@@ -54,6 +62,7 @@ def command(session: Session, version: Optional[int], listed: bool, dry_run: boo
     stop = changes.agreed(session, change, f"configuration {words['version']}", yes)
     changes.report(session, changes.carry_out(session, op="rollback", **words, stop=stop, comment=comment))
     if not session.json and not change["same"]:
-        session.say(f"it is a copy of configuration {words['version']}; another 'sundog rollback' returns to {base}",
-                    None)
+        session.say(
+            f"it is a copy of configuration {words['version']}; another 'sundog rollback' returns to {base}", None
+        )
     return 0

@@ -1,4 +1,5 @@
 """`sundog schema`: what cluster.yaml may hold, for an editor."""
+
 import click
 
 from sundog.cli.parts.session import EXITS, as_json, json_option
@@ -21,4 +22,5 @@ def command() -> None:
     """
     from sundog.config import json_schema, schema
     from sundog.resource import parameters
+
     click.echo(as_json(json_schema.document(schema.cluster(parameters()), "A Sundog cluster")))

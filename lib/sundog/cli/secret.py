@@ -1,4 +1,5 @@
 """`sundog secret`: keep password files the same on every node."""
+
 import os
 from typing import Any, Optional
 
@@ -31,8 +32,12 @@ def command() -> None:
 
 @command.command("set", epilog=EXITS, context_settings={"allow_extra_args": True})
 @click.argument("name")
-@click.option("--file", type=click.Path(allow_dash=True, readable=False), metavar="FILE",
-              help="Read the value from FILE, or from standard input if that is '-'.")
+@click.option(
+    "--file",
+    type=click.Path(allow_dash=True, readable=False),
+    metavar="FILE",
+    help="Read the value from FILE, or from standard input if that is '-'.",
+)
 @_dry_run
 @json_option
 @pass_session
@@ -50,8 +55,10 @@ def set_secret(session: Session, name: str, file: Optional[str], dry_run: bool) 
     """
     # click would repeat the extra words in its message, and they may be the password.
     if click.get_current_context().args or "=" in name:
-        raise click.UsageError("the value is not accepted on the command line, where other users can read it; "
-                               "type it at the prompt, or use --file")
+        raise click.UsageError(
+            "the value is not accepted on the command line, where other users can read it; "
+            "type it at the prompt, or use --file"
+        )
     name = parse_name(name)
     _change(session, name, read_hidden(file, "value", twice=True), False, dry_run)
 
@@ -87,8 +94,10 @@ def _change(session: Session, name: str, value: Optional[str], force: bool, dry_
     if not (failed and session.json):
         session.say(_describe(answer, value is None, dry_run), answer)
     if failed:
-        raise Failed(f"secret {name} cannot be changed on {', '.join(failed)}",
-                     "correct the cause; the cluster tries again by itself")
+        raise Failed(
+            f"secret {name} cannot be changed on {', '.join(failed)}",
+            "correct the cause; the cluster tries again by itself",
+        )
 
 
 def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool) -> dict[str, Any]:
@@ -97,6 +106,7 @@ def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool)
     from sundog.cli.here import configuration
     from sundog.secret.named import check_against
     from sundog.secret.store import SecretStore
+
     cluster = configuration.on_disk() if os.path.exists(configuration.path()) else None
     check_against(cluster, name, value is None, force)
     store = SecretStore()

@@ -1,4 +1,5 @@
 """`sundog simulate`: where the groups would go if hosts, links or vote holders failed."""
+
 from typing import Any, Mapping
 
 import click
@@ -19,10 +20,20 @@ Exit status: 0 every group would run; 1 a group would be without a home;
 
 
 @click.command(epilog=_EXITS)
-@click.option("--fail", multiple=True, metavar="NAME", shell_complete=names.nodes,
-              help="A host, a link, a vote holder, or one host's path as HOST:LINK. May be repeated.")
-@click.option("--config", type=click.Path(), metavar="FILE", callback=names.exported_file,
-              help="Use a new cluster with this configuration instead of the running one.")
+@click.option(
+    "--fail",
+    multiple=True,
+    metavar="NAME",
+    shell_complete=names.nodes,
+    help="A host, a link, a vote holder, or one host's path as HOST:LINK. May be repeated.",
+)
+@click.option(
+    "--config",
+    type=click.Path(),
+    metavar="FILE",
+    callback=names.exported_file,
+    help="Use a new cluster with this configuration instead of the running one.",
+)
 @json_option
 @pass_session
 def command(session: Session, fail: tuple[str, ...], config: str) -> None:
@@ -61,14 +72,27 @@ def text(answer: Mapping[str, Any]) -> str:
     homeless = answer["homeless"]
     failed = ", ".join(one["name"] for one in answer["failed"])
     verdict = f"no home for {', '.join(homeless)}" if homeless else "every group has a home"
-    head = [f"{f'Without {failed}' if failed else 'With no failure'}: {verdict}.",
-            f"Votes: {quorum['votes']} of {quorum['of']}, {quorum['needed']} needed."
-            + ("" if quorum["holds"] else " Every host that runs a group resets itself.")]
-    groups = [(name, one["from"] or "-", one["to"] or "nowhere", one["why"])
-              for name, one in sorted(answer["groups"].items(), key=lambda item: item[0] not in homeless)
-              if not failed or one["outcome"] not in ("stays", "offline")]
-    nodes = [(name, one["state"], load(one) if one["state"] == outage.UP else "-")
-             for name, one in answer["nodes"].items()]
-    return "\n\n".join(filter(None, (
-        "\n".join(head), show.table(("GROUP", "FROM", "TO", "WHY"), groups) if groups else "No group moves.",
-        show.table(("NODE", "STATE", "LOAD"), nodes), "\n".join(f"note: {note}" for note in answer["notes"]))))
+    head = [
+        f"{f'Without {failed}' if failed else 'With no failure'}: {verdict}.",
+        f"Votes: {quorum['votes']} of {quorum['of']}, {quorum['needed']} needed."
+        + ("" if quorum["holds"] else " Every host that runs a group resets itself."),
+    ]
+    groups = [
+        (name, one["from"] or "-", one["to"] or "nowhere", one["why"])
+        for name, one in sorted(answer["groups"].items(), key=lambda item: item[0] not in homeless)
+        if not failed or one["outcome"] not in ("stays", "offline")
+    ]
+    nodes = [
+        (name, one["state"], load(one) if one["state"] == outage.UP else "-") for name, one in answer["nodes"].items()
+    ]
+    return "\n\n".join(
+        filter(
+            None,
+            (
+                "\n".join(head),
+                show.table(("GROUP", "FROM", "TO", "WHY"), groups) if groups else "No group moves.",
+                show.table(("NODE", "STATE", "LOAD"), nodes),
+                "\n".join(f"note: {note}" for note in answer["notes"]),
+            ),
+        )
+    )

@@ -1,4 +1,5 @@
 """`sundog status`: the whole cluster at a glance, once or at every change."""
+
 import sys
 from typing import Any, Mapping, Sequence
 
@@ -21,8 +22,9 @@ STANDBYS_S = 2.0
 @click.argument("groups", nargs=-1, metavar="[GROUP]...", shell_complete=names.groups)
 @click.option("--watch", "-w", is_flag=True, help="Show it again at every change, until control-C.")
 @click.option("--all", "every", is_flag=True, help="A line for each group and problem, however many there are.")
-@click.option("--from", "node", default="", metavar="NODE", shell_complete=names.nodes,
-              help="Show what that host knows; as root.")
+@click.option(
+    "--from", "node", default="", metavar="NODE", shell_complete=names.nodes, help="Show what that host knows; as root."
+)
 @click.option("--local", is_flag=True, help="Ask no other host.")
 @json_option
 @pass_session
@@ -74,8 +76,13 @@ def narrowed(status: Mapping[str, Any], words: Sequence[str]) -> Mapping[str, An
     held = show.groups_by_owner(status)
     nodes = {name: {**node, "groups": held.get(name, [])} for name, node in status["nodes"].items()}
     problems = [one for one in status.get("problems", ()) if not one["group"] or one["group"] in groups]
-    return {**status, "groups": groups, "nodes": nodes, **({"problems": problems} if "problems" in status else {}),
-            **({"layout_failures": failures} if "layout_failures" in status else {})}
+    return {
+        **status,
+        "groups": groups,
+        "nodes": nodes,
+        **({"problems": problems} if "problems" in status else {}),
+        **({"layout_failures": failures} if "layout_failures" in status else {}),
+    }
 
 
 def once(session: Session, groups: Sequence[str], every: bool, local: bool) -> int:
@@ -121,7 +128,7 @@ def seen(session: Session, status: Mapping[str, Any], every: bool) -> str:
     if status.get("leader") and "problems" not in status:
         try:
             alone = Control(session.path, STANDBYS_S).standbys()
-        except SundogError:             # a coordinator of an earlier version, or one that has just lost its leader
+        except SundogError:  # a coordinator of an earlier version, or one that has just lost its leader
             pass
     alone = {name: why for name, why in alone.items() if name in status["groups"]}
     return overview(status, alone, show.page(), every)

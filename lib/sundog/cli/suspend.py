@@ -1,4 +1,5 @@
 """`sundog suspend`: everything runs on, and nothing is done about it."""
+
 import click
 
 from sundog.cli.parts.maintenance import ask, suspending

@@ -1,4 +1,5 @@
 """`sundog timeline`: how long each phase of a group's moves took, the last one as bars."""
+
 from datetime import datetime
 from typing import Any, Optional, Sequence, Union
 
@@ -21,12 +22,30 @@ _TIME = 9
 
 @click.command(epilog=EXITS)
 @click.argument("group", shell_complete=names.groups)
-@click.option("-n", "--moves", "count", type=click.IntRange(1, 1000), default=10, show_default=True,
-              help="How many of the last moves.")
-@click.option("--directory", default=DIRECTORY, show_default=True, metavar="PATH",
-              help="The folder with history, chronicle and journal, of this host or copied from another.")
-@click.option("--file", "files", multiple=True, metavar="FILE", shell_complete=names.files,
-              help="Read this journal of another host besides.")
+@click.option(
+    "-n",
+    "--moves",
+    "count",
+    type=click.IntRange(1, 1000),
+    default=10,
+    show_default=True,
+    help="How many of the last moves.",
+)
+@click.option(
+    "--directory",
+    default=DIRECTORY,
+    show_default=True,
+    metavar="PATH",
+    help="The folder with history, chronicle and journal, of this host or copied from another.",
+)
+@click.option(
+    "--file",
+    "files",
+    multiple=True,
+    metavar="FILE",
+    shell_complete=names.files,
+    help="Read this journal of another host besides.",
+)
 @json_option
 @pass_session
 def command(session: Session, group: str, count: int, directory: str, files: Sequence[str]) -> None:
@@ -46,8 +65,10 @@ def command(session: Session, group: str, count: int, directory: str, files: Seq
     report_skipped(answer.get("skipped", []))
     if not answer["moves"]:
         raise Failed(f"nothing is known of a move of {group}", "'sundog status' names the groups")
-    session.say(told(group, list(map(from_plain, answer["moves"])), show.page().width or WIDTH),
-                {"ok": True, "group": group, **answer})
+    session.say(
+        told(group, list(map(from_plain, answer["moves"])), show.page().width or WIDTH),
+        {"ok": True, "group": group, **answer},
+    )
 
 
 def asked(session: Session, group: str, count: int) -> Optional[dict[str, Any]]:
@@ -63,10 +84,21 @@ def asked(session: Session, group: str, count: int) -> Optional[dict[str, Any]]:
 
 
 def told(group: str, found: Sequence[Move], width: int) -> str:
-    lines = [show.shortened(f"{group}, {when(found[-1])}, {whither(found[-1])}: {found[-1].why}", width),
-             *bars(found[-1], width)]
-    rows = [(when(move), move.source or "-", move.target or "-", *(took(move.lasted(kind)) for kind in KINDS),
-             took(move.away_s), move.why or "-") for move in reversed(found)]
+    lines = [
+        show.shortened(f"{group}, {when(found[-1])}, {whither(found[-1])}: {found[-1].why}", width),
+        *bars(found[-1], width),
+    ]
+    rows = [
+        (
+            when(move),
+            move.source or "-",
+            move.target or "-",
+            *(took(move.lasted(kind)) for kind in KINDS),
+            took(move.away_s),
+            move.why or "-",
+        )
+        for move in reversed(found)
+    ]
     return "\n".join([*lines, "", show.table(HEAD, rows, cut=True)])
 
 

@@ -1,4 +1,5 @@
 """`sundog timeouts`: longer time-outs for a while."""
+
 import click
 
 from sundog.cli.parts import names
@@ -22,8 +23,9 @@ def command() -> None:
 @command.command(epilog=EXITS)
 @click.argument("factor", type=FACTOR)
 @click.argument("group", default="", shell_complete=names.groups)
-@click.option("--for", "for_s", required=True, metavar="DURATION", callback=lasting,
-              help="When it ends by itself: 30m, 4h.")
+@click.option(
+    "--for", "for_s", required=True, metavar="DURATION", callback=lasting, help="When it ends by itself: 30m, 4h."
+)
 @click.option("--reason", default="", metavar="TEXT", help="Why; shown in every status until it is over.")
 @json_option
 @pass_session
@@ -63,10 +65,13 @@ def reset(session: Session, group: str) -> None:
     changed = ends_stretch(session, group)
     text = stretched(session, 1, 0, group)
     session.record_change(changed)
-    others = [one for one in session.control.status().get("maintenance", ())
-              if "factor" in one and one["group"] != group]
-    session.say("\n".join([text, *(f"note: {line}" for line in maintenance({"maintenance": others}))]),
-                {"ok": True, "text": text})
+    others = [
+        one for one in session.control.status().get("maintenance", ()) if "factor" in one and one["group"] != group
+    ]
+    session.say(
+        "\n".join([text, *(f"note: {line}" for line in maintenance({"maintenance": others}))]),
+        {"ok": True, "text": text},
+    )
 
 
 @command.command(epilog=EXITS)
@@ -86,8 +91,9 @@ def show(session: Session) -> None:
     head = f"timing.timeout is {now['timeout_s']:g} s; a silent host loses its groups after {now['wait_s']:g} s"
     if now["wait_s"] > now["lease_s"]:
         head += ", until the last long lease is over"
-    session.say("\n".join([head, *(maintenance({"maintenance": rows}) or ["nothing is stretched"])]),
-                {**now, "stretches": rows})
+    session.say(
+        "\n".join([head, *(maintenance({"maintenance": rows}) or ["nothing is stretched"])]), {**now, "stretches": rows}
+    )
 
 
 def ends_stretch(session: Session, group: str) -> bool:

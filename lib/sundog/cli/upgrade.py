@@ -1,4 +1,5 @@
 """`sundog upgrade`: a new package on one host after the other, while all groups run."""
+
 import shlex
 import subprocess
 import time
@@ -18,14 +19,16 @@ from sundog.solaris.log import harmless
 
 Status = Mapping[str, Any]
 
-_NOTHING_TO_DO = 4                      # exit status of pkg(1)
+_NOTHING_TO_DO = 4  # exit status of pkg(1)
 #: By exit status of pkg(1), and of ssh(1).
-_REMEDIES = {1: "see its output above; on a host with zones pkg takes a file only with -I, see docs/install.md",
-             5: "pkg needs a new boot environment: drain the host, update it by hand, and reboot it",
-             7: "another pkg runs there: wait for it",
-             255: "ssh has failed; where root may not log in, name a user in --via and begin --run with pfexec"}
+_REMEDIES = {
+    1: "see its output above; on a host with zones pkg takes a file only with -I, see docs/install.md",
+    5: "pkg needs a new boot environment: drain the host, update it by hand, and reboot it",
+    7: "another pkg runs there: wait for it",
+    255: "ssh has failed; where root may not log in, name a user in --via and begin --run with pfexec",
+}
 _LOOK_S = 0.1
-_INSTALL_S = 1800                       # a host's share of the stretch, which must end even if this command is killed
+_INSTALL_S = 1800  # a host's share of the stretch, which must end even if this command is killed
 _STDERR = 2
 
 
@@ -40,19 +43,45 @@ def _words(context: click.Context, option: click.Parameter, value: str) -> list[
 
 @click.command(epilog=EXITS)
 @click.argument("nodes", metavar="[NODE]...", nargs=-1, shell_complete=names.nodes)
-@click.option("--run", "line", default="pkg update --deny-new-be sundog", show_default=True, metavar="COMMAND",
-              help="What upgrades one host and restarts its coordinator. Status 4 means that it is up to date.")
-@click.option("--via", default="", metavar="COMMAND", callback=_words,
-              help="How every host is reached; it gets --run as its last word.  [default: ssh {node}, and sh here]")
-@click.option("--stretch", "factor", type=FACTOR, default=5, show_default=True, metavar="FACTOR",
-              help="Stretch timeouts for the whole upgrade. With 1, each host stretches them only for its restart.")
-@click.option("--timeout", "within_s", default="5m", show_default=True, metavar="DURATION", callback=lasting,
-              help="How long to wait after each host until all is well.")
+@click.option(
+    "--run",
+    "line",
+    default="pkg update --deny-new-be sundog",
+    show_default=True,
+    metavar="COMMAND",
+    help="What upgrades one host and restarts its coordinator. Status 4 means that it is up to date.",
+)
+@click.option(
+    "--via",
+    default="",
+    metavar="COMMAND",
+    callback=_words,
+    help="How every host is reached; it gets --run as its last word.  [default: ssh {node}, and sh here]",
+)
+@click.option(
+    "--stretch",
+    "factor",
+    type=FACTOR,
+    default=5,
+    show_default=True,
+    metavar="FACTOR",
+    help="Stretch timeouts for the whole upgrade. With 1, each host stretches them only for its restart.",
+)
+@click.option(
+    "--timeout",
+    "within_s",
+    default="5m",
+    show_default=True,
+    metavar="DURATION",
+    callback=lasting,
+    help="How long to wait after each host until all is well.",
+)
 @click.option("--dry-run", "-n", is_flag=True, help="Say what would be done, and do nothing.")
 @json_option
 @pass_session
-def command(session: Session, nodes: tuple[str, ...], line: str, via: list[str], factor: float, within_s: int,
-            dry_run: bool) -> None:
+def command(
+    session: Session, nodes: tuple[str, ...], line: str, via: list[str], factor: float, within_s: int, dry_run: bool
+) -> None:
     """Upgrade Sundog host by host, while all groups run.
 
     Hosts with few groups go first, and this one last. After each it waits until the new coordinator has joined and
@@ -78,7 +107,7 @@ def command(session: Session, nodes: tuple[str, ...], line: str, via: list[str],
     session.facts["hosts"] = done
     with _patience(session, first, factor, len(order) * _INSTALL_S):
         for node, call in calls.items():
-            go_on = f"to go on, with the same options: sundog upgrade {' '.join(order[len(done):])}"
+            go_on = f"to go on, with the same options: sundog upgrade {' '.join(order[len(done) :])}"
             try:
                 done.append(_upgrade(session, node, call, within_s, go_on))
             except KeyboardInterrupt:
@@ -149,7 +178,7 @@ def _patience(session: Session, status: Status, factor: float, for_s: int) -> It
         yield
     finally:
         if ours:
-            with suppress(NoDaemon, Refused):           # it ends by itself then, and status shows it
+            with suppress(NoDaemon, Refused):  # it ends by itself then, and status shows it
                 stretched(session, 1, 0)
 
 
@@ -162,16 +191,26 @@ def _upgrade(session: Session, node: str, call: Sequence[str], within_s: float, 
     except OSError as error:
         raise Failed(f"{node}: {call[0]}: {error.strerror}", f"name another way with --via; {go_on}") from None
     if exit_status not in (0, _NOTHING_TO_DO):
-        raise Failed(f"{node}: {shlex.join(call)} ended with status {exit_status}",
-                     f"{_REMEDIES.get(exit_status, 'see its output above')}; {go_on}")
+        raise Failed(
+            f"{node}: {shlex.join(call)} ended with status {exit_status}",
+            f"{_REMEDIES.get(exit_status, 'see its output above')}; {go_on}",
+        )
     upgraded = exit_status == 0
     session.record_change(upgraded)
     after = _until_well(session, node, before, within_s, go_on) if upgraded else before
     took_s = time.monotonic() - began
-    _tell(session, f"{node}: {_version(before, node)} -> {_version(after, node)}, well after {took_s:.1f} s"
-          if upgraded else f"{node}: up to date")
-    return {"node": node, "upgraded": upgraded, "version": after["nodes"][node]["version"],
-            "elapsed_s": round(took_s, 3)}
+    _tell(
+        session,
+        f"{node}: {_version(before, node)} -> {_version(after, node)}, well after {took_s:.1f} s"
+        if upgraded
+        else f"{node}: up to date",
+    )
+    return {
+        "node": node,
+        "upgraded": upgraded,
+        "version": after["nodes"][node]["version"],
+        "elapsed_s": round(took_s, 3),
+    }
 
 
 def _until_well(session: Session, node: str, before: Status, within_s: float, go_on: str) -> Status:
@@ -191,8 +230,10 @@ def _until_well(session: Session, node: str, before: Status, within_s: float, go
             wrong = [error.what]
         if wrong or run != last:
             if now >= until:
-                raise TimedOut(f"{within_s:g} s after {node}: {'; '.join(wrong) or 'its coordinator keeps restarting'}",
-                               f"see 'svcs -x' there, and whether pkg made a new boot environment; {go_on}")
+                raise TimedOut(
+                    f"{within_s:g} s after {node}: {'; '.join(wrong) or 'its coordinator keeps restarting'}",
+                    f"see 'svcs -x' there, and whether pkg made a new boot environment; {go_on}",
+                )
             well_since = now
         elif now >= well_since + 2 * timeouts_of(status)["timeout_s"]:
             return status

@@ -19,11 +19,16 @@ from sundog.codes.upkeep import UPKEEP
 __all__ = ["CODES", "ERROR", "NOTICE", "SECTIONS", "WARNING", "Code"]
 
 #: Heading of docs/reference/events.md -> its codes.
-SECTIONS = {"The cluster": CLUSTER, "A group's way": GROUPS, "Fencing": FENCING, "A host and its coordinator": HOSTS,
-            "Changes and preflight": CHANGES,
-            "Messages between hosts and clusters": MESSAGES,
-            "A host's own monitors": HOST_MONITORS,
-            "Rights and the console": ACCESS,
-            "Time-outs and stopped coordinators": UPKEEP,
-            "Placement": PLACEMENT}
+SECTIONS = {
+    "The cluster": CLUSTER,
+    "A group's way": GROUPS,
+    "Fencing": FENCING,
+    "A host and its coordinator": HOSTS,
+    "Changes and preflight": CHANGES,
+    "Messages between hosts and clusters": MESSAGES,
+    "A host's own monitors": HOST_MONITORS,
+    "Rights and the console": ACCESS,
+    "Time-outs and stopped coordinators": UPKEEP,
+    "Placement": PLACEMENT,
+}
 CODES: dict[str, Code] = {name: code for codes in SECTIONS.values() for name, code in codes.items()}

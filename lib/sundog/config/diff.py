@@ -1,4 +1,5 @@
 """What is different between two configurations, told apart by what can change while the cluster runs."""
+
 from dataclasses import dataclass, field, replace
 from typing import Mapping, Union
 
@@ -10,15 +11,16 @@ Link = Union[LanLink, Monitor, SerialLink, DiskLink]
 @dataclass(frozen=True)
 class Diff:
     """Names of groups, and of the file's sections; all empty if the two mean the same."""
+
     added: tuple[str, ...]
     removed: tuple[str, ...]
-    changed: tuple[str, ...]            # resources, their parameters or the files they name
-    preference: tuple[str, ...]         # only where it runs: nothing to stop for
-    live: tuple[str, ...]               # sections besides groups that take effect at once
-    fixed: tuple[str, ...]              # sections that cannot change while the cluster runs, in this version
-    coming: tuple[str, ...] = ()        # nodes
+    changed: tuple[str, ...]  # resources, their parameters or the files they name
+    preference: tuple[str, ...]  # only where it runs: nothing to stop for
+    live: tuple[str, ...]  # sections besides groups that take effect at once
+    fixed: tuple[str, ...]  # sections that cannot change while the cluster runs, in this version
+    coming: tuple[str, ...] = ()  # nodes
     going: tuple[str, ...] = ()
-    extended: tuple[str, ...] = ()      # of `changed`: resources are added, and the others stay as they are
+    extended: tuple[str, ...] = ()  # of `changed`: resources are added, and the others stay as they are
     # Of `changed`: some resources have to stop, and others can run on.
     partial: tuple[str, ...] = field(default=(), compare=False)
 
@@ -28,9 +30,15 @@ class Diff:
         return tuple(section for section in self.live if section in ("timing", "nodes", "links"))
 
     def __str__(self) -> str:
-        parts = (("added", self.added), ("removed", self.removed), ("changed", self.changed),
-                 ("placed differently", self.preference), ("nodes added", self.coming), ("nodes taken out", self.going),
-                 ("settings", self.live + self.fixed))
+        parts = (
+            ("added", self.added),
+            ("removed", self.removed),
+            ("changed", self.changed),
+            ("placed differently", self.preference),
+            ("nodes added", self.coming),
+            ("nodes taken out", self.going),
+            ("settings", self.live + self.fixed),
+        )
         return "; ".join(f"{what}: {', '.join(names)}" for what, names in parts if names) or "nothing changed"
 
 
@@ -46,43 +54,57 @@ def diff(old: Cluster, new: Cluster) -> Diff:
     }
     heartbeats = {
         "timing": old.timing != new.timing,
-        "nodes": any(replace(node, votes=0) != replace(new.nodes[name], votes=0) for name, node in old.nodes.items()
-                     if name in new.nodes),
+        "nodes": any(
+            replace(node, votes=0) != replace(new.nodes[name], votes=0)
+            for name, node in old.nodes.items()
+            if name in new.nodes
+        ),
         "links": _links(old, new) != _links(new, old),
     }
-    live = {"votes": any(node.votes != new.nodes[name].votes for name, node in old.nodes.items() if name in new.nodes),
-            "capacity": any(node.capacity != new.nodes.get(name, node).capacity for name, node in old.nodes.items()),
-            "quorum": (old.holders, old.arbiter) != (new.holders, new.arbiter),
-            "on_double_owner": old.on_double_owner != new.on_double_owner,
-            "recovery": old.recovery != new.recovery,
-            "watch": any(_looked_after(old.groups[name]).get(resource, care) != care
-                         for name in both for resource, care in _looked_after(new.groups[name]).items()),
-            "monitors": old.monitors != new.monitors or {name: _monitors(old.groups[name]) for name in both}
-            != {name: _monitors(new.groups[name]) for name in both},
-            "protection": old.protection != new.protection,
-            "cluster_links": old.cluster_links != new.cluster_links,
-            "alerts": old.alerts != new.alerts, "networks": old.networks != new.networks,
-            "fence": old.fence != new.fence}
+    live = {
+        "votes": any(node.votes != new.nodes[name].votes for name, node in old.nodes.items() if name in new.nodes),
+        "capacity": any(node.capacity != new.nodes.get(name, node).capacity for name, node in old.nodes.items()),
+        "quorum": (old.holders, old.arbiter) != (new.holders, new.arbiter),
+        "on_double_owner": old.on_double_owner != new.on_double_owner,
+        "recovery": old.recovery != new.recovery,
+        "watch": any(
+            _looked_after(old.groups[name]).get(resource, care) != care
+            for name in both
+            for resource, care in _looked_after(new.groups[name]).items()
+        ),
+        "monitors": old.monitors != new.monitors
+        or {name: _monitors(old.groups[name]) for name in both} != {name: _monitors(new.groups[name]) for name in both},
+        "protection": old.protection != new.protection,
+        "cluster_links": old.cluster_links != new.cluster_links,
+        "alerts": old.alerts != new.alerts,
+        "networks": old.networks != new.networks,
+        "fence": old.fence != new.fence,
+    }
     return Diff(
         added=tuple(name for name in new.groups if name not in old.groups),
         removed=tuple(name for name in old.groups if name not in new.groups),
         changed=tuple(name for name in both if name not in same_work),
         extended=tuple(name for name, count in stopping.items() if not count),
         partial=tuple(name for name, count in stopping.items() if 0 < count < len(old.groups[name].resources)),
-        preference=tuple(name for name in both
-                         if name in same_work and placing(old.groups[name]) != placing(new.groups[name])),
+        preference=tuple(
+            name for name in both if name in same_work and placing(old.groups[name]) != placing(new.groups[name])
+        ),
         live=tuple(section for section, differs in {**heartbeats, **live}.items() if differs),
         fixed=tuple(section for section, differs in fixed.items() if differs),
         coming=tuple(name for name in new.nodes if name not in old.nodes),
-        going=tuple(name for name in old.nodes if name not in new.nodes))
+        going=tuple(name for name in old.nodes if name not in new.nodes),
+    )
 
 
 def affected(old: Cluster, new: Cluster, name: str) -> list[str]:
     """The resources of a group of `old` that have to stop: those that change or are removed, and their dependents."""
     before = old.groups[name].resources
     after = new.groups[name].resources
-    found = {one.name for one in before if one not in after or any(
-        word in old.files and old.files[word] != new.files.get(word) for word in one.words)}
+    found = {
+        one.name
+        for one in before
+        if one not in after or any(word in old.files and old.files[word] != new.files.get(word) for word in one.words)
+    }
     while True:
         dependents = {one.name for one in before if found.intersection(one.needs)} - found
         if not dependents:

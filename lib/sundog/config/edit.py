@@ -2,6 +2,7 @@
 
 The text is one that config.load reads without errors. What comes out is read again by the caller before it is used.
 """
+
 from functools import lru_cache, reduce
 from typing import Iterator, Optional
 
@@ -37,8 +38,10 @@ def without_holder(text: str, name: str) -> str:
     holders = _child(quorum[1], "holders") if quorum is not None else None
     pair = _child(holders[1], name) if holders is not None else None
     if holders is None or pair is None:
-        raise CannotEdit(f"there is no vote holder {name} in the configuration", "sundog quorum status lists them; "
-                         "a node's vote is taken with 'votes: 0'")
+        raise CannotEdit(
+            f"there is no vote holder {name} in the configuration",
+            "sundog quorum status lists them; a node's vote is taken with 'votes: 0'",
+        )
     if len(holders[1].value) == 1:
         return _replace(text, holders, "holders: {}")
     return _without(text, _mapping(holders[1]), pair)
@@ -105,8 +108,13 @@ def _is_line_of(link: Node, name: str) -> bool:
     """Is it a serial line with an end at this node?"""
     kind = _child(link, "type")
     ends = _child(link, "nodes")
-    return kind is not None and kind[1].value == "serial" and ends is not None and isinstance(ends[1], SequenceNode) \
+    return (
+        kind is not None
+        and kind[1].value == "serial"
+        and ends is not None
+        and isinstance(ends[1], SequenceNode)
         and any(end.value == name for end in ends[1].value)
+    )
 
 
 def _at(text: str, path: tuple[str, ...]) -> Optional[Pair]:
@@ -130,8 +138,11 @@ def _node(text: str, name: str) -> Pair:
 def _drop(text: str, parent: Pair, name: str) -> str:
     pair = _child(parent[1], name)
     assert pair is not None
-    return _replace(text, parent, f"{parent[0].value}: {{}}") if len(parent[1].value) == 1 \
+    return (
+        _replace(text, parent, f"{parent[0].value}: {{}}")
+        if len(parent[1].value) == 1
         else _without(text, _mapping(parent[1]), pair)
+    )
 
 
 def _out_of_groups(text: str, name: str) -> str:
@@ -163,7 +174,7 @@ def _mentions_in_groups(text: str, name: str) -> Iterator[tuple[int, int]]:
             yield items[place - 1].end_mark.index, end
 
 
-@lru_cache(maxsize=1)                   # an edit looks at the same text many times, and a large one takes seconds
+@lru_cache(maxsize=1)  # an edit looks at the same text many times, and a large one takes seconds
 def _root(text: str) -> Node:
     return compose(text, "cluster.yaml")
 
@@ -194,18 +205,18 @@ def _insert(text: str, mapping: MappingNode, entry: str) -> str:
 
 
 def _replace(text: str, pair: Pair, entry: str) -> str:
-    return text[:pair[0].start_mark.index] + entry + text[_end(pair[1]):]
+    return text[: pair[0].start_mark.index] + entry + text[_end(pair[1]) :]
 
 
 def _without(text: str, mapping: MappingNode, pair: Pair) -> str:
     begin = pair[0].start_mark.index
     end = _end(pair[1])
     if not mapping.flow_style:
-        return text[:text.rfind("\n", 0, begin) + 1] + text[_line_end(text, end):]
+        return text[: text.rfind("\n", 0, begin) + 1] + text[_line_end(text, end) :]
     place = mapping.value.index(pair)
     if place + 1 < len(mapping.value):
-        return text[:begin] + text[mapping.value[place + 1][0].start_mark.index:]
-    return text[:_end(mapping.value[place - 1][1])] + text[end:]
+        return text[:begin] + text[mapping.value[place + 1][0].start_mark.index :]
+    return text[: _end(mapping.value[place - 1][1])] + text[end:]
 
 
 def _end(node: Node) -> int:

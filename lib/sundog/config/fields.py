@@ -4,6 +4,7 @@ Each is a str, kept as it was written, made by `parse`, which raises BadValue wi
 Parameters classes of resource types annotate their fields with them. SMF methods import this page at every start of a
 resource: it imports nothing but the errors, and what one kind alone needs it imports when that kind is parsed.
 """
+
 from typing import ClassVar, Sequence, TypeVar
 
 from sundog.errors import ConfigProblem
@@ -30,6 +31,7 @@ def quoted(text: str) -> str:
 
 class Field(str):
     """A str of one kind. `kind` is what a message calls it, `example` is a right one."""
+
     kind: ClassVar[str] = "text"
     example: ClassVar[str] = "text"
     #: What only one resource of the whole cluster may hold ("pool", "zone", "address"); empty: anybody may name it.
@@ -81,6 +83,7 @@ class Field(str):
 
 class Name(Field):
     """A name in a cluster: node, link, group, resource. A dot or a comma joins those of a group and a resource."""
+
     kind = "a name"
     example = "web or n1: a letter, then letters, digits, '-' or '_', at most 32 characters"
 
@@ -101,29 +104,36 @@ def strangers(text: str, also: str) -> str:
 
 class Address(Field):
     """An IPv4 or IPv6 address without prefix."""
+
     kind = "an address"
     example = "10.0.0.1 or fd00::1"
 
     @classmethod
     def objection(cls, text: str) -> str:
         import ipaddress
+
         if "%" in text:
             return "it names an interface"
         try:
             address = ipaddress.ip_address(text)
         except ValueError:
             return "it has a prefix" if "/" in text else "it is neither IPv4 nor IPv6"
-        return "it is link-local, and reaches nobody without an interface" \
-            if address.version == 6 and address.is_link_local else ""
+        return (
+            "it is link-local, and reaches nobody without an interface"
+            if address.version == 6 and address.is_link_local
+            else ""
+        )
 
     @property
     def identity(self) -> str:
         import ipaddress
+
         return str(ipaddress.ip_address(str(self)))
 
 
 class Cidr(Field):
     """An address that a group carries, with the prefix length of its network: 10.0.0.100/24."""
+
     kind = "an address with prefix"
     example = "10.0.0.100/24 or fd00::100/64"
     exclusive = "address"
@@ -139,6 +149,7 @@ class Cidr(Field):
     @classmethod
     def objection(cls, text: str) -> str:
         import ipaddress
+
         if not set(text.partition("/")[2]) <= DIGITS or not text.partition("/")[2] or "%" in text:
             return "it has no prefix length"
         try:
@@ -156,17 +167,20 @@ class Cidr(Field):
     @property
     def identity(self) -> str:
         import ipaddress
+
         return str(ipaddress.ip_address(self.address))
 
 
 class Network(Field):
     """An IPv4 or IPv6 network: 10.0.0.0/24, no host bits."""
+
     kind = "a network"
     example = "10.0.0.0/24 or fd00::/64"
 
     @classmethod
     def objection(cls, text: str) -> str:
         import ipaddress
+
         if "/" not in text:
             return "it has no prefix length"
         try:
@@ -180,6 +194,7 @@ class Network(Field):
 
 class PoolName(Field):
     """The name of a ZFS pool (zpool(8): a letter first, letters, digits, '_', '-', '.', ':'; some words are taken)."""
+
     kind = "a pool's name"
     example = "shopweb"
     exclusive = "pool"
@@ -200,6 +215,7 @@ class PoolName(Field):
 
 class ZoneName(Field):
     """The name of a non-global zone (zonecfg(8): a letter or digit first, then also '-', '_', '.'; at most 63)."""
+
     kind = "a zone's name"
     example = "web1"
     exclusive = "zone"
@@ -215,6 +231,7 @@ class ZoneName(Field):
 
 class AbsPath(Field):
     """An absolute path on the host."""
+
     kind = "an absolute path"
     example = "/whole/path"
 
@@ -246,6 +263,7 @@ class TablePath(AbsPath):
 
 class RawPartition(AbsPath):
     """A partition that several hosts write, past every cache."""
+
     kind = "a raw partition"
     example = "/dev/rdsk/c0t1d0s6"
 
@@ -263,6 +281,7 @@ class FileName(Field):
 
     A class of files of one kind may have `remarks(text)`: what an operator should know of one, and what to do.
     """
+
     kind = "a file beside the configuration"
     example = "zones/web1.cfg"
 
@@ -289,6 +308,7 @@ class FileName(Field):
 
 class Fmri(Field):
     """The full name of an SMF instance (smf(7)): svc:/network/http:apache24."""
+
     kind = "the name of an SMF instance"
     example = "svc:/network/http:apache24, as 'svcs -H -o FMRI' prints it"
     exclusive = "service"
@@ -307,6 +327,7 @@ class Fmri(Field):
 
 class Command(Field):
     """A command line as /sbin/sh -c takes it; its first word is looked up nowhere."""
+
     kind = "a command"
     example = "/opt/app/bin/start --port 80, beginning with an absolute path"
 
@@ -319,6 +340,7 @@ class Command(Field):
     @classmethod
     def objection(cls, text: str) -> str:
         import shlex
+
         if super().objection(text):
             return super().objection(text)
         try:
@@ -330,12 +352,13 @@ class Command(Field):
 
 class Quantity(Field):
     """A number with a unit."""
+
     units: ClassVar[tuple[str, ...]] = ()
 
     @classmethod
     def split_unit(cls, text: str) -> tuple[str, str]:
         number = text.rstrip("".join(LETTERS))
-        return number, text[len(number):]
+        return number, text[len(number) :]
 
     @classmethod
     def objection(cls, text: str) -> str:
@@ -354,6 +377,7 @@ class Quantity(Field):
 
 class Duration(Quantity):
     """A duration; `seconds` is its length. A subclass gives its bounds, which its example names."""
+
     kind = "a duration"
     example = "500ms, 2s, 5m, 1h or 1d"
     units = tuple(SECONDS)
@@ -373,6 +397,7 @@ class Duration(Quantity):
 
 class Size(Quantity):
     """An amount of memory or disk, in powers of 1024; `bytes` is how many."""
+
     kind = "a size"
     example = "512M or 64G"
     units = tuple(BYTES)
@@ -385,6 +410,7 @@ class Size(Quantity):
 
 class Word(Field):
     """One of a few words: a subclass names them in `allowed`."""
+
     kind = "one of the words known here"
     allowed: ClassVar[tuple[str, ...]] = ()
 
@@ -399,6 +425,7 @@ class Word(Field):
 
 class Boolean(Word):
     """`true` or `false`; YAML's other words for them are taken too."""
+
     kind = "true or false"
     example = "true or false"
     allowed = ("true", "false")

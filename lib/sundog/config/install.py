@@ -5,6 +5,7 @@ there, but takes the place of nothing else there: a host's own files, such as it
 
 A crash between two of them leaves a mixture; its digest is neither the old nor the new one, so the cluster sees it.
 """
+
 import contextlib
 import os
 from typing import Iterable, Mapping, Optional, Sequence
@@ -14,12 +15,12 @@ from sundog.errors import ConfigProblem, SundogError
 DIRECTORY = "/etc/sundog"
 FILE = "cluster.yaml"
 TRAVELLING = "files"
-BEFORE = "before"                       # the directory below etc with the configuration before the one in force
-ASIDE = "edited"                        # that which edited files are put into
+BEFORE = "before"  # the directory below etc with the configuration before the one in force
+ASIDE = "edited"  # that which edited files are put into
 BESIDE = ".new"
 #: Names the files that are not beside cluster.yaml. No file that travels may have such a name.
 _APART = f"{TRAVELLING}/apart~"
-PRIVATE = 0o600                         # commands and zones' files may say what is nobody else's business
+PRIVATE = 0o600  # commands and zones' files may say what is nobody else's business
 
 
 def install(source: str, files: Mapping[str, str], directory: str = DIRECTORY) -> str:
@@ -80,8 +81,12 @@ def named(directory: str, name: str) -> str:
 
 def hidden(directory: str, names: Iterable[str]) -> Sequence[str]:
     """Those that have another file of the same name beside cluster.yaml, which does not count."""
-    return [name for name in names if name in _apart(directory) and _bytes(os.path.join(directory, name)) not in
-            (None, _bytes(os.path.join(directory, TRAVELLING, name)))]
+    return [
+        name
+        for name in names
+        if name in _apart(directory)
+        and _bytes(os.path.join(directory, name)) not in (None, _bytes(os.path.join(directory, TRAVELLING, name)))
+    ]
 
 
 def keep_private(directory: str, names: Iterable[str]) -> None:
@@ -89,8 +94,12 @@ def keep_private(directory: str, names: Iterable[str]) -> None:
 
     `names`: of the files that travel with the one in force.
     """
-    below = [os.path.join(folder, file) for top in (TRAVELLING, BEFORE, ASIDE)
-             for folder, _, files in os.walk(os.path.join(directory, top)) for file in files]
+    below = [
+        os.path.join(folder, file)
+        for top in (TRAVELLING, BEFORE, ASIDE)
+        for folder, _, files in os.walk(os.path.join(directory, top))
+        for file in files
+    ]
     for path in (os.path.join(directory, FILE), *(named(directory, name) for name in names), *below):
         with contextlib.suppress(OSError):
             if os.stat(path).st_mode & 0o077:

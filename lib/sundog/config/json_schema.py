@@ -2,6 +2,7 @@
 
 It refuses nothing that `sundog check` takes; what values mean to each other only that knows.
 """
+
 import re
 from typing import Any, Mapping
 
@@ -26,6 +27,7 @@ def document(top: Section, title: str) -> Plain:
 
 def by_mode(whole: Plain) -> Plain:
     """Nodes and links are required of clusters only."""
+
     def taken(schema: Plain) -> Plain:
         every = schema["required"]
         schema["required"] = [key for key in every if key not in OF_CLUSTERS]
@@ -94,7 +96,15 @@ def properties(keys: Mapping[str, Key]) -> Plain:
 def typed(shape: Typed) -> Plain:
     """By its type: so an editor knows the keys of that one alone."""
     kinds = usable(shape.kinds)
-    return {"type": "object", "required": ["type"], "properties": {"type": {"enum": list(kinds)}},
-            "allOf": [{"if": {"required": ["type"], "properties": {"type": {"const": name}}},
-                       "then": {**section(kind), "properties": {**properties(kind.keys), "type": {"const": name}}}}
-                      for name, kind in kinds.items()]}
+    return {
+        "type": "object",
+        "required": ["type"],
+        "properties": {"type": {"enum": list(kinds)}},
+        "allOf": [
+            {
+                "if": {"required": ["type"], "properties": {"type": {"const": name}}},
+                "then": {**section(kind), "properties": {**properties(kind.keys), "type": {"const": name}}},
+            }
+            for name, kind in kinds.items()
+        ],
+    }

@@ -1,4 +1,5 @@
 """How large a configuration may be. Everything that reads, accepts or carries one takes its limit from here."""
+
 import json
 from typing import Any, Callable, Mapping, Optional
 
@@ -50,9 +51,11 @@ def earlier_refusal(new: Mapping[str, str], old: Mapping[str, str] = {}) -> Opti
     """Return the refusal of `texts` that would keep an earlier version from starting, unless `old` does already."""
     for name, text in new.items():
         if size_of(text) > EARLIER_FILE_BYTES >= size_of(old.get(name, "")):
-            return TooLarge(f"{name} would be larger than {EARLIER_FILE_BYTES >> 10} KiB, and a node may run an "
-                            "earlier version of Sundog, which does not start with such a file",
-                            "upgrade and start every node first, or make the file smaller")
+            return TooLarge(
+                f"{name} would be larger than {EARLIER_FILE_BYTES >> 10} KiB, and a node may run an "
+                "earlier version of Sundog, which does not start with such a file",
+                "upgrade and start every node first, or make the file smaller",
+            )
     return None
 
 

@@ -3,6 +3,7 @@
 Resource types come as `types`: name -> parameters class (schema.py says what such a class looks like). A file that the
 configuration names is read from beside it, and becomes a part of the Cluster.
 """
+
 from functools import lru_cache
 from pathlib import Path
 from typing import Any, Mapping, NamedTuple, Optional
@@ -35,6 +36,7 @@ DEFAULT_KEY_FILE = "/etc/sundog/key"
 
 class Reading(NamedTuple):
     """What came of reading a configuration. `cluster` is None exactly if one of `problems` is an error."""
+
     cluster: Optional[Cluster]
     problems: tuple[Problem, ...]
 
@@ -49,6 +51,7 @@ def parse(text: str, *, name: str, types: Mapping[str, type], files: Mapping[str
 
     `name` is what messages call the text.
     """
+
     def fetch(file: str) -> str:
         if file not in files:
             raise BadValue(f"file {quoted(file)} did not come with the configuration", "apply both together")
@@ -70,14 +73,24 @@ def examine_file(path: str, types: Mapping[str, type], in_force: bool = False) -
     reading = examine(text, name=path, types=types, fetch=fetch, in_force=in_force)
     folder = str(Path(path).parent)
     others = hidden(folder, reading.cluster.files) if reading.cluster else ()
-    return reading._replace(problems=reading.problems + tuple(
-        Problem(WARNING, path, Mark(1, 1), f"{folder}/{name} is a file of this host's own: the cluster's is "
-                f"{folder}/files/{name}", "edit that one; or remove this one, if it is only left over")
-        for name in others))
+    return reading._replace(
+        problems=reading.problems
+        + tuple(
+            Problem(
+                WARNING,
+                path,
+                Mark(1, 1),
+                f"{folder}/{name} is a file of this host's own: the cluster's is {folder}/files/{name}",
+                "edit that one; or remove this one, if it is only left over",
+            )
+            for name in others
+        )
+    )
 
 
-def examine(text: str, *, name: str, types: Mapping[str, type], fetch: workload.Fetch,
-            in_force: bool = False) -> Reading:
+def examine(
+    text: str, *, name: str, types: Mapping[str, type], fetch: workload.Fetch, in_force: bool = False
+) -> Reading:
     """Everything that is to be said of `text`; `fetch` gives the files that it names, or raises BadValue.
 
     `in_force`: what an earlier version took, and this one refuses, is a warning.
@@ -142,7 +155,7 @@ def required(reading: Reading) -> Cluster:
 def text_of(path: Path) -> str:
     """The UTF-8 text of a file. Raises BadValue."""
     try:
-        with open(path, "rb") as file:                  # a pipe or a device has no size to look at
+        with open(path, "rb") as file:  # a pipe or a device has no size to look at
             raw = file.read(MAX_FILE_BYTES + 1)
     except OSError as error:
         raise BadValue(f"{path}: {error.strerror}", "write the file, or correct its name") from error
@@ -152,8 +165,9 @@ def text_of(path: Path) -> str:
         return raw.decode("utf-8-sig")
     except UnicodeDecodeError as error:
         line = raw.count(b"\n", 0, error.start) + 1
-        raise BadValue(f"{path} is not UTF-8: byte 0x{raw[error.start]:02x} on line {line}",
-                       "save it as UTF-8, or keep to ASCII") from error
+        raise BadValue(
+            f"{path} is not UTF-8: byte 0x{raw[error.start]:02x} on line {line}", "save it as UTF-8, or keep to ASCII"
+        ) from error
 
 
 def build(top: Record, types: Mapping[str, type], text: str, files: Mapping[str, str]) -> Cluster:
@@ -166,14 +180,16 @@ def build(top: Record, types: Mapping[str, type], text: str, files: Mapping[str,
         key_file=plain(top.value("key_file", DEFAULT_KEY_FILE)),
         nodes=holders.nodes_of(top),
         links=paths.build(top.record("links")),
-        groups=placement.resolved({name: group_of(name, spec, types, steps)
-                                   for name, spec in top.record("groups").records()}),
+        groups=placement.resolved(
+            {name: group_of(name, spec, types, steps) for name, spec in top.record("groups").records()}
+        ),
         timing=timing,
         holders=holders.holders_of(top),
         recovery=Recovery(
             section.value("window").seconds if "window" in section else Recovery.window_s,
             plain(section.value("on_stop_failed", "block" if single.is_on(top) else Recovery.on_stop_failed)),
-            plain(section.value("fencing", Recovery.fencing))),
+            plain(section.value("fencing", Recovery.fencing)),
+        ),
         arbiter=arbiter.build(top.record("quorum")),
         on_double_owner=plain(top.value("on_double_owner", Cluster.on_double_owner)),
         protection=protection.build(top.record("protection"), timing.timeout_s),
@@ -184,22 +200,36 @@ def build(top: Record, types: Mapping[str, type], text: str, files: Mapping[str,
         monitors=monitors.build(top.record("monitors")),
         single=single.is_on(top),
         source=text,
-        files=files)
+        files=files,
+    )
 
 
 def group_of(name: str, spec: Record, types: Mapping[str, type], above: Steps) -> Group:
     steps = recovery.steps(spec.record("recovery"), above)
-    resources = tuple(resource_of(resource, params, types, steps)
-                      for resource, params in spec.record("resources").records())
-    return Group(name, plain(spec.value("nodes")), resources, plain(spec.value("failback", Group.failback)),
-                 monitors.build(spec.record("monitors"), resources), placement.build(spec))
+    resources = tuple(
+        resource_of(resource, params, types, steps) for resource, params in spec.record("resources").records()
+    )
+    return Group(
+        name,
+        plain(spec.value("nodes")),
+        resources,
+        plain(spec.value("failback", Group.failback)),
+        monitors.build(spec.record("monitors"), resources),
+        placement.build(spec),
+    )
 
 
 def resource_of(name: str, params: Record, types: Mapping[str, type], above: Steps) -> Resource:
     kind = plain(params.value("type"))
     own = {key: bare(found.value) for key, found in params.items() if key not in schema.OWN}
-    return Resource(name, kind, plain(params.value("needs", ())), types[kind](**own), recovery.watch(params),
-                    recovery.steps(params.record("recovery"), above))
+    return Resource(
+        name,
+        kind,
+        plain(params.value("needs", ())),
+        types[kind](**own),
+        recovery.watch(params),
+        recovery.steps(params.record("recovery"), above),
+    )
 
 
 def bare(value: Any) -> Any:

@@ -2,6 +2,7 @@
 
 All replacements are made in one pass, so two names may be exchanged. Comments and layout stay.
 """
+
 import re
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
 from typing import Mapping, NamedTuple, Optional, Union
@@ -19,6 +20,7 @@ Network = Union[IPv4Network, IPv6Network]
 
 class Result(NamedTuple):
     """`kept`: the addresses that the overlay does not cover, but for those in lines of comment."""
+
     source: str
     files: dict[str, str]
     kept: list[str]
@@ -51,7 +53,7 @@ class Overlay:
             raise self._wrong(unused, f"the configuration has no {unused.value}", "correct it, or remove the line")
         for key, value in compose(text, "cluster.yaml").value:
             if key.value == "cluster" and self._cluster:
-                text = text[:value.start_mark.index] + self._cluster + text[value.end_mark.index:]
+                text = text[: value.start_mark.index] + self._cluster + text[value.end_mark.index :]
         used = re.findall(_ADDRESS, re.sub(r"(?m)^\s*#.*", "", "\n".join((source, *files.values()))))
         return Result(text, others, sorted(self._kept.intersection(used)))
 

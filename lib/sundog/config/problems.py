@@ -1,4 +1,5 @@
 """What is wrong with a configuration: one Problem for each mistake, with its place; a ConfigError for all of them."""
+
 from typing import Any, NamedTuple, Optional
 
 from sundog.errors import ConfigProblem
@@ -10,12 +11,14 @@ RISK = "risk"
 
 class Mark(NamedTuple):
     """A place in the file, both counted from 1."""
+
     line: int
     column: int
 
 
 class Problem(NamedTuple):
     """One mistake. An ERROR keeps the file from being used; a WARNING or a RISK is for the operator to weigh."""
+
     severity: str
     file: str
     mark: Mark
@@ -28,8 +31,14 @@ class Problem(NamedTuple):
 
     def plain(self) -> dict[str, Any]:
         """As data."""
-        return {"severity": self.severity, "file": self.file, "line": self.mark.line, "column": self.mark.column,
-                "text": self.text, "remedy": self.remedy}
+        return {
+            "severity": self.severity,
+            "file": self.file,
+            "line": self.mark.line,
+            "column": self.mark.column,
+            "text": self.text,
+            "remedy": self.remedy,
+        }
 
 
 class ConfigError(ConfigProblem):

@@ -4,6 +4,7 @@ A resource type's keys come from its parameters class: a typing.NamedTuple or fr
 annotated with str, a kind of fields.py, int, tuple[one of these, ...], or Optional of these; a field with a default may
 be left out. Annotated[one of these, "what it is", "what holds without it"] tells a reader.
 """
+
 import typing
 from typing import Annotated, Any, Callable, ClassVar, Mapping, Union
 
@@ -27,6 +28,7 @@ from sundog.kinds import ALERTS, FENCES, MONITORS, ByType, Family, usable
 
 class Timeout(Duration):
     """timing.timeout: L of the timing argument (docs/developer/timing.md)."""
+
     kind = "a timeout"
     example = "500ms, 1s or 2s; from 500ms to 60s"
     least_s = 0.5
@@ -37,14 +39,22 @@ class OnStopFailed(Word):
     allowed = ("fence", "block")
 
 
-NODE = Section({
-    "addresses": Key(ListOf(Scalar(Address), least=1), required=True),
-    "votes": Key(Integer(0, 1)),
-    "capacity": Key(placement.AMOUNTS, False, "what its groups may use in all: memory, cpu, own units", "no limit"),
-})
+NODE = Section(
+    {
+        "addresses": Key(ListOf(Scalar(Address), least=1), required=True),
+        "votes": Key(Integer(0, 1)),
+        "capacity": Key(placement.AMOUNTS, False, "what its groups may use in all: memory, cpu, own units", "no limit"),
+    }
+)
 QUORUM = Section({"holders": Key(Named(HOLDER)), **arbiter.KEYS})
-RECOVERY = Section({"window": Key(Scalar(Duration)), "on_stop_failed": Key(Scalar(OnStopFailed)),
-                    "fencing": Key(Scalar(fencing.Fencing)), **recovery.STEPS})
+RECOVERY = Section(
+    {
+        "window": Key(Scalar(Duration)),
+        "on_stop_failed": Key(Scalar(OnStopFailed)),
+        "fencing": Key(Scalar(fencing.Fencing)),
+        **recovery.STEPS,
+    }
+)
 #: Keys of a resource that are Sundog's own, whatever its type.
 OWN = ("type", "needs", "watch", "recovery")
 #: A message names no more places for a misplaced key.
@@ -69,38 +79,43 @@ def cluster(types: Mapping[str, type]) -> Section:
     """The shape of the whole file, with `types` as its resource types."""
     resource = Typed(ByType(types, lambda name: parameters(types[name])))
     monitor = Typed(Types(MONITORS, lambda _: monitors.KEYS))
-    group = Section({
-        **placement.KEYS,
-        "recovery": Key(recovery.RECOVERY),
-        "resources": Key(Named(resource, least=1), required=True),
-        "monitors": Key(Named(monitor)),
-    })
-    return Section({
-        "cluster": Key(Scalar(Name), required=True),
-        "key_file": Key(Scalar(AbsPath)),
-        "timing": Key(TIMING),
-        "nodes": Key(Named(NODE, least=1), required=True),
-        "links": Key(Named(paths.LINK, least=1), required=True),
-        "networks": Key(Named(Scalar(Network))),
-        "quorum": Key(QUORUM),
-        "recovery": Key(RECOVERY),
-        "protection": Key(protection.SECTION),
-        "groups": Key(Named(group)),
-        "ledger": Key(Scalar(LedgerKeeper)),
-        "zookeeper": Key(ZOOKEEPER),
-        "fence": Key(Named(ListOf(Typed(Types(FENCES, fencing.common)), least=1))),
-        "on_double_owner": Key(Scalar(arbiter.OnDoubleOwner)),
-        "mode": Key(Scalar(single.Mode)),
-        "monitors": Key(Named(monitor)),
-        "cluster_links": Key(cluster_links.SECTION),
-        "alerts": Key(Named(Typed(Types(ALERTS, lambda _: alerts.KEYS)))),
-    })
+    group = Section(
+        {
+            **placement.KEYS,
+            "recovery": Key(recovery.RECOVERY),
+            "resources": Key(Named(resource, least=1), required=True),
+            "monitors": Key(Named(monitor)),
+        }
+    )
+    return Section(
+        {
+            "cluster": Key(Scalar(Name), required=True),
+            "key_file": Key(Scalar(AbsPath)),
+            "timing": Key(TIMING),
+            "nodes": Key(Named(NODE, least=1), required=True),
+            "links": Key(Named(paths.LINK, least=1), required=True),
+            "networks": Key(Named(Scalar(Network))),
+            "quorum": Key(QUORUM),
+            "recovery": Key(RECOVERY),
+            "protection": Key(protection.SECTION),
+            "groups": Key(Named(group)),
+            "ledger": Key(Scalar(LedgerKeeper)),
+            "zookeeper": Key(ZOOKEEPER),
+            "fence": Key(Named(ListOf(Typed(Types(FENCES, fencing.common)), least=1))),
+            "on_double_owner": Key(Scalar(arbiter.OnDoubleOwner)),
+            "mode": Key(Scalar(single.Mode)),
+            "monitors": Key(Named(monitor)),
+            "cluster_links": Key(cluster_links.SECTION),
+            "alerts": Key(Named(Typed(Types(ALERTS, lambda _: alerts.KEYS)))),
+        }
+    )
 
 
 def parameters(params: type) -> Section:
     """The keys of a resource type."""
-    return section_of(params, {"needs": Key(ListOf(Scalar(Name))), "watch": Key(recovery.WATCH),
-                               "recovery": Key(recovery.RECOVERY)})
+    return section_of(
+        params, {"needs": Key(ListOf(Scalar(Name))), "watch": Key(recovery.WATCH), "recovery": Key(recovery.RECOVERY)}
+    )
 
 
 def section_of(params: type, own: Mapping[str, Key]) -> Section:
@@ -112,8 +127,9 @@ def section_of(params: type, own: Mapping[str, Key]) -> Section:
             continue
         if name in (*keys, "group", "resource"):
             raise TypeError(f"{params.__name__}.{name}: the name is taken")
-        keys[name] = Key(shape_of(hint, f"{params.__name__}.{name}"), name not in defaults,
-                         *getattr(hint, "__metadata__", ()))
+        keys[name] = Key(
+            shape_of(hint, f"{params.__name__}.{name}"), name not in defaults, *getattr(hint, "__metadata__", ())
+        )
     return Section(keys)
 
 
@@ -121,9 +137,13 @@ def defaults_of(params: Any) -> dict[str, Any]:
     if hasattr(params, "_field_defaults"):
         return dict(params._field_defaults)
     import dataclasses
+
     missing = dataclasses.MISSING
-    return {f.name: f.default for f in dataclasses.fields(params)
-            if f.default is not missing or f.default_factory is not missing}
+    return {
+        f.name: f.default
+        for f in dataclasses.fields(params)
+        if f.default is not missing or f.default_factory is not missing
+    }
 
 
 def shape_of(hint: Any, where: str) -> Shape:
@@ -163,5 +183,6 @@ def sections(top: Section) -> dict[str, str]:
             visit(shape.section, path)
 
     visit(top, "")
-    return {key: " or ".join(list(dict.fromkeys(paths))[:MOST_PLACES])
-            for key, paths in places.items() if key not in OWN}
+    return {
+        key: " or ".join(list(dict.fromkeys(paths))[:MOST_PLACES]) for key, paths in places.items() if key not in OWN
+    }

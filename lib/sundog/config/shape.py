@@ -3,6 +3,7 @@
 A shape reads a YAML node and returns what it found, with places; what does not fit becomes a Problem and is left out,
 so that one run finds every mistake. What values mean to each other is not known here.
 """
+
 from dataclasses import dataclass, field
 from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Sequence, Union
 
@@ -22,6 +23,7 @@ TEXT = "tag:yaml.org,2002:str"
 
 class Found(NamedTuple):
     """A value that fits its shape. `key` is the place of its key, or its own where it has none."""
+
     value: Any
     mark: Mark
     key: Mark
@@ -66,9 +68,14 @@ def is_plain(node: Node, *tags: str) -> bool:
 
 def cut_off(node: Node) -> set[Node]:
     """Return the values whose key is the rest of the value before it, as in {options: noatime,logging}."""
-    return {own for (_, before), (key, own) in zip(node.value, node.value[1:])
-            if own.value == "" and isinstance(before, ScalarNode)
-            and key.start_mark.line == before.end_mark.line and key.end_mark.index == own.start_mark.index}
+    return {
+        own
+        for (_, before), (key, own) in zip(node.value, node.value[1:])
+        if own.value == ""
+        and isinstance(before, ScalarNode)
+        and key.start_mark.line == before.end_mark.line
+        and key.end_mark.index == own.start_mark.index
+    }
 
 
 class Report:
@@ -77,7 +84,7 @@ class Report:
     def __init__(self, file: str, elsewhere: Callable[[], Mapping[str, str]], in_force: bool = False) -> None:
         self.file = file
         self.in_force = in_force
-        self.elsewhere = elsewhere          # key -> the section that has it, to tell misplaced from misspelt
+        self.elsewhere = elsewhere  # key -> the section that has it, to tell misplaced from misspelt
         self.problems: list[Problem] = []
 
     def say(self, mark: Mark, text: str, remedy: str = "", severity: str = ERROR) -> None:
@@ -95,6 +102,7 @@ class Report:
 @dataclass(frozen=True)
 class Scalar:
     """One word of a kind."""
+
     kind: type[Field]
 
     def read(self, node: Node, report: Report, path: str) -> Optional[Field]:
@@ -102,8 +110,11 @@ class Scalar:
             report.say(mark_of(node), f"{path} is {kind_of(node)}, not {self.kind.kind}", f"write {self.kind.hint()}")
             return None
         if is_plain(node, BOOL) and not self.kind.is_boolean:
-            report.say(mark_of(node), f"{path} is {kind_of(node)}, which YAML takes for yes or no",
-                       "put the word in quotes, if it is one")
+            report.say(
+                mark_of(node),
+                f"{path} is {kind_of(node)}, which YAML takes for yes or no",
+                "put the word in quotes, if it is one",
+            )
             return None
         try:
             return self.kind.parse(node.value)
@@ -115,6 +126,7 @@ class Scalar:
 @dataclass(frozen=True)
 class Integer:
     """A whole number within bounds."""
+
     low: int = 0
     high: int = 2**31 - 1
 
@@ -137,6 +149,7 @@ class Integer:
 @dataclass(frozen=True)
 class ListOf:
     """A list of one shape. Its value is a tuple of Found; what did not fit is left out."""
+
     item: "Shape"
     least: int = 0
 
@@ -161,6 +174,7 @@ class ListOf:
 @dataclass(frozen=True)
 class ListOrWord(ListOf):
     """A list that is not empty, or one word that stands for all. The word's value is the empty tuple."""
+
     word: str = ""
 
     def read(self, node: Node, report: Report, path: str) -> Optional[tuple[Found, ...]]:
@@ -172,6 +186,7 @@ class ListOrWord(ListOf):
 @dataclass(frozen=True)
 class Key:
     """One key of a section. `what`: what it is, for a reader; `without`: what holds where it is left out."""
+
     shape: "Shape"
     required: bool = False
     what: str = ""
@@ -179,13 +194,22 @@ class Key:
 
 
 #: Usual words for a key, in any section that has that key.
-_ALIKE = {"timeout": "within", "interval": "every", "host": "server", "server": "host", "address": "host",
-          "command": "run", "script": "run", "from": "sender"}
+_ALIKE = {
+    "timeout": "within",
+    "interval": "every",
+    "host": "server",
+    "server": "host",
+    "address": "host",
+    "command": "run",
+    "script": "run",
+    "from": "sender",
+}
 
 
 @dataclass(frozen=True)
 class Section:
     """A mapping whose keys are known. `meant`: words that other products have for them."""
+
     keys: Mapping[str, Key]
     meant: Mapping[str, str] = field(default_factory=dict)
 
@@ -226,6 +250,7 @@ class Section:
 @dataclass(frozen=True)
 class Named:
     """A mapping whose keys are names that the operator gives."""
+
     item: "Shape"
     least: int = 0
     names: type[Field] = Name
@@ -253,6 +278,7 @@ class Named:
 @dataclass(frozen=True)
 class Typed:
     """A section whose keys depend on its key `type`."""
+
     kinds: Mapping[str, Section]
 
     def read(self, node: Node, report: Report, path: str) -> Optional[Record]:
@@ -275,13 +301,17 @@ class Typed:
 
     def refuse(self, kind: Node, report: Report, path: str) -> None:
         near = nearest(kind.value, self.kinds) if isinstance(kind, ScalarNode) else ""
-        report.say(mark_of(kind), f"{path}: unknown type {kind_of(kind)}",
-                   (f"did you mean '{near}'? " if near else "") + f"known are {', '.join(self.kinds)}")
+        report.say(
+            mark_of(kind),
+            f"{path}: unknown type {kind_of(kind)}",
+            (f"did you mean '{near}'? " if near else "") + f"known are {', '.join(self.kinds)}",
+        )
 
 
 @dataclass(frozen=True)
 class Switch:
     """A section, or a bare word, which YAML takes for yes or no: `off`, whose value is OFF, or `on`, the presets."""
+
     section: Section
 
     def read(self, node: Node, report: Report, path: str) -> Union[Record, str, None]:
@@ -290,8 +320,11 @@ class Switch:
                 return OFF
             if node.value.lower() in ("on", "yes", "true"):
                 return Record(mark_of(node))
-            report.say(mark_of(node), f"{path} is {kind_of(node)}, neither off nor a mapping",
-                       f"write off, or {{{', '.join(f'{key}: …' for key in self.section.keys)}}}")
+            report.say(
+                mark_of(node),
+                f"{path} is {kind_of(node)}, neither off nor a mapping",
+                f"write off, or {{{', '.join(f'{key}: …' for key in self.section.keys)}}}",
+            )
             return None
         return self.section.read(node, report, path)
 
@@ -328,8 +361,9 @@ def mapping(node: Node, report: Report, path: str, of: str) -> Optional[list[tup
         if not isinstance(key, ScalarNode) or is_plain(key, BOOL, NULL):
             report.say(mark, f"{path} has a key that is {kind_of(key)}", "put the key in quotes, if it is a word")
         elif key.value in first:
-            report.say(mark, f"{path} has {quoted(key.value)} twice, first on line {first[key.value].line}",
-                       "keep one of them")
+            report.say(
+                mark, f"{path} has {quoted(key.value)} twice, first on line {first[key.value].line}", "keep one of them"
+            )
         else:
             first[key.value] = mark
             pairs.append((key.value, mark, value))
@@ -347,5 +381,6 @@ def allowed(keys: Mapping[str, Key]) -> str:
 def nearest(word: str, known: Union[Sequence[str], Mapping[str, Any]]) -> str:
     """The known word that `word` was most likely meant to be, or an empty string."""
     import difflib
+
     close = difflib.get_close_matches(word[:60].lower().replace("-", "_"), [k.replace("-", "_") for k in known], 1, 0.6)
     return next((k for k in known if close and k.replace("-", "_") == close[0]), "")

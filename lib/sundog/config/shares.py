@@ -1,4 +1,5 @@
 """Shares inside one another. NFS refuses a folder above or below any active share of its file system (libshare.c)."""
+
 from typing import Callable, Iterable, Iterator, NamedTuple
 
 from sundog.config.fields import TablePath
@@ -36,8 +37,12 @@ def check_nesting(top: Record, boundaries: set[str], needs: Callable[[str, Recor
         where = "" if outer.group == inner.group else " on a node that runs both groups"
         what = f"{inner} is inside {outer}: if both are on one file system, "
         if outer.protocol == inner.protocol:
-            report.say(inner.mark, f"{what}NFS refuses the one that starts second{where}",
-                       f"share only {outer.path}, or make {inner.path} a file system of its own", WARNING)
+            report.say(
+                inner.mark,
+                f"{what}NFS refuses the one that starts second{where}",
+                f"share only {outer.path}, or make {inner.path} a file system of its own",
+                WARNING,
+            )
             continue
         nfs, smb = sorted(pair, key=lambda one: one.protocol)
         if nfs.group != smb.group:
@@ -46,8 +51,12 @@ def check_nesting(top: Record, boundaries: set[str], needs: Callable[[str, Recor
             remedy = f"add {nfs.resource} to the needs of {smb.resource}"
         else:
             continue
-        report.say(smb.mark, f"{what}the SMB share is unshared for a moment when the NFS share starts after it{where}",
-                   remedy, WARNING)
+        report.say(
+            smb.mark,
+            f"{what}the SMB share is unshared for a moment when the NFS share starts after it{where}",
+            remedy,
+            WARNING,
+        )
 
 
 def nested(shares: list[SharedPath]) -> Iterator[tuple[SharedPath, SharedPath]]:

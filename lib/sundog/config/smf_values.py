@@ -1,4 +1,5 @@
 """A resource's parameters as they are written into its SMF instance, and the limit on their length."""
+
 from typing import Any, Optional
 
 from sundog.config.fields import FileName
@@ -26,7 +27,12 @@ def too_long(key: str, value: Any) -> Optional[tuple[str, str]]:
     size = len(text.encode(errors="replace")) + text.count('"') + text.count("\\")
     if size <= MAX_VALUE_BYTES:
         return None
-    how = "split the list over several resources" if isinstance(value, tuple) \
+    how = (
+        "split the list over several resources"
+        if isinstance(value, tuple)
         else "shorten it; a long command belongs in a script"
-    return (f"{key} is too long for SMF: {size} bytes as written, and svccfg accepts {MAX_VALUE_BYTES}",
-            f"{how} (each of {EXPANDED_BY_SHELL} counts 3 bytes, a double quote or backslash 2)")
+    )
+    return (
+        f"{key} is too long for SMF: {size} bytes as written, and svccfg accepts {MAX_VALUE_BYTES}",
+        f"{how} (each of {EXPANDED_BY_SHELL} counts 3 bytes, a double quote or backslash 2)",
+    )

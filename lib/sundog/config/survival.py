@@ -2,6 +2,7 @@
 
 The rules behind it: docs/reference/quorum.md and docs/safety.md.
 """
+
 from typing import Any, NamedTuple
 
 from sundog.config.model import Cluster, DiskHolder, PingArbiter, ZooKeeperHolder
@@ -20,12 +21,12 @@ OF_A_FENCE = "a fence device that says off means it, and a disk that shows no ke
 OF_A_DISK = "a read of a shared partition sees what was written last: no cache without a battery"
 OF_PING = "of two nodes that do not hear each other no more than one reaches the targets"
 
-Said = tuple[str, tuple[str, ...], tuple[str, ...]]     # votes, protects, leaves
+Said = tuple[str, tuple[str, ...], tuple[str, ...]]  # votes, protects, leaves
 
 
 class Voter(NamedTuple):
     name: str
-    kind: str                           # node, disk, witness, zookeeper, ping
+    kind: str  # node, disk, witness, zookeeper, ping
 
     def __str__(self) -> str:
         return {"node": self.name, "ping": "ping arbiter"}.get(self.kind, f"{self.kind} {self.name}")
@@ -33,6 +34,7 @@ class Voter(NamedTuple):
 
 class Survival(NamedTuple):
     """`votes`: who votes, as a sentence; the others are what is survived, what is not, and what is assumed."""
+
     voters: tuple[Voter, ...]
     votes: str
     protects: tuple[str, ...]
@@ -49,24 +51,34 @@ class Survival(NamedTuple):
 
     def lines(self) -> tuple[str, ...]:
         owners = "possible as said, otherwise excluded" if OF_PING in self.assumes else "excluded"
-        return (f"votes: {self.votes}", f"protects from: {'; '.join(self.protects)}",
-                f"does not protect from: {'; '.join(self.leaves)}",
-                f"two owners: {owners} while what docs/safety.md assumes is true (--explain lists it)")
+        return (
+            f"votes: {self.votes}",
+            f"protects from: {'; '.join(self.protects)}",
+            f"does not protect from: {'; '.join(self.leaves)}",
+            f"two owners: {owners} while what docs/safety.md assumes is true (--explain lists it)",
+        )
 
     def assumptions(self) -> tuple[str, ...]:
         return tuple(f"assumed: {one}" for one in self.assumes)
 
     def plain(self) -> dict[str, Any]:
         """As data."""
-        return {"voters": [one._asdict() for one in self.voters], "majority": self.majority, "may_fail": self.may_fail,
-                "protects_from": list(self.protects), "does_not_protect_from": list(self.leaves),
-                "assumes": list(self.assumes)}
+        return {
+            "voters": [one._asdict() for one in self.voters],
+            "majority": self.majority,
+            "may_fail": self.may_fail,
+            "protects_from": list(self.protects),
+            "does_not_protect_from": list(self.leaves),
+            "assumes": list(self.assumes),
+        }
 
 
 def voters(cluster: Cluster) -> tuple[Voter, ...]:
-    return (*(Voter(node.name, "node") for node in cluster.nodes.values() if node.votes),
-            *(Voter(holder.name, holder.kind) for holder in cluster.holders.values()),
-            *((Voter(arbiter.NAME, "ping"),) if cluster.arbiter is not None else ()))
+    return (
+        *(Voter(node.name, "node") for node in cluster.nodes.values() if node.votes),
+        *(Voter(holder.name, holder.kind) for holder in cluster.holders.values()),
+        *((Voter(arbiter.NAME, "ping"),) if cluster.arbiter is not None else ()),
+    )
 
 
 def survival(cluster: Cluster) -> Survival:
@@ -86,8 +98,10 @@ def fragile(cluster: Cluster) -> list[str]:
     found = voters(cluster)
     if len(cluster.nodes) < 2 or len(found) > 2 or any(one.kind == "zookeeper" for one in found):
         return []
-    return [f"{len(found)} vote{'s' * (len(found) > 1)}: if {listed(list(map(str, found)), 'or')} fails, the cluster "
-            f"has no quorum and {STOPS}; add a vote with 'sundog quorum add', or another node"]
+    return [
+        f"{len(found)} vote{'s' * (len(found) > 1)}: if {listed(list(map(str, found)), 'or')} fails, the cluster "
+        f"has no quorum and {STOPS}; add a vote with 'sundog quorum add', or another node"
+    ]
 
 
 def _of_majorities(cluster: Cluster, found: tuple[Voter, ...]) -> Said:
@@ -119,8 +133,10 @@ def _alone_with_disks(found: tuple[Voter, ...]) -> tuple[str, ...]:
     nodes = sum(one.kind == "node" for one in found)
     if nodes < 3 or 1 + len(disks) <= len(found) // 2:
         return ()
-    return (f"a network that fails for the leading node alone: with {listed(disks)} it is a majority, and takes the "
-            "other nodes' groups away from them; fewer disks avoid that",)
+    return (
+        f"a network that fails for the leading node alone: with {listed(disks)} it is a majority, and takes the "
+        "other nodes' groups away from them; fewer disks avoid that",
+    )
 
 
 def _of_an_ensemble(servers: int) -> Said:
@@ -143,11 +159,16 @@ def _of_ping(found: tuple[Voter, ...], ping: PingArbiter) -> Said:
     return (
         f"{', '.join(nodes)} and the ping arbiter, for which {ping.threshold} of {targets} must answer; "
         f"{len(found) // 2 + 1} of {len(found)} are a majority",
-        ("the death of either node, or its isolation (it resets itself), while the other reaches the targets",
-         "silent targets, while the nodes hear each other"),
-        ("both nodes reaching the targets but not each other: both carry on, and a group may have two owners",
-         f"the loss of a node while the other does not reach the targets: {STOPS}",
-         "the loss of what one node has decided alone, when it dies before the other has heard of it"))
+        (
+            "the death of either node, or its isolation (it resets itself), while the other reaches the targets",
+            "silent targets, while the nodes hear each other",
+        ),
+        (
+            "both nodes reaching the targets but not each other: both carry on, and a group may have two owners",
+            f"the loss of a node while the other does not reach the targets: {STOPS}",
+            "the loss of what one node has decided alone, when it dies before the other has heard of it",
+        ),
+    )
 
 
 def _any(count: int) -> str:

@@ -3,6 +3,7 @@
 difflib needs quadratic time for the repetitive lines of a large configuration. So a large text is first cut at lines
 that occur exactly once in both versions, such as the names of groups, and difflib compares only the pieces between.
 """
+
 from bisect import bisect_left
 from collections import Counter
 from difflib import Match, SequenceMatcher
@@ -15,7 +16,7 @@ _SMALL_PIECES = 250_000
 Pair = tuple[int, int]
 
 
-class LineMatcher(SequenceMatcher):     # type: ignore[type-arg]
+class LineMatcher(SequenceMatcher):  # type: ignore[type-arg]
     """A SequenceMatcher for two lists of lines."""
 
     def __init__(self, old: Sequence[str], new: Sequence[str]) -> None:
@@ -60,7 +61,7 @@ def _equal_lines(old: Sequence[str], new: Sequence[str]) -> Iterator[Pair]:
     """Yield the indexes of the lines that stay, in order."""
     left = right = 0
     for end in (*_anchors(old, new), (len(old), len(new))):
-        yield from ((left + one, right + other) for one, other in _in_piece(old[left:end[0]], new[right:end[1]]))
+        yield from ((left + one, right + other) for one, other in _in_piece(old[left : end[0]], new[right : end[1]]))
         if end[0] < len(old):
             yield end
         left = end[0] + 1
@@ -73,8 +74,8 @@ def _in_piece(old: Sequence[str], new: Sequence[str]) -> Iterator[Pair]:
     head = next((count for count in range(shorter) if old[count] != new[count]), shorter)
     tail = next((count for count in range(shorter - head) if old[-1 - count] != new[-1 - count]), shorter - head)
     yield from ((index, index) for index in range(head))
-    inner_old = old[head:len(old) - tail]
-    inner_new = new[head:len(new) - tail]
+    inner_old = old[head : len(old) - tail]
+    inner_new = new[head : len(new) - tail]
     if 0 < len(inner_old) * len(inner_new) <= _SMALL_PIECES:
         for block in SequenceMatcher(None, inner_old, inner_new).get_matching_blocks():
             yield from ((head + block.a + index, head + block.b + index) for index in range(block.size))
@@ -87,14 +88,14 @@ def _anchors(old: Sequence[str], new: Sequence[str]) -> list[Pair]:
     in_new = Counter(new)
     places = {line: index for index, line in enumerate(new) if in_old[line] == 1 == in_new[line]}
     pairs = [(index, places[line]) for index, line in enumerate(old) if line in places]
-    ends: list[int] = []                # for each length of a run, the smallest index in `new` at which one ends
-    lasts: list[int] = []               # and the pair with which it ends
+    ends: list[int] = []  # for each length of a run, the smallest index in `new` at which one ends
+    lasts: list[int] = []  # and the pair with which it ends
     previous: list[Optional[int]] = []
     for number, (_, place) in enumerate(pairs):
         length = bisect_left(ends, place)
         previous.append(lasts[length - 1] if length else None)
-        ends[length:length + 1] = [place]
-        lasts[length:length + 1] = [number]
+        ends[length : length + 1] = [place]
+        lasts[length : length + 1] = [number]
     run = []
     at = lasts[-1] if lasts else None
     while at is not None:

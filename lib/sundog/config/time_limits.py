@@ -2,6 +2,7 @@
 
 Every wait for a start or a stop adds these times to its own default, so that it does not end before the resource's.
 """
+
 from typing import Callable, Iterable
 
 from sundog.config.model import Cluster, Group, Resource
@@ -49,6 +50,7 @@ def _longest_chain(group: Group, seconds: Callable[[Resource], float]) -> float:
     if not any(map(seconds, group.resources)):
         return 0.0
     from graphlib import TopologicalSorter
+
     by_name = {one.name: one for one in group.resources}
     total: dict[str, float] = {}
     for name in TopologicalSorter({one.name: one.needs for one in group.resources}).static_order():

@@ -2,6 +2,7 @@
 
 What a configuration has no use for is refused here: aliases, tags, several documents, deep nesting.
 """
+
 import re
 from typing import Any, Optional
 
@@ -42,6 +43,7 @@ class Composer(yaml.SafeLoader):
 
 def compose(text: str, name: str, begin: str = BEGIN) -> Node:
     """The root node of `text`. Raises ConfigError, with `name` as the file's name; `begin` is for who left it empty."""
+
     def fail(mark: Mark, what: str, remedy: str = "") -> ConfigError:
         return ConfigError((Problem(ERROR, name, mark, what, remedy),))
 
@@ -50,8 +52,9 @@ def compose(text: str, name: str, begin: str = BEGIN) -> Node:
     try:
         root = Composer(text).get_single_node()
     except yaml.reader.ReaderError as error:
-        raise fail(place(text, error.position), f"character {ascii(text[error.position])[1:-1]} cannot be in YAML",
-                   "remove it") from error
+        raise fail(
+            place(text, error.position), f"character {ascii(text[error.position])[1:-1]} cannot be in YAML", "remove it"
+        ) from error
     except yaml.MarkedYAMLError as error:
         found = None if isinstance(error, Refusal) else pasted(text)
         mark, what, remedy = found or (mark_of(error), *explained(error))
@@ -76,10 +79,17 @@ def mark_of(error: yaml.MarkedYAMLError) -> Mark:
 
 #: What gets into a text from a web page, a word processor or git, and is no YAML.
 PASTED = (
-    (re.compile(r"^(?:<{7}|={7}|>{7})(?= |$)", re.MULTILINE), "git has left both sides of a conflict here",
-     "keep one of them, and remove the lines of <, = and >"),
-    (re.compile("^[^#\n]*?([\u00a0\u2000-\u200d\u202f\u2060\u3000])", re.MULTILINE),
-     "a character that looks like a space, or like nothing, and is none", "type the line anew: it was copied"))
+    (
+        re.compile(r"^(?:<{7}|={7}|>{7})(?= |$)", re.MULTILINE),
+        "git has left both sides of a conflict here",
+        "keep one of them, and remove the lines of <, = and >",
+    ),
+    (
+        re.compile("^[^#\n]*?([\u00a0\u2000-\u200d\u202f\u2060\u3000])", re.MULTILINE),
+        "a character that looks like a space, or like nothing, and is none",
+        "type the line anew: it was copied",
+    ),
+)
 
 
 def pasted(text: str) -> Optional[tuple[Mark, str, str]]:
@@ -94,13 +104,16 @@ def pasted(text: str) -> Optional[tuple[Mark, str, str]]:
 #: PyYAML's own words -> ours, with what to do.
 PLAINLY: dict[str, tuple[str, str]] = {
     "'\\t' that cannot start any token": ("a tab where YAML wants spaces", "indent with spaces only"),
-    "expected <block end>": ("the indentation does not fit what is above",
-                             "indent the keys of one section alike"),
-    "expected '<document start>'": ("the indentation does not fit what is above",
-                                    "begin every key of the top at the first column"),
+    "expected <block end>": ("the indentation does not fit what is above", "indent the keys of one section alike"),
+    "expected '<document start>'": (
+        "the indentation does not fit what is above",
+        "begin every key of the top at the first column",
+    ),
     "could not find expected ':'": ("a key without ':'", "write 'key: value', with a space after the colon"),
-    "mapping values are not allowed": ("a second ':' in one line, or a key indented too far",
-                                       "put a value that has ': ' in it in quotes"),
+    "mapping values are not allowed": (
+        "a second ':' in one line, or a key indented too far",
+        "put a value that has ': ' in it in quotes",
+    ),
     "expected ',' or '}'": ("'{' is not closed, or a comma is missing", "write {key: value, key: value}"),
     "expected ',' or ']'": ("'[' is not closed, or a comma is missing", "write [value, value]"),
     "unexpected end of stream": ("a quote is not closed", "close it"),
@@ -117,5 +130,6 @@ def explained(error: yaml.MarkedYAMLError) -> tuple[str, str]:
     for theirs, ours in PLAINLY.items():
         if theirs in said:
             return ours
-    return f"this is not YAML: {said}" + (f" {error.context}" if error.context else ""), \
-        "see docs/reference/configuration.md"
+    return f"this is not YAML: {said}" + (
+        f" {error.context}" if error.context else ""
+    ), "see docs/reference/configuration.md"

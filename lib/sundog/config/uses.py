@@ -1,4 +1,5 @@
 """What a word of a resource lies on: by itself, by the file of a zone that it names, or as a command line."""
+
 import posixpath
 import re
 import shlex
@@ -12,9 +13,10 @@ Beneath = tuple[tuple[str, str], ...]
 
 class Use(NamedTuple):
     """`shown` lies on the first of `beneath` (as Field.beneath) that a resource holds."""
+
     shown: str
     beneath: Beneath
-    sure: bool = True                   # else it is only named, and perhaps made or looked for
+    sure: bool = True  # else it is only named, and perhaps made or looked for
 
 
 def uses(word: Field, texts: Mapping[str, str]) -> Iterator[Use]:

@@ -1,10 +1,11 @@
 """The file of a witness: witness.yaml -> Settings, with every mistake at its place.
 
-    listen: 10.9.0.9:3122
-    directory: /var/sundog/witness
-    clusters:
-      shop: {key_file: /etc/sundog/keys/shop}
+listen: 10.9.0.9:3122
+directory: /var/sundog/witness
+clusters:
+  shop: {key_file: /etc/sundog/keys/shop}
 """
+
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Mapping, Optional
@@ -19,21 +20,23 @@ from sundog.config.tree import compose
 DIRECTORY = "/var/sundog/witness"
 MOST_CLUSTERS = 256
 BEGIN = "begin with 'listen: ADDRESS:PORT'; see docs/reference/witness.md"
-SHAPE = Section({
-    "listen": Key(Scalar(Server), required=True),
-    "directory": Key(Scalar(AbsPath)),
-    "clusters": Key(Named(Section({"key_file": Key(Scalar(AbsPath), required=True)}), least=1), required=True),
-})
+SHAPE = Section(
+    {
+        "listen": Key(Scalar(Server), required=True),
+        "directory": Key(Scalar(AbsPath)),
+        "clusters": Key(Named(Section({"key_file": Key(Scalar(AbsPath), required=True)}), least=1), required=True),
+    }
+)
 
 
 @dataclass(frozen=True)
 class Settings:
     address: str
-    port: int                           # TCP
+    port: int  # TCP
     directory: str
-    key_files: Mapping[str, str]        # by cluster
-    places: Mapping[str, Mark] = field(default_factory=dict, compare=False)     # of these in the file
-    listen_at: Mark = field(default=Mark(1, 1), compare=False)                  # place of address and port in it
+    key_files: Mapping[str, str]  # by cluster
+    places: Mapping[str, Mark] = field(default_factory=dict, compare=False)  # of these in the file
+    listen_at: Mark = field(default=Mark(1, 1), compare=False)  # place of address and port in it
 
 
 def examine(text: str, name: str) -> tuple[Optional[Settings], tuple[Problem, ...]]:
@@ -52,10 +55,14 @@ def examine(text: str, name: str) -> tuple[Optional[Settings], tuple[Problem, ..
 
 def settings(top: Record) -> Settings:
     listen = top.value("listen")
-    return Settings(listen.address, listen.port, str(top.value("directory", DIRECTORY)),
-                    {name: str(spec.value("key_file")) for name, spec in top.record("clusters").records()},
-                    {name: spec["key_file"].mark for name, spec in top.record("clusters").records()},
-                    top["listen"].mark)
+    return Settings(
+        listen.address,
+        listen.port,
+        str(top.value("directory", DIRECTORY)),
+        {name: str(spec.value("key_file")) for name, spec in top.record("clusters").records()},
+        {name: spec["key_file"].mark for name, spec in top.record("clusters").records()},
+        top["listen"].mark,
+    )
 
 
 def load(path: str) -> Settings:

@@ -1,4 +1,5 @@
 """Can the groups run where they are meant to? Checks over what the reader found; each says all it finds."""
+
 import ipaddress
 from typing import Callable, Iterator, NamedTuple, Sequence
 
@@ -19,6 +20,7 @@ Fetch = Callable[[str], str]
 
 class Place(NamedTuple):
     """One word of one resource."""
+
     group: str
     resource: str
     word: Field
@@ -67,8 +69,11 @@ def check_nodes(group: str, spec: Record, nodes: Record, report: Report) -> None
     for name, mark, _ in spec.value("nodes", ()):
         if nodes.names and name not in nodes.names:
             near = nearest(name, nodes.names)
-            report.say(mark, f"group {group} names node {quoted(name)}, which there is not",
-                       (f"did you mean '{near}'? " if near else "") + f"nodes are {', '.join(nodes.names)}")
+            report.say(
+                mark,
+                f"group {group} names node {quoted(name)}, which there is not",
+                (f"did you mean '{near}'? " if near else "") + f"nodes are {', '.join(nodes.names)}",
+            )
         elif name in seen:
             report.say(mark, f"group {group} names node {name} twice", "name it once, in order of preference")
         seen.add(name)
@@ -90,8 +95,11 @@ def check_lengths(group: str, resources: Record, report: Report) -> None:
 def check_oneshots(group: str, resources: Record, report: Report) -> None:
     for resource, params in resources.records():
         if params.value("oneshot") == "true" and params.value("pidfile"):
-            report.say(params["pidfile"].mark, f"{group}.{resource} is a one-shot, which leaves no process for a "
-                       "pidfile to name", "leave out oneshot if it starts a server, and pidfile if it does not")
+            report.say(
+                params["pidfile"].mark,
+                f"{group}.{resource} is a one-shot, which leaves no process for a pidfile to name",
+                "leave out oneshot if it starts a server, and pidfile if it does not",
+            )
 
 
 def check_needs(group: str, resources: Record, report: Report) -> None:
@@ -105,8 +113,11 @@ def check_needs(group: str, resources: Record, report: Report) -> None:
                 report.say(found.mark, f"resource {group}.{resource} needs itself", "remove it")
             elif name not in resources.names:
                 near = nearest(name, resources.names)
-                report.say(found.mark, f"resource {group}.{resource} needs {quoted(name)}, which group {group} has not",
-                           (f"did you mean '{near}'? " if near else "") + f"it has {', '.join(resources.names)}")
+                report.say(
+                    found.mark,
+                    f"resource {group}.{resource} needs {quoted(name)}, which group {group} has not",
+                    (f"did you mean '{near}'? " if near else "") + f"it has {', '.join(resources.names)}",
+                )
             elif any(name == other.value for other in known):
                 report.say(found.mark, f"resource {group}.{resource} needs {name} twice", "name it once")
             else:
@@ -129,7 +140,7 @@ def check_cycles(group: str, needs: dict[str, list[Found]], report: Report) -> N
                     done[leaving] = True
                     path.pop()
             elif found.value in path:
-                cycle = path[path.index(found.value):] + [found.value]
+                cycle = path[path.index(found.value) :] + [found.value]
                 report.say(found.mark, f"group {group}: {' needs '.join(cycle)}", "remove one of these needs")
             elif found.value not in done:
                 path.append(found.value)
@@ -156,8 +167,11 @@ def check_exclusive(top: Record, report: Report) -> None:
         key = (place.word.exclusive, place.word.identity)
         if key in owners:
             who, where = owners[key]
-            report.say(place.mark, f"{key[0]} {quoted(place.word)} of {here} is {who}'s already, line {where.line}",
-                       "never two owners: give it to one of them")
+            report.say(
+                place.mark,
+                f"{key[0]} {quoted(place.word)} of {here} is {who}'s already, line {where.line}",
+                "never two owners: give it to one of them",
+            )
         else:
             owners[key] = (here, place.mark)
 
@@ -165,14 +179,21 @@ def check_exclusive(top: Record, report: Report) -> None:
 def check_partitions(top: Record, report: Report) -> None:
     """A partition that holds votes or heartbeats holds no file system."""
     sections = {"quorum.holders": top.record("quorum").record("holders"), "links": top.record("links")}
-    taken = {place: f"{section}.{name}" for section, named in sections.items() for name, spec in named.records()
-             for place in devices.places(spec, top.record("nodes").names)}
+    taken = {
+        place: f"{section}.{name}"
+        for section, named in sections.items()
+        for name, spec in named.records()
+        for place in devices.places(spec, top.record("nodes").names)
+    }
     for place in words(top):
         for node, _, _ in top.record("groups").record(place.group).value("nodes", ()):
             user = taken.get((node, getattr(place.word, "raw", "")))
             if user:
-                report.say(place.mark, f"{place.word} of {place.group}.{place.resource} is the partition of {user}",
-                           "give each a partition of its own")
+                report.say(
+                    place.mark,
+                    f"{place.word} of {place.group}.{place.resource} is the partition of {user}",
+                    "give each a partition of its own",
+                )
 
 
 def check_beneath(top: Record, texts: dict[str, str], report: Report) -> None:
@@ -193,16 +214,22 @@ def check_beneath(top: Record, texts: dict[str, str], report: Report) -> None:
         if base.group != place.group:
             report.say(place.mark, f"{what}, which may stop or move without it", "put both into one group", WARNING)
         elif base.resource not in below(place.resource, resources):
-            report.say(place.mark, f"{what} and does not need it: they start and stop in any order",
-                       f"add {base.resource} to its needs", WARNING)
+            report.say(
+                place.mark,
+                f"{what} and does not need it: they start and stop in any order",
+                f"add {base.resource} to its needs",
+                WARNING,
+            )
 
 
 def mount_points(top: Record) -> set[str]:
     """Where the resources mount file systems, as far as the configuration shows: ZFS does that under their names."""
     held = list(words(top))
     placed = {one[:2] for one in held if one.word.exclusive == "mountpoint"}
-    return {*(str(one.word) for one in held if one.word.exclusive == "mountpoint"),
-            *(f"/{one.word}" for one in held if one.word.exclusive in ("pool", "dataset") and one[:2] not in placed)}
+    return {
+        *(str(one.word) for one in held if one.word.exclusive == "mountpoint"),
+        *(f"/{one.word}" for one in held if one.word.exclusive in ("pool", "dataset") and one[:2] not in placed),
+    }
 
 
 def check_floating(top: Record, topology: Topology, texts: dict[str, str], report: Report) -> None:
@@ -216,19 +243,30 @@ def check_floating(top: Record, topology: Topology, texts: dict[str, str], repor
         carried = place[:2] not in uncarried
         if net is None:
             if topology.whole and carried:
-                report.say(place.mark, f"address {place.word} of {place.group}.{place.resource} is outside every "
-                           f"network of the cluster ({topology.described()})",
-                           "correct it, or name its network under networks")
+                report.say(
+                    place.mark,
+                    f"address {place.word} of {place.group}.{place.resource} is outside every "
+                    f"network of the cluster ({topology.described()})",
+                    "correct it, or name its network under networks",
+                )
             continue
         if place.word.prefix != net.net.prefixlen and place.word.prefix != net.net.max_prefixlen:
-            report.say(place.mark, f"address {place.word} of {place.group}.{place.resource} has another prefix than "
-                       f"network {net.name} {net.net}", f"write {place.word.address}/{net.net.prefixlen}", WARNING)
+            report.say(
+                place.mark,
+                f"address {place.word} of {place.group}.{place.resource} has another prefix than "
+                f"network {net.name} {net.net}",
+                f"write {place.word.address}/{net.net.prefixlen}",
+                WARNING,
+            )
         nodes = top.record("groups").record(place.group).value("nodes", ())
         for node in dict.fromkeys(found.value for found in nodes):
             if carried and node in top.record("nodes") and (node, net.name) not in topology.seats:
-                report.say(place.mark, f"node {node} has no address in network {net.name}, so it cannot carry "
-                           f"{place.word} of {place.group}.{place.resource}",
-                           f"give {node} an address in {net.net}, or take it out of groups.{place.group}.nodes")
+                report.say(
+                    place.mark,
+                    f"node {node} has no address in network {net.name}, so it cannot carry "
+                    f"{place.word} of {place.group}.{place.resource}",
+                    f"give {node} an address in {net.net}, or take it out of groups.{place.group}.nodes",
+                )
 
 
 def zone_files(places: list[Place], texts: dict[str, str]) -> dict[str, tuple[ZoneDescription, str]]:
@@ -245,8 +283,9 @@ def check_zone_addresses(group: str, resources: Record, texts: dict[str, str], r
     against = {zone: file.against_address(text) for zone, (file, text) in files.items()}
     instead = "remove it: the zone sets its address itself, and a monitor of type tcp watches that"
     # A service, a share or a command of the host itself may be what answers.
-    served = any(isinstance(one.word, (Fmri, Command)) or one.word.before_address
-                 for places in held.values() for one in places)
+    served = any(
+        isinstance(one.word, (Fmri, Command)) or one.word.before_address for places in held.values() for one in places
+    )
     for name, places in held.items():
         if not any(isinstance(one.word, Cidr) for one in places):
             continue
@@ -254,19 +293,29 @@ def check_zone_addresses(group: str, resources: Record, texts: dict[str, str], r
         zone = str(meant.word) if meant is not None else ""
         needs = below(name, resources)
         if meant is not None and zone not in zones:
-            report.say(meant.mark, f"{group}.{name} is for zone {quoted(zone)}, which group {group} has not",
-                       f"it has {', '.join(zones)}" if zones else "add a resource of type zone")
+            report.say(
+                meant.mark,
+                f"{group}.{name} is for zone {quoted(zone)}, which group {group} has not",
+                f"it has {', '.join(zones)}" if zones else "add a resource of type zone",
+            )
         elif meant is not None and zones[zone] not in needs and needs <= set(held):
-            report.say(meant.mark, f"{group}.{name} is for zone {zone} and does not need it: a zone that does "
-                       "not run takes no address", f"write needs: [{zones[zone]}]")
+            report.say(
+                meant.mark,
+                f"{group}.{name} is for zone {zone} and does not need it: a zone that does not run takes no address",
+                f"write needs: [{zones[zone]}]",
+            )
         elif meant is not None and against.get(zone):
             report.refuse(meant.mark, f"{group}.{name} cannot start: {against[zone]}", instead)
         elif meant is not None and zone in files:
             check_allowed(places, *files[zone], report)
         elif meant is None and zones and not served:
             one = next(iter(zones))
-            report.say(resources.record(name).mark, f"{group}.{name} answers ping, and no request reaches zone {one} "
-                       "by it", instead if against.get(one) else f"write zone: {one}, needs: [{zones[one]}]", WARNING)
+            report.say(
+                resources.record(name).mark,
+                f"{group}.{name} answers ping, and no request reaches zone {one} by it",
+                instead if against.get(one) else f"write zone: {one}, needs: [{zones[one]}]",
+                WARNING,
+            )
 
 
 def check_allowed(places: list[Place], file: ZoneDescription, text: str, report: Report) -> None:
@@ -274,8 +323,12 @@ def check_allowed(places: list[Place], file: ZoneDescription, text: str, report:
     only = file.only_addresses(text)
     for one in places:
         if isinstance(one.word, Cidr) and only and not is_among(one.word.address, only):
-            report.refuse(one.mark, f"{one.group}.{one.resource} cannot start: {one.word.address} is no "
-                          f"allowed-address of {file}, which has {', '.join(only)}", "write the same address in both")
+            report.refuse(
+                one.mark,
+                f"{one.group}.{one.resource} cannot start: {one.word.address} is no "
+                f"allowed-address of {file}, which has {', '.join(only)}",
+                "write the same address in both",
+            )
 
 
 def is_among(address: str, allowed: Sequence[str]) -> bool:
@@ -295,8 +348,13 @@ def check_order(group: str, resources: Record, report: Report) -> None:
     for name, places in held.items():
         late = [one for one in first if one not in below(name, resources)]
         if late and any(isinstance(one.word, Cidr) for one in places):
-            report.say(resources.record(name).mark, f"{group}.{name} may be up before {' and '.join(late)}, and "
-                       "clients would be told that there is nothing", f"write needs: [{', '.join(late)}]", WARNING)
+            report.say(
+                resources.record(name).mark,
+                f"{group}.{name} may be up before {' and '.join(late)}, and "
+                "clients would be told that there is nothing",
+                f"write needs: [{', '.join(late)}]",
+                WARNING,
+            )
 
 
 def below(name: str, resources: Record) -> set[str]:
@@ -323,9 +381,13 @@ def check_pools(top: Record, report: Report) -> None:
             continue
         which = "nodes" if len(bare) == len(set(nodes)) else ", ".join(bare)
         lacking = "a fence device" if sure else "a fence that is required (recovery.fencing: tried)"
-        report.say(place.mark, f"{thing} {place.word} of {place.group}.{place.resource} is on {which} without "
-                   f"{lacking}: a host paused with its clock could write after another took the {thing}",
-                   "do not suspend or pause these hosts while they are in the cluster", RISK)
+        report.say(
+            place.mark,
+            f"{thing} {place.word} of {place.group}.{place.resource} is on {which} without "
+            f"{lacking}: a host paused with its clock could write after another took the {thing}",
+            "do not suspend or pause these hosts while they are in the cluster",
+            RISK,
+        )
 
 
 def read_files(top: Record, fetch: Fetch, report: Report) -> dict[str, str]:

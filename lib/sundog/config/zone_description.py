@@ -1,4 +1,5 @@
 """The kind of word that names the file which a zone is made from, and what the checks ask of such a file."""
+
 from typing import Sequence
 
 from sundog.config.fields import FileName

@@ -1,4 +1,5 @@
 """The web API: clusters, their operations and their events. The coordinator that is asked decides on rights."""
+
 import asyncio
 import time
 from contextlib import AsyncExitStack, suppress
@@ -31,9 +32,13 @@ _JOURNALLED = ("request", "group", "groups", "node", "name", "monitor", "user", 
 
 
 def routes() -> list[Route]:
-    return [Route("/api/v1/openapi.json", openapi), Route("/api/v1/clusters", clusters),
-            Route("/api/v1/clusters/{cluster}/{op}", operate, methods=["POST"]), Route("/api/v1/events", events),
-            Route("/api/v1/relay/{cluster}", relay, methods=["POST"])]
+    return [
+        Route("/api/v1/openapi.json", openapi),
+        Route("/api/v1/clusters", clusters),
+        Route("/api/v1/clusters/{cluster}/{op}", operate, methods=["POST"]),
+        Route("/api/v1/events", events),
+        Route("/api/v1/relay/{cluster}", relay, methods=["POST"]),
+    ]
 
 
 async def openapi(request: Request) -> Response:
@@ -89,8 +94,14 @@ async def ask(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answe
     finally:
         if acts:
             words = "".join(f" {key}={clean(str(asked[key]), 100)}" for key in _JOURNALLED if asked.get(key))
-            console.tell("CONSOLE-ACTION", "notice", f"{cluster}: {name}{words}: {outcome}", user, origin,
-                         {"op": name, "refused": is_refused})
+            console.tell(
+                "CONSOLE-ACTION",
+                "notice",
+                f"{cluster}: {name}{words}: {outcome}",
+                user,
+                origin,
+                {"op": name, "refused": is_refused},
+            )
 
 
 def _checked(asked: Mapping[str, Any]) -> str:
@@ -115,8 +126,9 @@ async def events(request: Request) -> Response:
     session = request.state.session
     if len(console.streams.get(session.user, ())) >= MOST_STREAMS_OF_A_USER:
         raise Refusal(429, f"{session.user} has {MOST_STREAMS_OF_A_USER} pages open", "close some")
-    return StreamingResponse(_events(console, session), media_type="text/event-stream",
-                             headers={"X-Accel-Buffering": "no"})
+    return StreamingResponse(
+        _events(console, session), media_type="text/event-stream", headers={"X-Accel-Buffering": "no"}
+    )
 
 
 async def _events(console: Console, session: Session) -> AsyncIterator[bytes]:

@@ -1,4 +1,5 @@
 """The console's application, and the HTTPS server that runs it."""
+
 import asyncio
 import socket
 import ssl
@@ -25,8 +26,11 @@ REQUEST_WITHIN_S = 30.0
 
 
 def application(console: Console) -> Starlette:
-    app = Starlette(routes=[*login.routes(), *api.routes(), *metrics.routes(), *builder.routes(), *pages.routes()],
-                    middleware=[Middleware(Guard)], exception_handlers={HTTPException: _refused, Exception: _defect})
+    app = Starlette(
+        routes=[*login.routes(), *api.routes(), *metrics.routes(), *builder.routes(), *pages.routes()],
+        middleware=[Middleware(Guard)],
+        exception_handlers={HTTPException: _refused, Exception: _defect},
+    )
     app.router.redirect_slashes = False
     app.state.console = console
     return app
@@ -71,9 +75,20 @@ class _Connection(H11Protocol):
 
 class Server(uvicorn.Server):
     def __init__(self, console: Console, certificate: ssl.SSLContext) -> None:
-        super().__init__(uvicorn.Config(
-            application(console), http=_Connection, ws="none", lifespan="off", log_config=None, access_log=False,
-            proxy_headers=False, server_header=False, limit_concurrency=MOST_CONNECTIONS, timeout_graceful_shutdown=2))
+        super().__init__(
+            uvicorn.Config(
+                application(console),
+                http=_Connection,
+                ws="none",
+                lifespan="off",
+                log_config=None,
+                access_log=False,
+                proxy_headers=False,
+                server_header=False,
+                limit_concurrency=MOST_CONNECTIONS,
+                timeout_graceful_shutdown=2,
+            )
+        )
         self.config.load()
         # The key was read as root, and its file may be closed to this process now.
         self.config.ssl = certificate
@@ -81,8 +96,10 @@ class Server(uvicorn.Server):
 
     async def live(self, listener: socket.socket) -> None:
         """Until `should_exit`, which SIGTERM sets. A feed that fails ends the console, and SMF restarts it."""
-        tasks = [asyncio.ensure_future(work) for work in (
-            self.serve([listener]), *(feed.follow() for feed in self._console.feeds.values()))]
+        tasks = [
+            asyncio.ensure_future(work)
+            for work in (self.serve([listener]), *(feed.follow() for feed in self._console.feeds.values()))
+        ]
         try:
             await next(iter(asyncio.as_completed(tasks)))
         finally:

@@ -1,4 +1,5 @@
 """The dashboard for Grafana, as `sundog-console --dashboard` prints it. Pure."""
+
 from typing import Any
 
 Panel = dict[str, Any]
@@ -48,8 +49,11 @@ _PLOTS = {
     "Failovers within a day": (f"topk(10, {_of('group_failovers', 'group', _DAY)})", "group", "none"),
     "Time away within a day": (f"topk(10, {_of('group_away_seconds', 'group cause', _DAY)})", "group cause", "s"),
     "Slowest monitors": (f"topk(10, {_of('monitor_duration_seconds', _MONITOR)})", _MONITOR, "s"),
-    "Monitors nearest to their limit": (f"topk(10, {_of('monitor_duration_seconds', _MONITOR)} / "
-                                        f"{_of('monitor_limit_seconds', _MONITOR)})", _MONITOR, "percentunit"),
+    "Monitors nearest to their limit": (
+        f"topk(10, {_of('monitor_duration_seconds', _MONITOR)} / {_of('monitor_limit_seconds', _MONITOR)})",
+        _MONITOR,
+        "percentunit",
+    ),
 }
 
 
@@ -57,14 +61,30 @@ def dashboard() -> dict[str, Any]:
     counts_height = _COUNT_HEIGHT * len(_COUNTS) // _COUNTS_IN_A_ROW
     panels = [*_count_panels(), _problem_table(counts_height), *_plot_panels(counts_height + _PLOT_HEIGHT)]
     return {
-        "uid": "sundog", "title": "Sundog", "tags": ["sundog"], "schemaVersion": 36, "refresh": "30s",
+        "uid": "sundog",
+        "title": "Sundog",
+        "tags": ["sundog"],
+        "schemaVersion": 36,
+        "refresh": "30s",
         "time": {"from": "now-6h", "to": "now"},
-        "templating": {"list": [
-            {"name": "source", "label": "Source", "type": "datasource", "query": "prometheus"},
-            {"name": "cluster", "label": "Cluster", "type": "query", "datasource": _SOURCE, "refresh": 2, "multi": True,
-             "includeAll": True, "current": {"text": "All", "value": "$__all"},
-             "query": "label_values(sundog_cluster_reachable, cluster)"}]},
-        "panels": [{"id": number, "datasource": _SOURCE, **panel} for number, panel in enumerate(panels, 1)]}
+        "templating": {
+            "list": [
+                {"name": "source", "label": "Source", "type": "datasource", "query": "prometheus"},
+                {
+                    "name": "cluster",
+                    "label": "Cluster",
+                    "type": "query",
+                    "datasource": _SOURCE,
+                    "refresh": 2,
+                    "multi": True,
+                    "includeAll": True,
+                    "current": {"text": "All", "value": "$__all"},
+                    "query": "label_values(sundog_cluster_reachable, cluster)",
+                },
+            ]
+        },
+        "panels": [{"id": number, "datasource": _SOURCE, **panel} for number, panel in enumerate(panels, 1)],
+    }
 
 
 def _count_panels() -> list[Panel]:
@@ -75,11 +95,15 @@ def _count_panels() -> list[Panel]:
     panels = []
     for index, (title, query) in enumerate(_COUNTS.items()):
         row, column = divmod(index, _COUNTS_IN_A_ROW)
-        panels.append({
-            "type": "stat", "title": title,
-            "gridPos": {"x": width * column, "y": _COUNT_HEIGHT * row, "w": width, "h": _COUNT_HEIGHT},
-            "targets": [{"refId": "A", "expr": query, "instant": True}],
-            "fieldConfig": {"defaults": {"thresholds": alarming, "mappings": [unknown]}, "overrides": []}})
+        panels.append(
+            {
+                "type": "stat",
+                "title": title,
+                "gridPos": {"x": width * column, "y": _COUNT_HEIGHT * row, "w": width, "h": _COUNT_HEIGHT},
+                "targets": [{"refId": "A", "expr": query, "instant": True}],
+                "fieldConfig": {"defaults": {"thresholds": alarming, "mappings": [unknown]}, "overrides": []},
+            }
+        )
     return panels
 
 
@@ -87,11 +111,18 @@ def _problem_table(top: int) -> Panel:
     query = _of("problem_age_seconds", "severity code subject node planned")
     columns = {"excludeByName": {"Time": True}, "renameByName": {"Value": "age"}}
     return {
-        "type": "table", "title": "Problems", "gridPos": {"x": 0, "y": top, "w": _GRID_WIDTH, "h": _PLOT_HEIGHT},
+        "type": "table",
+        "title": "Problems",
+        "gridPos": {"x": 0, "y": top, "w": _GRID_WIDTH, "h": _PLOT_HEIGHT},
         "targets": [{"refId": "A", "expr": query, "instant": True, "format": "table"}],
         "transformations": [{"id": "organize", "options": columns}],
-        "fieldConfig": {"defaults": {}, "overrides": [
-            {"matcher": {"id": "byName", "options": "age"}, "properties": [{"id": "unit", "value": "s"}]}]}}
+        "fieldConfig": {
+            "defaults": {},
+            "overrides": [
+                {"matcher": {"id": "byName", "options": "age"}, "properties": [{"id": "unit", "value": "s"}]}
+            ],
+        },
+    }
 
 
 def _plot_panels(top: int) -> list[Panel]:
@@ -100,10 +131,16 @@ def _plot_panels(top: int) -> list[Panel]:
     for index, (title, (query, legend, unit)) in enumerate(_PLOTS.items()):
         row, column = divmod(index, 2)
         legend_format = " ".join("{{" + label + "}}" for label in ("cluster", *legend.split()))
-        panels.append({
-            "type": "timeseries", "title": title,
-            "gridPos": {"x": width * column, "y": top + _PLOT_HEIGHT * row, "w": width, "h": _PLOT_HEIGHT},
-            "targets": [{"refId": "A", "expr": query, "legendFormat": legend_format}],
-            "fieldConfig": {"defaults": {"unit": unit, "custom": {"lineInterpolation": "stepAfter", "axisSoftMin": 0}},
-                            "overrides": []}})
+        panels.append(
+            {
+                "type": "timeseries",
+                "title": title,
+                "gridPos": {"x": width * column, "y": top + _PLOT_HEIGHT * row, "w": width, "h": _PLOT_HEIGHT},
+                "targets": [{"refId": "A", "expr": query, "legendFormat": legend_format}],
+                "fieldConfig": {
+                    "defaults": {"unit": unit, "custom": {"lineInterpolation": "stepAfter", "axisSoftMin": 0}},
+                    "overrides": [],
+                },
+            }
+        )
     return panels

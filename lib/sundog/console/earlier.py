@@ -2,6 +2,7 @@
 
 The texts of released versions never change. No health is derived here: such a cluster's health is unknown.
 """
+
 from typing import Any
 
 from sundog.core.cause.legacy import causes_of

@@ -1,4 +1,5 @@
 """Ways to a coordinator: its control socket on this host, or the console of its host. Both speak JSON lines."""
+
 import asyncio
 import json
 import os
@@ -117,14 +118,18 @@ class Remote(Endpoint):
         self._trust = trust
 
     async def connect(self) -> Streams:
-        return await asyncio.open_connection(self._url.hostname, self._url.port or PORT, ssl=self._trust,
-                                             limit=LONGEST_LINE)
+        return await asyncio.open_connection(
+            self._url.hostname, self._url.port or PORT, ssl=self._trust, limit=LONGEST_LINE
+        )
 
     async def send(self, line: bytes, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         # With HTTP/1.0 the body comes without chunks, as the lines of the control socket do.
-        writer.write(f"POST /api/v1/relay/{self._cluster} HTTP/1.0\r\nHost: {self._url.netloc}\r\n"
-                     f"Authorization: Bearer {self._token}\r\nContent-Type: application/json\r\n"
-                     f"Content-Length: {len(line)}\r\n\r\n".encode() + line)
+        writer.write(
+            f"POST /api/v1/relay/{self._cluster} HTTP/1.0\r\nHost: {self._url.netloc}\r\n"
+            f"Authorization: Bearer {self._token}\r\nContent-Type: application/json\r\n"
+            f"Content-Length: {len(line)}\r\n\r\n".encode()
+            + line
+        )
         try:
             head = await within(reader.readuntil(b"\r\n\r\n"), 10 * CONNECT_S)
             if head.split()[1:2] != [b"200"]:

@@ -1,4 +1,5 @@
 """One cluster as the console knows it: one watch serves all browsers, and moves to another host when its own fails."""
+
 import asyncio
 import json
 import time
@@ -29,9 +30,9 @@ class Feed:
         self.name = name
         self.endpoints = endpoints
         self._changed = changed
-        self.status: Optional[Answer] = None            # the last one, also when the cluster is unreachable
+        self.status: Optional[Answer] = None  # the last one, also when the cluster is unreachable
         self.error: Optional[str] = "the console has just started, and has no answer yet"
-        self.serial = 0                                 # grows with each change
+        self.serial = 0  # grows with each change
         self._current = endpoints[0]
         self._whole: Optional[bytes] = None
         self._rights: dict[str, Rights] = {}
@@ -137,6 +138,7 @@ class Feed:
 
     async def _best(self) -> tuple[Endpoint, bool]:
         """The first host that answers and has a leader (True), else any that answers. Raises Unreachable."""
+
         async def probe(endpoint: Endpoint, after_s: float) -> tuple[Endpoint, bool]:
             await asyncio.sleep(after_s)
             return endpoint, bool(status_of(await endpoint.ask({"op": "status"}, PROBE_WITHIN_S))["leader"])

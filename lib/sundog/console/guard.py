@@ -1,4 +1,5 @@
 """What every request passes: who it is, its CSRF token and its size. Every answer gets the security headers."""
+
 from typing import Optional
 
 from starlette.datastructures import MutableHeaders
@@ -14,9 +15,12 @@ LARGEST_BODY = 8 << 20
 LARGEST_BEFORE_LOGIN = 8 << 10
 HEADERS = {
     "Content-Security-Policy": "default-src 'self'; img-src 'self' data:; object-src 'none'; base-uri 'none'; "
-                               "form-action 'self'; frame-ancestors 'none'",
-    "X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer",
-    "Cross-Origin-Opener-Policy": "same-origin", "Cross-Origin-Resource-Policy": "same-origin"}
+    "form-action 'self'; frame-ancestors 'none'",
+    "X-Content-Type-Options": "nosniff",
+    "Referrer-Policy": "no-referrer",
+    "Cross-Origin-Opener-Policy": "same-origin",
+    "Cross-Origin-Resource-Policy": "same-origin",
+}
 _PUBLIC = (("POST", "/api/v1/session"), ("GET", "/api/v1/openapi.json"))
 _RELAY = "/api/v1/relay/"
 #: Routes whose requests carry configurations, by the beginning and by the end of their path.
@@ -54,23 +58,34 @@ def _admit(request: Request) -> None:
     guarded = path.startswith(("/api/", "/metrics")) and (request.method, path) not in _PUBLIC
     cookie = request.state.cookie = cookie_name(request.headers.get("host", ""))
     token = request.state.token = _token(request) if guarded else None
-    session = request.state.session = console.sessions.find(request.cookies.get(cookie, "")) if token is None \
-        else Session(token.user) if token.access == USER else None
+    session = request.state.session = (
+        console.sessions.find(request.cookies.get(cookie, ""))
+        if token is None
+        else Session(token.user)
+        if token.access == USER
+        else None
+    )
     if not reads and request.headers.get("sec-fetch-site", "none") not in ("same-origin", "none"):
         raise Refusal(403, "the request comes from a page of another site")
     if token is not None:
-        if token.access not in ((CONSOLE,) if path.startswith(_RELAY) else (METRICS, USER) if path == "/metrics"
-                                else (USER,)):
+        if token.access not in (
+            (CONSOLE,) if path.startswith(_RELAY) else (METRICS, USER) if path == "/metrics" else (USER,)
+        ):
             raise Refusal(403, f"token {token.name} has access '{token.access}', which does not cover this")
     elif guarded:
         if session is None:
             raise console.login_needed(
-                "the session has ended" if cookie in request.cookies else "you are not logged in")
+                "the session has ended" if cookie in request.cookies else "you are not logged in"
+            )
         if path.startswith(_RELAY):
             raise Refusal(403, "this takes a token with access 'console'")
         if not reads and not same(request.headers.get("x-csrf-token", ""), session.csrf):
-            raise Refusal(403, "the header X-CSRF-Token is missing, or of another session",
-                          "GET /api/v1/session tells it", code="csrf-token")
+            raise Refusal(
+                403,
+                "the header X-CSRF-Token is missing, or of another session",
+                "GET /api/v1/session tells it",
+                code="csrf-token",
+            )
         # What a page fetches by itself shows no user at work.
         if path != "/api/v1/events" and "x-background" not in request.headers:
             console.sessions.touch(session)

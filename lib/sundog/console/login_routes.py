@@ -1,4 +1,5 @@
 """Logging in and out."""
+
 import asyncio
 import math
 import secrets
@@ -15,22 +16,32 @@ from sundog.control.rights import Rights
 from sundog.errors import SundogError
 from sundog.solaris.rbac import is_user_name
 
-LONGEST_PASSWORD = 511                  # bytes: PAM_MAX_RESP_SIZE
+LONGEST_PASSWORD = 511  # bytes: PAM_MAX_RESP_SIZE
 _SEED = "__Host-sundog-login"
 _SEED_S = 600
 
 
 def routes() -> list[Route]:
-    return [Route("/api/v1/session", show), Route("/api/v1/session", log_in, methods=["POST"]),
-            Route("/api/v1/session", log_out, methods=["DELETE"]),
-            Route("/login/oidc", to_provider), Route(oidc.CALLBACK, from_provider)]
+    return [
+        Route("/api/v1/session", show),
+        Route("/api/v1/session", log_in, methods=["POST"]),
+        Route("/api/v1/session", log_out, methods=["DELETE"]),
+        Route("/login/oidc", to_provider),
+        Route(oidc.CALLBACK, from_provider),
+    ]
 
 
 async def show(request: Request) -> Response:
     session = request.state.session
     rights = await console_of(request).rights(session.user)
-    return answered({"ok": True, "user": session.user, "csrf": session.csrf,
-                     "rights": {name: (one or Rights()).plain() for name, one in rights.items()}})
+    return answered(
+        {
+            "ok": True,
+            "user": session.user,
+            "csrf": session.csrf,
+            "rights": {name: (one or Rights()).plain() for name, one in rights.items()},
+        }
+    )
 
 
 async def log_in(request: Request) -> Response:
@@ -49,8 +60,12 @@ async def log_in(request: Request) -> Response:
     user = user.strip() if is_user_name(user.strip()) else "(no name)"
     _attempt(request, user)
     sound = password.encode(errors="ignore")
-    possible = is_user_name(user) and 0 < len(sound) <= LONGEST_PASSWORD and sound.decode() == password \
+    possible = (
+        is_user_name(user)
+        and 0 < len(sound) <= LONGEST_PASSWORD
+        and sound.decode() == password
         and "\0" not in password
+    )
     try:
         objection = await console.passwords(user, password, address) if possible else "impossible name or password"
     except SundogError as error:

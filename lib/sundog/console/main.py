@@ -1,4 +1,5 @@
 """sundog-console. Begun by root, it reads its secrets and takes its port, then goes on as the console's account."""
+
 import argparse
 import asyncio
 import contextlib
@@ -38,13 +39,18 @@ def say(text: str) -> None:
 
 def parser() -> argparse.ArgumentParser:
     made = argparse.ArgumentParser(
-        prog="sundog-console", description="The web console and API of Sundog. SMF runs it: svcadm enable "
+        prog="sundog-console",
+        description="The web console and API of Sundog. SMF runs it: svcadm enable "
         "sundog/console, then open https://localhost:3123/.",
-        epilog="Example: sundog-console --check. Exit status: 0 done; 1 failed; 2 wrong usage; 96 wrong configuration.")
+        epilog="Example: sundog-console --check. Exit status: 0 done; 1 failed; 2 wrong usage; 96 wrong configuration.",
+    )
     made.add_argument("--config", default=settings.FILE, metavar="FILE", help="its settings (default: %(default)s)")
     made.add_argument("--background", action="store_true", help="return as soon as it listens, and go on")
-    made.add_argument("--check", action="store_true",
-                      help="check the settings, the files that they name and the dates of certificates, and end")
+    made.add_argument(
+        "--check",
+        action="store_true",
+        help="check the settings, the files that they name and the dates of certificates, and end",
+    )
     made.add_argument("--json", action="store_true", help="with --check: print JSON")
     made.add_argument("--openapi", action="store_true", help="print the description of the API, and end")
     made.add_argument("--dashboard", action="store_true", help="print the dashboard for Grafana, and end")
@@ -88,6 +94,7 @@ def check_self_signed() -> list[Problem]:
 def describe(grafana: bool) -> int:
     from sundog.console.dashboard import dashboard
     from sundog.console.openapi import description
+
     sys.stdout.write(json.dumps(dashboard() if grafana else description(), indent=1) + "\n")
     return OK
 
@@ -100,12 +107,18 @@ def print_alert_rules() -> int:
 def listen(address: str, port: int) -> socket.socket:
     """Raises ConfigProblem."""
     try:
-        listener = socket.create_server((address, port), family=socket.AF_INET6 if ":" in address else socket.AF_INET,
-                                        dualstack_ipv6=address == "::" and socket.has_dualstack_ipv6())
+        listener = socket.create_server(
+            (address, port),
+            family=socket.AF_INET6 if ":" in address else socket.AF_INET,
+            dualstack_ipv6=address == "::" and socket.has_dualstack_ipv6(),
+        )
     except OSError as error:
-        raise ConfigProblem(f"{address} port {port} cannot be listened on: {os.strerror(error.errno or 0)}",
-                            "end the program that has the port, or change 'listen'" if error.errno == errno.EADDRINUSE
-                            else "name an address of this host in 'listen'") from None
+        raise ConfigProblem(
+            f"{address} port {port} cannot be listened on: {os.strerror(error.errno or 0)}",
+            "end the program that has the port, or change 'listen'"
+            if error.errno == errno.EADDRINUSE
+            else "name an address of this host in 'listen'",
+        ) from None
     # Connections inherit it; asyncio sets it only on sockets that it has made itself.
     listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     return listener
@@ -118,8 +131,10 @@ def account() -> pwd.struct_passwd:
     try:
         return pwd.getpwnam(CONSOLE_USER)
     except KeyError:
-        raise ConfigProblem(f"there is no user {CONSOLE_USER}, as whom the console runs",
-                            f"useradd -d / -s /usr/bin/false {CONSOLE_USER}") from None
+        raise ConfigProblem(
+            f"there is no user {CONSOLE_USER}, as whom the console runs",
+            f"useradd -d / -s /usr/bin/false {CONSOLE_USER}",
+        ) from None
 
 
 def give_up_root(user: pwd.struct_passwd) -> None:
@@ -139,11 +154,12 @@ def serve(path: str, background: bool) -> int:
     os.umask(0o022)
     make_run_folder(RUN)
     with contextlib.suppress(FileNotFoundError):
-        os.unlink(f"{RUN}/passwords.{given.port}")      # the socket of earlier releases
+        os.unlink(f"{RUN}/passwords.{given.port}")  # the socket of earlier releases
     checker = Checker(f"{RUN}/console.{given.port}/passwords", user.pw_uid, listener)
     # Imported here, so that the process that stays root has no web server in it.
     from sundog.console.app import Server
     from sundog.console.state import Console
+
     raise_limit()
     certificate = given.certificate or tls.self_signed(tls.FOLDER, tls.listening_addresses(given.address))
     if given.certificate is None:

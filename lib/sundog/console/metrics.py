@@ -1,4 +1,5 @@
 """/metrics for Prometheus. What a cluster does not tell at this scrape is left out, never repeated from before."""
+
 import asyncio
 import math
 from collections import Counter
@@ -46,8 +47,10 @@ METRICS = {
     "votes": ("", "How many votes there are"),
     "votes_needed": ("", "How many votes are a majority"),
     "vote_answering": ("holder kind", "1 if the vote holder answers the leader"),
-    "monitor_state": ("group monitor node state",
-                      "1 for the present state, else 0: good, bad, unknown, waiting or off"),
+    "monitor_state": (
+        "group monitor node state",
+        "1 for the present state, else 0: good, bad, unknown, waiting or off",
+    ),
     "monitor_age_seconds": ("group monitor node", "The age of the monitor's last result"),
     "monitor_good": ("group monitor node", "1 if the monitor's verdict is good, 0 if it is bad"),
     "monitor_duration_seconds": ("group monitor node", "How long the monitor's last answer took"),
@@ -61,7 +64,7 @@ HEALTH_STATES = ("ok", "degraded", "critical", "stopped", UNKNOWN)
 SEVERITIES = ("critical", "warning", UNKNOWN)
 MONITOR_STATES = ("good", "bad", UNKNOWN, "waiting", "off")
 
-Samples = Iterator[tuple[Any, ...]]     # name, value, labels
+Samples = Iterator[tuple[Any, ...]]  # name, value, labels
 
 
 def routes() -> list[Route]:
@@ -71,8 +74,11 @@ def routes() -> list[Route]:
 async def metrics(request: Request) -> Response:
     console = console_of(request)
     session = request.state.session
-    names = list(console.feeds) if session is None else [
-        name for name, rights in (await console.rights(session.user)).items() if rights and rights.read]
+    names = (
+        list(console.feeds)
+        if session is None
+        else [name for name, rights in (await console.rights(session.user)).items() if rights and rights.read]
+    )
     if not names:
         raise Refusal(403, "metrics take solaris.sundog.read", "or a token with access 'metrics'")
     told = await asyncio.gather(*(_parts(console.feeds[name]) for name in names))
@@ -82,6 +88,7 @@ async def metrics(request: Request) -> Response:
 
 async def _parts(feed: Feed) -> Optional[Answer]:
     """The cluster's present answers by operation; None if it gives no status."""
+
     async def part(op: str) -> Any:
         try:
             return (await within(feed.ask({"op": op}, WITHIN_S), WITHIN_S)).get(op)
@@ -103,8 +110,10 @@ class Scrape:
         self._clusters = clusters
 
     def collect(self) -> list[GaugeMetricFamily]:
-        families = {name: GaugeMetricFamily(f"sundog_{name}", text, labels=["cluster", *labels.split()])
-                    for name, (labels, text) in METRICS.items()}
+        families = {
+            name: GaugeMetricFamily(f"sundog_{name}", text, labels=["cluster", *labels.split()])
+            for name, (labels, text) in METRICS.items()
+        }
         for cluster, parts in self._clusters.items():
             for name, value, *labels in _cluster(parts):
                 if value is not None:
@@ -251,4 +260,9 @@ def _alerts(rows: list[Answer], status: Answer) -> Samples:
 
 #: Operation -> the samples of its answer.
 _PARTS: dict[str, Callable[[Any, Answer], Samples]] = {
-    "links": _links, "quorum": _quorum, "monitors": _monitors, "outages": _outages, "alerts": _alerts}
+    "links": _links,
+    "quorum": _quorum,
+    "monitors": _monitors,
+    "outages": _outages,
+    "alerts": _alerts,
+}

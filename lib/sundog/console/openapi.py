@@ -1,4 +1,5 @@
 """The OpenAPI description of the web API, written from the table of operations. Pure."""
+
 from typing import Any, Mapping
 
 from sundog.console.answer_types import ANSWER_TYPES, SHARED_TYPES, OrNull, Shared, to_schema
@@ -13,53 +14,94 @@ Plain = dict[str, Any]
 _TEXT = {"type": "string"}
 _FLAG = {"type": "boolean"}
 _KINDS: dict[str, Plain] = {
-    "text": _TEXT, "number": {"type": "integer"}, "real": {"type": "number"}, "flag": _FLAG,
-    "list": {"type": "array", "items": _TEXT}, "texts": {"type": "object", "additionalProperties": _TEXT}}
-_REFUSALS = {400: "A word is missing, unknown or of the wrong type", 401: "No session, or wrong credentials",
-             403: "The right or the CSRF token is missing", 404: "No such cluster", 409: "The cluster refuses",
-             429: "Too many attempts or streams", 502: "The cluster does not answer",
-             "default": "Another refusal, as of a request that is too large"}
+    "text": _TEXT,
+    "number": {"type": "integer"},
+    "real": {"type": "number"},
+    "flag": _FLAG,
+    "list": {"type": "array", "items": _TEXT},
+    "texts": {"type": "object", "additionalProperties": _TEXT},
+}
+_REFUSALS = {
+    400: "A word is missing, unknown or of the wrong type",
+    401: "No session, or wrong credentials",
+    403: "The right or the CSRF token is missing",
+    404: "No such cluster",
+    409: "The cluster refuses",
+    429: "Too many attempts or streams",
+    502: "The cluster does not answer",
+    "default": "Another refusal, as of a request that is too large",
+}
 _CLUSTER = [{"name": "cluster", "in": "path", "required": True, "schema": _TEXT}]
 _WRITES: Any = [{"session": [], "csrf": []}, {"token": []}]
 
 
 def offered() -> dict[str, Operation]:
     """The operations of the API. The session says who asks, and /events is what follows."""
-    return {name: one._replace(words={key: word for key, word in one.words.items() if key not in ("by", "follow")})
-            for name, one in OPERATIONS.items() if one.who == COMMAND and one.right != ROOT and not one.follows}
+    return {
+        name: one._replace(words={key: word for key, word in one.words.items() if key not in ("by", "follow")})
+        for name, one in OPERATIONS.items()
+        if one.who == COMMAND and one.right != ROOT and not one.follows
+    }
 
 
 def description() -> Plain:
     rights = _object(read=_FLAG, manage=_FLAG, configure=_FLAG, groups=_KINDS["list"])
     refusal = _object(ok={"const": False}, error=_TEXT, remedy=_TEXT)
     refusal["properties"].update(code=_TEXT, fields={"type": "object"})
-    health = {"type": "string", "description": "ok, degraded, critical or stopped; unknown if the cluster does not "
-                                               "answer, or its coordinator is too old to say"}
+    health = {
+        "type": "string",
+        "description": "ok, degraded, critical or stopped; unknown if the cluster does not "
+        "answer, or its coordinator is too old to say",
+    }
     status = {**to_schema(OrNull(Shared("Status"))), "description": "As `sundog status --json`; the last one known"}
     return {
         "openapi": "3.1.0",
-        "info": {"title": "Sundog console", "version": VERSION,
-                 "license": {"name": "MPL-2.0", "identifier": "MPL-2.0"}},
-        "servers": [{"url": "https://{host}:{port}", "description": "A console",
-                     "variables": {"host": {"default": "localhost"}, "port": {"default": str(PORT)}}}],
+        "info": {
+            "title": "Sundog console",
+            "version": VERSION,
+            "license": {"name": "MPL-2.0", "identifier": "MPL-2.0"},
+        },
+        "servers": [
+            {
+                "url": "https://{host}:{port}",
+                "description": "A console",
+                "variables": {"host": {"default": "localhost"}, "port": {"default": str(PORT)}},
+            }
+        ],
         "security": [{"session": []}, {"token": []}],
-        "paths": {**_own_paths(), **{f"/api/v1/clusters/{{cluster}}/{name}": {"post": _operation(name, one)}
-                                     for name, one in offered().items()}},
+        "paths": {
+            **_own_paths(),
+            **{
+                f"/api/v1/clusters/{{cluster}}/{name}": {"post": _operation(name, one)}
+                for name, one in offered().items()
+            },
+        },
         "components": {
-            "securitySchemes": {"session": {"type": "apiKey", "in": "cookie", "name": COOKIE,
-                                            "description": "With `-PORT` appended for a port other than 3123"},
-                                "csrf": {"type": "apiKey", "in": "header", "name": "X-CSRF-Token"},
-                                "token": {"type": "http", "scheme": "bearer"}},
-            "responses": {str(status): {"description": text, **_content(_named("Refusal"))}
-                          for status, text in _REFUSALS.items()},
+            "securitySchemes": {
+                "session": {
+                    "type": "apiKey",
+                    "in": "cookie",
+                    "name": COOKIE,
+                    "description": "With `-PORT` appended for a port other than 3123",
+                },
+                "csrf": {"type": "apiKey", "in": "header", "name": "X-CSRF-Token"},
+                "token": {"type": "http", "scheme": "bearer"},
+            },
+            "responses": {
+                str(status): {"description": text, **_content(_named("Refusal"))} for status, text in _REFUSALS.items()
+            },
             "schemas": {
                 "Answer": _object(ok={"const": True}),
                 "Refusal": refusal,
                 "Session": _object(user=_TEXT, csrf=_TEXT, rights={"type": "object", "additionalProperties": rights}),
-                "Cluster": _object(name=_TEXT, reachable=_FLAG, error={"type": ["string", "null"]}, health=health,
-                                   status=status),
+                "Cluster": _object(
+                    name=_TEXT, reachable=_FLAG, error={"type": ["string", "null"]}, health=health, status=status
+                ),
                 **{name: to_schema(shape) for name, shape in SHARED_TYPES.items()},
-                **{answer_name(name): _answer(name) for name in offered()}}}}
+                **{answer_name(name): _answer(name) for name in offered()},
+            },
+        },
+    }
 
 
 def answer_name(operation: str) -> str:
@@ -78,43 +120,103 @@ def _own_paths() -> Plain:
     return {
         "/api/v1/session": {
             "get": _method("get-session", "The user, the CSRF token, and rights by cluster", session, 401),
-            "post": _method("log-in", "A new session, in a cookie", session, 400, 401, 403, 429, security=[],
-                            requestBody=_body(_object(user=_TEXT, password=_TEXT))),
-            "delete": _method("log-out", "The session has ended", _content(_named("Answer")), 401, 403,
-                              security=_WRITES)},
-        "/api/v1/clusters": {"get": _method(
-            "list-clusters", "The clusters that the user may see",
-            _content(_object(clusters={"type": "array", "items": _named("Cluster")})), 401)},
-        "/api/v1/events": {"get": _method(
-            "follow-events", "Event `cluster` with a Cluster, at once and at each change; `alive` every 5 s; "
-            "`ended` when the session is",
-            _content(_TEXT, "text/event-stream"), 401, 429)},
-        "/api/v1/relay/{cluster}": {"post": _method(
-            "relay", "For other consoles: the control socket's lines, until the client closes",
-            _content(_TEXT, "application/x-ndjson"), 401, 403, 404, 502, security=[{"token": []}],
-            parameters=_CLUSTER, requestBody=_body(_object(op=_TEXT)))},
-        "/metrics": {"get": _method("get-metrics", "For Prometheus", _content(_TEXT, "text/plain"), 401, 403)}}
+            "post": _method(
+                "log-in",
+                "A new session, in a cookie",
+                session,
+                400,
+                401,
+                403,
+                429,
+                security=[],
+                requestBody=_body(_object(user=_TEXT, password=_TEXT)),
+            ),
+            "delete": _method(
+                "log-out", "The session has ended", _content(_named("Answer")), 401, 403, security=_WRITES
+            ),
+        },
+        "/api/v1/clusters": {
+            "get": _method(
+                "list-clusters",
+                "The clusters that the user may see",
+                _content(_object(clusters={"type": "array", "items": _named("Cluster")})),
+                401,
+            )
+        },
+        "/api/v1/events": {
+            "get": _method(
+                "follow-events",
+                "Event `cluster` with a Cluster, at once and at each change; `alive` every 5 s; "
+                "`ended` when the session is",
+                _content(_TEXT, "text/event-stream"),
+                401,
+                429,
+            )
+        },
+        "/api/v1/relay/{cluster}": {
+            "post": _method(
+                "relay",
+                "For other consoles: the control socket's lines, until the client closes",
+                _content(_TEXT, "application/x-ndjson"),
+                401,
+                403,
+                404,
+                502,
+                security=[{"token": []}],
+                parameters=_CLUSTER,
+                requestBody=_body(_object(op=_TEXT)),
+            )
+        },
+        "/metrics": {"get": _method("get-metrics", "For Prometheus", _content(_TEXT, "text/plain"), 401, 403)},
+    }
 
 
 def _operation(name: str, one: Operation) -> Plain:
     answer = '`"entries": [{…}]`' if name == "log" else one.answer
-    return _method(name, answer, _content(_named(answer_name(name))), 400, 401, 403, 404, 409, 502, security=_WRITES,
-                   tags=[one.right], parameters=_CLUSTER, requestBody=_body(_words(one.words)),
-                   description=f"Takes `{AUTHORISATIONS[one.right]}`" + ", or the group's own right" * one.by_group)
+    return _method(
+        name,
+        answer,
+        _content(_named(answer_name(name))),
+        400,
+        401,
+        403,
+        404,
+        409,
+        502,
+        security=_WRITES,
+        tags=[one.right],
+        parameters=_CLUSTER,
+        requestBody=_body(_words(one.words)),
+        description=f"Takes `{AUTHORISATIONS[one.right]}`" + ", or the group's own right" * one.by_group,
+    )
 
 
 def _words(words: Mapping[str, Word]) -> Plain:
-    return {"type": "object", "additionalProperties": False,
-            "required": [key for key, word in words.items() if word.default is NEEDED],
-            "properties": {key: {**_KINDS[word.kind], **({"enum": list(word.allowed)} if word.allowed else {}),
-                                 **({"default": word.default} if word.default and word.default is not NEEDED else {})}
-                           for key, word in words.items()}}
+    return {
+        "type": "object",
+        "additionalProperties": False,
+        "required": [key for key, word in words.items() if word.default is NEEDED],
+        "properties": {
+            key: {
+                **_KINDS[word.kind],
+                **({"enum": list(word.allowed)} if word.allowed else {}),
+                **({"default": word.default} if word.default and word.default is not NEEDED else {}),
+            }
+            for key, word in words.items()
+        },
+    }
 
 
 def _method(name: str, answer: str, content: Plain, *refusals: int, **more: Any) -> Plain:
-    return {"operationId": name, "summary": SUMMARIES.get(name, name), **more, "responses": {
-        "200": {"description": answer, **content},
-        **{str(status): {"$ref": f"#/components/responses/{status}"} for status in (*refusals, "default")}}}
+    return {
+        "operationId": name,
+        "summary": SUMMARIES.get(name, name),
+        **more,
+        "responses": {
+            "200": {"description": answer, **content},
+            **{str(status): {"$ref": f"#/components/responses/{status}"} for status in (*refusals, "default")},
+        },
+    }
 
 
 def _object(**properties: Any) -> Plain:

@@ -2,6 +2,7 @@
 
 All is read at the start, so the page fits the running server also after the package was upgraded.
 """
+
 import hashlib
 import json
 from pathlib import Path
@@ -21,10 +22,16 @@ _TYPES = {".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 def routes() -> list[Route]:
     files = {f"/{path.relative_to(HERE)}": path for path in sorted(HERE.glob("static/**/*")) if path.suffix in _TYPES}
     template = Environment(loader=FileSystemLoader(HERE / "templates"), autoescape=True).get_template("console.html")
-    return [_fixed("/", template.render(version=VERSION, languages=LANGUAGES, files=files).encode(), "text/html"),
-            *(_fixed(url, path.read_bytes(), _TYPES[path.suffix]) for url, path in files.items()),
-            *(_fixed(f"/language/{code}.json", json.dumps(catalogue(code), ensure_ascii=False).encode(),
-                     "application/json") for code in LANGUAGES)]
+    return [
+        _fixed("/", template.render(version=VERSION, languages=LANGUAGES, files=files).encode(), "text/html"),
+        *(_fixed(url, path.read_bytes(), _TYPES[path.suffix]) for url, path in files.items()),
+        *(
+            _fixed(
+                f"/language/{code}.json", json.dumps(catalogue(code), ensure_ascii=False).encode(), "application/json"
+            )
+            for code in LANGUAGES
+        ),
+    ]
 
 
 def _fixed(url: str, content: bytes, media_type: str) -> Route:

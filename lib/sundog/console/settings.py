@@ -1,4 +1,5 @@
 """console.yaml as Settings, with every mistake at its place. Secrets and certificates are read here, once, as root."""
+
 import os
 import re
 import ssl
@@ -80,23 +81,50 @@ class Login(Word):
 _PATH = Key(Scalar(AbsPath))
 _NEEDED_PATH = Key(Scalar(AbsPath), required=True)
 _ACCOUNTS = Key(Named(Scalar(Account), least=1, names=Field))
-SHAPE = Section({
-    "listen": Key(Scalar(Server)),
-    "proxies": Key(ListOf(Scalar(Address))),
-    "tls": Key(Section({"certificate_file": _NEEDED_PATH, "key_file": _NEEDED_PATH})),
-    "logins": Key(ListOf(Scalar(Login))),
-    "sessions": Key(Section({"idle": Key(Scalar(Lifetime)), "longest": Key(Scalar(Lifetime))})),
-    "oidc": Key(Section({
-        "issuer": Key(Scalar(Https), required=True), "console_url": Key(Scalar(Https), required=True),
-        "client_id": Key(Scalar(Field), required=True), "secret_file": _NEEDED_PATH, "ca_file": _PATH,
-        "claim": Key(Scalar(Field)), "users": _ACCOUNTS, "groups_claim": Key(Scalar(Field)), "groups": _ACCOUNTS,
-        "scopes": Key(ListOf(Scalar(Scope)))})),
-    "tokens": Key(Named(Section({
-        "file": _NEEDED_PATH, "access": Key(Scalar(Access), required=True), "user": Key(Scalar(Account))}))),
-    "clusters": Key(Named(Section({
-        "consoles": Key(ListOf(Scalar(Https), least=1), required=True), "token_file": _NEEDED_PATH,
-        "ca_file": _PATH}))),
-}, meant={"port": "listen", "address": "listen", "ssl": "tls"})
+SHAPE = Section(
+    {
+        "listen": Key(Scalar(Server)),
+        "proxies": Key(ListOf(Scalar(Address))),
+        "tls": Key(Section({"certificate_file": _NEEDED_PATH, "key_file": _NEEDED_PATH})),
+        "logins": Key(ListOf(Scalar(Login))),
+        "sessions": Key(Section({"idle": Key(Scalar(Lifetime)), "longest": Key(Scalar(Lifetime))})),
+        "oidc": Key(
+            Section(
+                {
+                    "issuer": Key(Scalar(Https), required=True),
+                    "console_url": Key(Scalar(Https), required=True),
+                    "client_id": Key(Scalar(Field), required=True),
+                    "secret_file": _NEEDED_PATH,
+                    "ca_file": _PATH,
+                    "claim": Key(Scalar(Field)),
+                    "users": _ACCOUNTS,
+                    "groups_claim": Key(Scalar(Field)),
+                    "groups": _ACCOUNTS,
+                    "scopes": Key(ListOf(Scalar(Scope))),
+                }
+            )
+        ),
+        "tokens": Key(
+            Named(
+                Section(
+                    {"file": _NEEDED_PATH, "access": Key(Scalar(Access), required=True), "user": Key(Scalar(Account))}
+                )
+            )
+        ),
+        "clusters": Key(
+            Named(
+                Section(
+                    {
+                        "consoles": Key(ListOf(Scalar(Https), least=1), required=True),
+                        "token_file": _NEEDED_PATH,
+                        "ca_file": _PATH,
+                    }
+                )
+            )
+        ),
+    },
+    meant={"port": "listen", "address": "listen", "ssl": "tls"},
+)
 
 
 class Token(NamedTuple):
@@ -108,6 +136,7 @@ class Token(NamedTuple):
 
 class Provider(NamedTuple):
     """Of OpenID Connect. `users` and `groups` map values of their claims to accounts on the clusters' hosts."""
+
     issuer: str
     console_url: str
     client_id: str
@@ -125,7 +154,7 @@ class Settings:
     clusters: Mapping[str, list[Endpoint]] = field(default_factory=dict)
     address: str = "127.0.0.1"
     port: int = PORT
-    certificate: Optional[ssl.SSLContext] = None        # None: the one made at the first start
+    certificate: Optional[ssl.SSLContext] = None  # None: the one made at the first start
     logins: tuple[str, ...] = (PASSWORD,)
     idle_s: float = 1800.0
     longest_s: float = 12 * 3600.0
@@ -183,8 +212,10 @@ def _own_cluster(path: str) -> list[str]:
 def _token(path: str) -> str:
     secret = password_of(path).strip()
     if not re.fullmatch("[!-~]{32,512}", secret):
-        raise ConfigProblem(f"{path}: a token has 32 to 512 ASCII characters and no blank",
-                            f"(umask 077; openssl rand -hex 32 > {path})")
+        raise ConfigProblem(
+            f"{path}: a token has 32 to 512 ASCII characters and no blank",
+            f"(umask 077; openssl rand -hex 32 > {path})",
+        )
     return secret
 
 
@@ -204,8 +235,11 @@ def _settings(top: Record, report: Report, clusters: dict[str, list[Endpoint]]) 
         trust = read(one, "ca_file", tls.trusting)
         clusters.setdefault(name, []).extend(Remote(url.value, name, secret, trust) for url in one.value("consoles"))
     if not clusters:
-        report.say(top.mark, "this host is in no cluster, and the file names none",
-                   "add 'clusters:' (docs/reference/console.md), or run 'sundog init' first")
+        report.say(
+            top.mark,
+            "this host is in no cluster, and the file names none",
+            "add 'clusters:' (docs/reference/console.md), or run 'sundog init' first",
+        )
     tokens: list[Token] = []
     for name, one in top.record("tokens").records():
         if ("user" in one) != (one.value("access") == USER):
@@ -218,23 +252,43 @@ def _settings(top: Record, report: Report, clusters: dict[str, list[Endpoint]]) 
     own = top.record("tls")
     sessions = top.record("sessions")
     # TLS stands in for the ID token's signature, so the provider's name is always checked (OpenID Connect Core 16.17).
-    provider = Provider(
-        oidc.value("issuer"), oidc.value("console_url").rstrip("/"), oidc.value("client_id"),
-        read(oidc, "secret_file", password_of), read(oidc, "ca_file", lambda path: tls.trusting(path, by_name=True)),
-        oidc.value("claim", "email"), _accounts(oidc.record("users")),
-        oidc.value("groups_claim", "groups"), _accounts(oidc.record("groups")),
-        tuple(str(one.value) for one in oidc.value("scopes", ()))) if oidc else None
+    provider = (
+        Provider(
+            oidc.value("issuer"),
+            oidc.value("console_url").rstrip("/"),
+            oidc.value("client_id"),
+            read(oidc, "secret_file", password_of),
+            read(oidc, "ca_file", lambda path: tls.trusting(path, by_name=True)),
+            oidc.value("claim", "email"),
+            _accounts(oidc.record("users")),
+            oidc.value("groups_claim", "groups"),
+            _accounts(oidc.record("groups")),
+            tuple(str(one.value) for one in oidc.value("scopes", ())),
+        )
+        if oidc
+        else None
+    )
     if provider and not provider.users and not provider.groups:
         report.say(oidc.mark, "oidc has neither 'users' nor 'groups', so nobody could log in", "add one of them")
-    logins = tuple(str(one.value) for one in top.value("logins")) if "logins" in top \
-        else (PASSWORD, OIDC) if oidc else (PASSWORD,)
+    logins = (
+        tuple(str(one.value) for one in top.value("logins"))
+        if "logins" in top
+        else (PASSWORD, OIDC)
+        if oidc
+        else (PASSWORD,)
+    )
     if OIDC in logins and not oidc:
         report.say(top["logins"].mark, "logins names oidc, and there is no such section", "add 'oidc:'")
     listen = top.value("listen", Server(f"{Settings.address}:{PORT}"))
     return Settings(
-        clusters, listen.address, listen.port,
-        read(own, "key_file", lambda key: tls.serving(own.value("certificate_file"), key)) if own else None, logins,
+        clusters,
+        listen.address,
+        listen.port,
+        read(own, "key_file", lambda key: tls.serving(own.value("certificate_file"), key)) if own else None,
+        logins,
         sessions.value("idle").seconds if "idle" in sessions else Settings.idle_s,
         sessions.value("longest").seconds if "longest" in sessions else Settings.longest_s,
-        provider if OIDC in logins else None, tuple(tokens),
-        tuple(str(one.value) for one in top.value("proxies", ())))
+        provider if OIDC in logins else None,
+        tuple(tokens),
+        tuple(str(one.value) for one in top.value("proxies", ())),
+    )

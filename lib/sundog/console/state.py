@@ -1,4 +1,5 @@
 """What all requests of one console share, and what every route needs of a request."""
+
 import asyncio
 import hmac
 import json
@@ -22,9 +23,20 @@ from sundog.text import clean
 #: (user, password, address) -> why they are refused, or "".
 Passwords = Callable[[str, str, str], Awaitable[str]]
 #: The `code` of an error that the console itself answers with this HTTP status.
-HTTP_CODES = {400: "bad-request", 401: "login-needed", 403: "denied", 404: "not-found", 405: "bad-request",
-              409: "invalid", 411: "bad-request", 413: "too-large", 415: "bad-request", 429: "rate-limited",
-              502: "unreachable", 503: "unavailable"}
+HTTP_CODES = {
+    400: "bad-request",
+    401: "login-needed",
+    403: "denied",
+    404: "not-found",
+    405: "bad-request",
+    409: "invalid",
+    411: "bad-request",
+    413: "too-large",
+    415: "bad-request",
+    429: "rate-limited",
+    502: "unreachable",
+    503: "unavailable",
+}
 
 
 class Refusal(SundogError):
@@ -55,7 +67,7 @@ class Console:
         self.sessions = Sessions(settings.idle_s, settings.longest_s)
         self.attempts = Attempts()
         self.oidc = Client(settings.provider) if settings.provider else None
-        self.streams: dict[str, set[asyncio.Event]] = {}        # by user
+        self.streams: dict[str, set[asyncio.Event]] = {}  # by user
 
     def wake(self) -> None:
         """Have every stream of events look for news."""
@@ -74,8 +86,9 @@ class Console:
         return {name: rights for name, rights in zip(self.feeds, found) if rights is None or rights.some}
 
     def tell(self, code: str, severity: str, text: str, user: str, origin: str, fields: Mapping[str, Any] = {}) -> None:
-        self._journal.add(code, severity, clean(text), more={"user": clean(user, 80), "from": clean(origin, 200)},
-                          fields=fields)
+        self._journal.add(
+            code, severity, clean(text), more={"user": clean(user, 80), "from": clean(origin, 200)}, fields=fields
+        )
 
     def login_needed(self, what: str, remedy: str = "log in") -> Refusal:
         return Refusal(401, what, remedy, logins=self.settings.logins, oidc="/login/oidc" if self.oidc else None)

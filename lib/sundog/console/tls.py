@@ -1,4 +1,5 @@
 """The console's certificate, and whom it trusts as a client."""
+
 import contextlib
 import hashlib
 import os
@@ -21,7 +22,7 @@ CERTIFICATE = "certificate.pem"
 KEY = "key.pem"
 #: Apple's systems refuse a server's certificate that is valid for longer.
 DAYS = 825
-_PARTIAL_CHAIN = 0x80000                # OpenSSL's number: Python 3.9 has no name for it
+_PARTIAL_CHAIN = 0x80000  # OpenSSL's number: Python 3.9 has no name for it
 _REQUEST = """[req]
 distinguished_name = name
 x509_extensions = server
@@ -46,8 +47,10 @@ def serving(certificate: str, key: str) -> ssl.SSLContext:
     try:
         context.load_cert_chain(certificate, key, password="")
     except OSError as error:
-        raise ConfigProblem(f"{certificate} and {key} are not a certificate and its key: {error.strerror}",
-                            "both are PEM files, the key without a passphrase") from None
+        raise ConfigProblem(
+            f"{certificate} and {key} are not a certificate and its key: {error.strerror}",
+            "both are PEM files, the key without a passphrase",
+        ) from None
     return context
 
 
@@ -72,10 +75,10 @@ def listening_addresses(listen: str, run: Run = run) -> list[str]:
     try:
         configured = [one.address for one in ipadm.addresses(run) if one.state == "ok"]
     except SundogError:
-        return []                       # the certificate still has the host's name
+        return []  # the certificate still has the host's name
     found = []
     for text in configured:
-        with contextlib.suppress(ValueError):       # ipadm shows "?" for an address that DHCP has not given yet
+        with contextlib.suppress(ValueError):  # ipadm shows "?" for an address that DHCP has not given yet
             address = ip_address(text)
             if not (address.is_link_local or address.is_unspecified):
                 found.append(str(address))
@@ -92,8 +95,12 @@ def self_signed(folder: str, addresses: Sequence[str] = ()) -> ssl.SSLContext:
         hosts = [one for one in (host, host.partition(".")[0], "localhost") if re.fullmatch(r"[A-Za-z0-9.-]+", one)]
         names = [*(f"DNS:{one}" for one in hosts), *(f"IP:{one}" for one in ("127.0.0.1", "::1", *addresses))]
         os.close(os.open(key, os.O_CREAT | os.O_WRONLY, 0o600))
-        write_certificate(_REQUEST.format(unique=os.urandom(4).hex(), host=hosts[0],
-                                          names=", ".join(dict.fromkeys(names))), DAYS, key, certificate + ".new")
+        write_certificate(
+            _REQUEST.format(unique=os.urandom(4).hex(), host=hosts[0], names=", ".join(dict.fromkeys(names))),
+            DAYS,
+            key,
+            certificate + ".new",
+        )
         os.replace(certificate + ".new", certificate)
     return serving(certificate, key)
 

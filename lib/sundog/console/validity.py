@@ -1,4 +1,5 @@
 """Finds certificates that have expired, expire soon or are not valid yet."""
+
 import time
 from typing import NamedTuple, Optional
 
@@ -13,6 +14,7 @@ _CHECK_CLOCK = "check the clock of this host; if it is right, "
 
 class Validity(NamedTuple):
     """The period in which one certificate is valid, in seconds since 1970."""
+
     not_before: float
     not_after: float
     is_authority: bool
@@ -37,15 +39,19 @@ def read_validities(path: str) -> list[Validity]:
         with open(path, "rb") as file:
             blocks = list(pem.unarmor(file.read(), multiple=True))
         certificates = [x509.Certificate.load(der) for kind, _, der in blocks if kind.endswith("CERTIFICATE")]
-        found = [Validity(one.not_valid_before.timestamp(), one.not_valid_after.timestamp(), bool(one.ca))
-                 for one in certificates]
+        found = [
+            Validity(one.not_valid_before.timestamp(), one.not_valid_after.timestamp(), bool(one.ca))
+            for one in certificates
+        ]
     except OSError as error:
         raise ConfigProblem(f"{path}: {error.strerror}", "check the file's name and mode") from None
     except (ValueError, TypeError, KeyError, AttributeError):
         found = []
     if not found:
-        raise ConfigProblem(f"the dates of the certificate in {path} cannot be read",
-                            f"check it with: openssl x509 -noout -dates -in {path}")
+        raise ConfigProblem(
+            f"the dates of the certificate in {path} cannot be read",
+            f"check it with: openssl x509 -noout -dates -in {path}",
+        )
     return found
 
 
@@ -66,10 +72,17 @@ def check_trusted(path: str, now: float) -> list[Finding]:
     validities = read_validities(path)
     has_valid = any(one.is_valid(now) for one in validities)
     has_lasting = any(one.is_valid(now) and not one.is_due(now) for one in validities)
-    findings = [_finding(f"certificate {number} in {path}", validity, now,
-                         "replace it by the present certificate of that server or authority",
-                         WARNING if has_valid else ERROR)
-                for number, validity in enumerate(validities, 1) if not (validity.is_authority and has_lasting)]
+    findings = [
+        _finding(
+            f"certificate {number} in {path}",
+            validity,
+            now,
+            "replace it by the present certificate of that server or authority",
+            WARNING if has_valid else ERROR,
+        )
+        for number, validity in enumerate(validities, 1)
+        if not (validity.is_authority and has_lasting)
+    ]
     return [one for one in findings if one is not None]
 
 

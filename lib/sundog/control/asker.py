@@ -1,10 +1,11 @@
 """Who types a command, for the journal: the login, and as whom it acts. Told, and nothing is allowed by it."""
+
 import os
 import pwd
 
 
 def asker() -> str:
-    """"ann as root", "root"."""
+    """ "ann as root", "root"."""
     acts = _name(os.geteuid())
     login = os.environ.get("SUDO_USER") or _login() or acts
     return acts if login == acts else f"{login} as {acts}"

@@ -2,6 +2,7 @@
 
 Blocking; a Control is a place, not a connection: every question opens its own.
 """
+
 import os
 import time
 from _socket import timeout
@@ -12,11 +13,11 @@ from sundog.control.connection import CONTROL as CONTROL
 from sundog.control.connection import Connection, HungUp, NoAnswer
 from sundog.errors import SundogError
 
-TEST_S = 660.0                          # the longest timeout of a fence device, and some
-APPLY_S = 600.0                         # every node reads a large configuration, and sets up its SMF instances
+TEST_S = 660.0  # the longest timeout of a fence device, and some
+APPLY_S = 600.0  # every node reads a large configuration, and sets up its SMF instances
 WORD_EACH_S = 1.0
-ANSWER_S = 30.0                         # a request may wait for an election, an apply for its agreement
-LONGEST_COMMENT = 1000                  # characters, of a configuration version
+ANSWER_S = 30.0  # a request may wait for an election, an apply for its agreement
+LONGEST_COMMENT = 1000  # characters, of a configuration version
 #: The coordinator waits for failfast, and neither is enabled when it is delivered.
 START = "svcadm enable -r sundog"
 #: By the name of each: one that was enabled by itself is not ended with the others.
@@ -28,6 +29,7 @@ CLUSTER = "/etc/sundog/cluster.yaml"
 
 class NoDaemon(SundogError):
     """The coordinator on this host does not answer. `absent`: nobody listens, rather than being slow."""
+
     code = "no-coordinator"
 
     def __init__(self, what: str, remedy: str = REMEDY, absent: bool = False) -> None:
@@ -37,13 +39,18 @@ class NoDaemon(SundogError):
 
 class Refused(SundogError):
     """The daemon, or the leader behind it, said no. The code is "refused" if an earlier version gave none."""
+
     code = "refused"
 
     @classmethod
     def from_answer(cls, answer: Mapping[str, Any], prefix: str = "") -> "Refused":
         fields = answer.get("fields")
-        return cls(f"{prefix}{answer.get('error', 'refused')}", str(answer.get("remedy", "")),
-                   code=str(answer.get("code", "")), fields=fields if isinstance(fields, dict) else None)
+        return cls(
+            f"{prefix}{answer.get('error', 'refused')}",
+            str(answer.get("remedy", "")),
+            code=str(answer.get("code", "")),
+            fields=fields if isinstance(fields, dict) else None,
+        )
 
 
 class Lines:
@@ -56,7 +63,7 @@ class Lines:
             self._connection = Connection(path, answer_s)
             self._connection.say(request)
         except BrokenPipeError:
-            pass                        # it has refused and closed before all was sent: `next` reads why
+            pass  # it has refused and closed before all was sent: `next` reads why
         except (FileNotFoundError, ConnectionRefusedError) as error:
             remedy = REMEDY if path != CONTROL or os.path.exists(CLUSTER) else NOWHERE
             raise NoDaemon(f"no coordinator runs on this host ({path})", remedy, absent=True) from error

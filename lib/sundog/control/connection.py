@@ -2,6 +2,7 @@
 
 Only the C halves of socket and json are imported: with the Python halves a group's method takes twice as long.
 """
+
 from __future__ import annotations
 
 import _socket
@@ -25,6 +26,7 @@ class NoAnswer(HungUp):
 
 class _Decoding:
     """What the scanner reads of a json.JSONDecoder."""
+
     strict = True
     object_hook = object_pairs_hook = None
     parse_float = parse_constant = float
@@ -37,10 +39,12 @@ def _not_json(value: object) -> None:
 
 try:
     from _json import encode_basestring_ascii, make_encoder, make_scanner
-    _scan: Any = make_scanner(_Decoding)    # type: ignore[arg-type]
+
+    _scan: Any = make_scanner(_Decoding)  # type: ignore[arg-type]
     _encode: Any = make_encoder(None, _not_json, encode_basestring_ascii, None, ": ", ", ", False, False, True)
-except ImportError:                         # PyPy, under which the simulation runs
+except ImportError:  # PyPy, under which the simulation runs
     import json
+
     _scan = json.JSONDecoder().raw_decode
     _encode = json.JSONEncoder().iterencode
 
@@ -54,7 +58,7 @@ def object_in(line: bytes) -> dict[str, Any]:
     try:
         text = line.decode().strip()
         told, end = _scan(text, 0)
-    except (ValueError, StopIteration, SystemError):    # the last: its error class is in json, which is not imported
+    except (ValueError, StopIteration, SystemError):  # the last: its error class is in json, which is not imported
         told = None
     if not isinstance(told, dict) or end != len(text):
         raise NoAnswer(f"this is not an answer: {line[:60]!r}")

@@ -3,6 +3,7 @@
 Rights come from RBAC authorisations. For the administrator of single groups everything is closed that is not
 opened here or by `by_group` in the table of operations.
 """
+
 from typing import Any, Callable, Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.control.operations import (
@@ -20,8 +21,11 @@ from sundog.text import clean
 
 Answer = dict[str, Any]
 
-AUTHORISATIONS = {READ: "solaris.sundog.read", MANAGE: "solaris.smf.manage.sundog",
-                  CONFIGURE: "solaris.sundog.configure"}
+AUTHORISATIONS = {
+    READ: "solaris.sundog.read",
+    MANAGE: "solaris.smf.manage.sundog",
+    CONFIGURE: "solaris.sundog.configure",
+}
 ZONE_ADMINISTRATION = "solaris.zone.manage"
 #: The console's account: the only one besides root that may name the user for whom it asks.
 CONSOLE_USER = "sundogui"
@@ -31,11 +35,13 @@ _STATUS_FOR_ALL = ("timeouts", "cluster", "node", "leader", "version", "config_v
 
 class Denied(SundogError):
     """The caller lacks the right."""
+
     code = "denied"
 
 
 class Rights(NamedTuple):
     """Each of the flags includes those before it. `groups` are managed and seen without them."""
+
     read: bool = False
     manage: bool = False
     configure: bool = False
@@ -63,8 +69,12 @@ def group_authorisations(group: str, zones: Sequence[str]) -> list[str]:
     A zone's administrator counts only where the group has no other zone, which a move would stop too.
     """
     manage = AUTHORISATIONS[MANAGE]
-    return [manage, AUTHORISATIONS[CONFIGURE], f"{manage}/{group}",
-            *([f"{ZONE_ADMINISTRATION}/{zones[0]}"] if len(zones) == 1 else [])]
+    return [
+        manage,
+        AUTHORISATIONS[CONFIGURE],
+        f"{manage}/{group}",
+        *([f"{ZONE_ADMINISTRATION}/{zones[0]}"] if len(zones) == 1 else []),
+    ]
 
 
 def holds(held: Iterable[str], wanted: str) -> bool:
@@ -74,8 +84,12 @@ def holds(held: Iterable[str], wanted: str) -> bool:
 
 def _matches(pattern: str, name: str) -> bool:
     """As _auth_match of libsecdb: only a last `*` counts, for any rest of the whole name but a right to grant."""
-    return pattern == name or pattern.endswith("*") and name.startswith(pattern[:-1]) \
+    return (
+        pattern == name
+        or pattern.endswith("*")
+        and name.startswith(pattern[:-1])
         and not name.rpartition(".")[2].startswith("grant")
+    )
 
 
 def rights_of(held: Sequence[str], zones: Mapping[str, Sequence[str]]) -> Rights:
@@ -83,8 +97,12 @@ def rights_of(held: Sequence[str], zones: Mapping[str, Sequence[str]]) -> Rights
     configure = holds(held, AUTHORISATIONS[CONFIGURE])
     if configure or holds(held, AUTHORISATIONS[MANAGE]):
         return Rights(True, True, configure)
-    return Rights(holds(held, AUTHORISATIONS[READ]), groups=frozenset(
-        group for group in zones if any(holds(held, one) for one in group_authorisations(group, zones[group]))))
+    return Rights(
+        holds(held, AUTHORISATIONS[READ]),
+        groups=frozenset(
+            group for group in zones if any(holds(held, one) for one in group_authorisations(group, zones[group]))
+        ),
+    )
 
 
 def check(user: str, rights: Rights, name: str, words: Mapping[str, Any]) -> None:
@@ -101,10 +119,14 @@ def check(user: str, rights: Rights, name: str, words: Mapping[str, Any]) -> Non
     if right == ROOT:
         raise Denied(f"{user} may not ask for '{what}'", "run it as root")
     if group and right == MANAGE:
-        raise Denied(f"{user} may not ask for '{what}', which takes {AUTHORISATIONS[right]}/{clean(group, 64)}",
-                     f"root allows it by: sundog allow {user} {clean(group, 64)}")
-    raise Denied(f"{user} may not ask for '{what}', which takes {AUTHORISATIONS[right]}",
-                 f"root allows it by: sundog allow {user} --{right}")
+        raise Denied(
+            f"{user} may not ask for '{what}', which takes {AUTHORISATIONS[right]}/{clean(group, 64)}",
+            f"root allows it by: sundog allow {user} {clean(group, 64)}",
+        )
+    raise Denied(
+        f"{user} may not ask for '{what}', which takes {AUTHORISATIONS[right]}",
+        f"root allows it by: sundog allow {user} --{right}",
+    )
 
 
 def check_others(user: str, rights: Rights, words: Mapping[str, Any], groups: Mapping[str, Any]) -> None:
@@ -118,17 +140,23 @@ def check_others(user: str, rights: Rights, words: Mapping[str, Any], groups: Ma
         touched += [one for one in (rules.before if stops else rules.together) if one not in touched]
     others = sorted(set(touched) - rights.groups)
     if others:
-        raise Denied(f"{user} may not ask for '{request} {words['group']}', which also {'stops' if stops else 'moves'} "
-                     + ", ".join(others), f"root allows it by: sundog allow {user} {' '.join(others)}")
+        raise Denied(
+            f"{user} may not ask for '{request} {words['group']}', which also {'stops' if stops else 'moves'} "
+            + ", ".join(others),
+            f"root allows it by: sundog allow {user} {' '.join(others)}",
+        )
 
 
 def check_bounds(rights: Rights, words: Mapping[str, Any]) -> None:
     """Raises BadRequest for a user's word that no frame or ledger should have to carry."""
     for key, value in () if rights.root else words.items():
-        if isinstance(value, str) and key in ("request", "group", "node") \
-                and (len(value) > LONGEST_NAME or not value.isprintable()):
+        if (
+            isinstance(value, str)
+            and key in ("request", "group", "node")
+            and (len(value) > LONGEST_NAME or not value.isprintable())
+        ):
             raise BadRequest(f"{key} is longer than {LONGEST_NAME} characters, or has one that cannot be printed")
-        if isinstance(value, (int, float)) and not 0 <= value < 2 ** 31:
+        if isinstance(value, (int, float)) and not 0 <= value < 2**31:
             raise BadRequest(f"{key} is negative or too large")
 
 
@@ -152,25 +180,42 @@ def visible_status(rights: Rights, status: Answer) -> Answer:
 
 def _status(answer: Answer, groups: frozenset[str]) -> Answer:
     status = answer["status"]
-    return {"ok": True, "status": {
-        **{key: status[key] for key in _STATUS_FOR_ALL if key in status},
-        "nodes": {name: {"state": node["state"], "since_s": node.get("since_s"), "links": {}}
-                  for name, node in status["nodes"].items()},
-        "groups": {name: group for name, group in status["groups"].items() if name in groups},
-        "maintenance": [one for one in status.get("maintenance", ())
-                        if (one["group"] in ("", *groups) if "factor" in one else _concerns(one["what"], groups))],
-        "layout_failures": [one for one in status.get("layout_failures", ()) if one["group"] in groups],
-        **_health(status, groups),
-        "arbiter": {}, "host": {}, "fence": {}, "counters": {}}}
+    return {
+        "ok": True,
+        "status": {
+            **{key: status[key] for key in _STATUS_FOR_ALL if key in status},
+            "nodes": {
+                name: {"state": node["state"], "since_s": node.get("since_s"), "links": {}}
+                for name, node in status["nodes"].items()
+            },
+            "groups": {name: group for name, group in status["groups"].items() if name in groups},
+            "maintenance": [
+                one
+                for one in status.get("maintenance", ())
+                if (one["group"] in ("", *groups) if "factor" in one else _concerns(one["what"], groups))
+            ],
+            "layout_failures": [one for one in status.get("layout_failures", ()) if one["group"] in groups],
+            **_health(status, groups),
+            "arbiter": {},
+            "host": {},
+            "fence": {},
+            "counters": {},
+        },
+    }
 
 
 def _health(status: Answer, groups: frozenset[str]) -> Answer:
     """The verdict, with the problems of these groups and those that the rest of the status shows anyway."""
     if "health" not in status:
         return {}
-    return {"health": status["health"], "problems": [
-        one for one in status["problems"]
-        if one["group"] in groups or one["subject"]["kind"] == "cluster" or one["code"] == "node-down"]}
+    return {
+        "health": status["health"],
+        "problems": [
+            one
+            for one in status["problems"]
+            if one["group"] in groups or one["subject"]["kind"] == "cluster" or one["code"] == "node-down"
+        ],
+    }
 
 
 def _concerns(subject: str, groups: frozenset[str]) -> bool:
@@ -188,13 +233,20 @@ def _standbys(answer: Answer, groups: frozenset[str]) -> Answer:
 
 
 def _rows(key: str, *kept: str) -> Callable[[Answer, frozenset[str]], Answer]:
-    return lambda answer, groups: {"ok": True, key: [row for row in answer[key] if row.get("group") in groups],
-                                   **{name: answer[name] for name in kept if name in answer}}
+    return lambda answer, groups: {
+        "ok": True,
+        key: [row for row in answer[key] if row.get("group") in groups],
+        **{name: answer[name] for name in kept if name in answer},
+    }
 
 
 #: Operations about all groups that a group's administrator may ask for, and what is left of their answers.
 _NARROWED: dict[str, Callable[[Answer, frozenset[str]], Optional[Answer]]] = {
-    "status": _status, "watch": _status, "log": _log, "standbys": _standbys,
+    "status": _status,
+    "watch": _status,
+    "log": _log,
+    "standbys": _standbys,
     "journal": _rows("entries", "missing", "hosts", "truncated", "cursors"),
     "monitors": _rows("monitors", "unreached"),
-    "resources": _rows("resources", "unreached")}
+    "resources": _rows("resources", "unreached"),
+}

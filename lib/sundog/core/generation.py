@@ -5,6 +5,7 @@ its sender gets our ledger. Any sign of a later generation ends this node's part
 nor votes nor takes a lease until it has a chosen ledger of the later one. Then it drops all that it knew, and joins as
 any node does that was away. The survivors of a forced quorum enter the new generation the same way.
 """
+
 from dataclasses import replace
 from typing import Optional
 
@@ -24,9 +25,9 @@ class Generation:
         self._state = state
         self._heartbeats = heartbeats
         self._voting = state.voting
-        self._shown: set[tuple[str, str]] = set()       # nodes and boots that have shown our generation
-        self._answered_at: dict[str, float] = {}        # node -> when it was last told that the generations differ
-        self._since: Optional[float] = None             # when this run of the daemon began in this generation
+        self._shown: set[tuple[str, str]] = set()  # nodes and boots that have shown our generation
+        self._answered_at: dict[str, float] = {}  # node -> when it was last told that the generations differ
+        self._since: Optional[float] = None  # when this run of the daemon began in this generation
 
     def start(self, now: float) -> None:
         if self._since is None:
@@ -40,8 +41,9 @@ class Generation:
         theirs = generation_of(body)
         if theirs is None:
             # An answer to a write counts only for the ballot that it was asked under.
-            return not self._voting.generation or isinstance(body, Blocks) \
-                or (event.sender, event.boot_id) in self._shown
+            return (
+                not self._voting.generation or isinstance(body, Blocks) or (event.sender, event.boot_id) in self._shown
+            )
         if generations.supersedes(theirs, self._voting.generation):
             self._leave(now, theirs)
         if generations.is_outdated(theirs, self._voting.generation):
@@ -52,7 +54,7 @@ class Generation:
             if isinstance(body, LedgerIs):
                 self.enter(now, body.ledger)
             elif self._may_answer(now, event.sender):
-                self._state.out.append(Send(event.sender, self._heartbeats.said(now)))      # answered with the ledger
+                self._state.out.append(Send(event.sender, self._heartbeats.said(now)))  # answered with the ledger
             return False
         if ours:
             self._shown.add((event.sender, event.boot_id))
@@ -77,8 +79,12 @@ class Generation:
         if not self._voting.generation:
             return event
         for block in event.blocks:
-            if self._voting.is_superseded and block.ledger is not None and block.committed == block.version \
-                    and block.ledger.generation == self._voting.generation:
+            if (
+                self._voting.is_superseded
+                and block.ledger is not None
+                and block.committed == block.version
+                and block.ledger.generation == self._voting.generation
+            ):
                 self.enter(now, block.ledger)
         return replace(event, blocks=tuple(_within(block, self._state.ledger.generation) for block in event.blocks))
 
@@ -103,11 +109,19 @@ class Generation:
         survives = forced.survivors.get(state.name) == state.boot.incarnation
         survivors = ", ".join(sorted(forced.survivors))
         if survives:
-            state.say("QUORUM-FORCED", "warning", f"{forced.by} has forced quorum: the cluster goes on with "
-                      f"{survivors}, from ledger {forced.version - 1}")
+            state.say(
+                "QUORUM-FORCED",
+                "warning",
+                f"{forced.by} has forced quorum: the cluster goes on with "
+                f"{survivors}, from ledger {forced.version - 1}",
+            )
         elif state.ledger.version:
-            state.say("QUORUM-SUPERSEDED", "warning", f"{forced.by} has forced quorum on {survivors}: {state.name} "
-                      f"discards its ledger {state.ledger.version} and joins them")
+            state.say(
+                "QUORUM-SUPERSEDED",
+                "warning",
+                f"{forced.by} has forced quorum on {survivors}: {state.name} "
+                f"discards its ledger {state.ledger.version} and joins them",
+            )
         self._voting.enter_generation(now, ledger, survives)
         state.fork.gives_way = ""
         state.following.forget_leader(ledger.version)
@@ -131,18 +145,37 @@ class Generation:
         read = [block for disk in voting.disks.by_name.values() for block in disk.signs.values()]
         block = paxos.newest(one for one in (*voting.blocks.values(), *read) if one.ledger is not None)
         led_at = max(now if self._since is None else self._since, state.following.seen_at, voting.leads_until)
-        heard = {node: link for node in state.others() for link, at in sorted(state.peers.heard_on(node).items())
-                 if at > now - timeout_s}
+        heard = {
+            node: link
+            for node in state.others()
+            for link, at in sorted(state.peers.heard_on(node).items())
+            if at > now - timeout_s
+        }
         return Survivor(
-            state.name, state.boot.boot_id, state.boot.incarnation, voting.life, state.digest, timeout_s,
-            voting.generation, state.ledger, block, state.leader or "", max(0.0, now - led_at),
-            max(0.0, (state.following.lease_until or now) - now), heard, self._answering(now))
+            state.name,
+            state.boot.boot_id,
+            state.boot.incarnation,
+            voting.life,
+            state.digest,
+            timeout_s,
+            voting.generation,
+            state.ledger,
+            block,
+            state.leader or "",
+            max(0.0, now - led_at),
+            max(0.0, (state.following.lease_until or now) - now),
+            heard,
+            self._answering(now),
+        )
 
     def _answering(self, now: float) -> dict[str, str]:
         state = self._state
         voting = self._voting
-        lives = {name: disk.life for name, disk in voting.disks.by_name.items()
-                 if disk.read_at is not None and disk.read_at > now - state.timing.timeout_s}
+        lives = {
+            name: disk.life
+            for name, disk in voting.disks.by_name.items()
+            if disk.read_at is not None and disk.read_at > now - state.timing.timeout_s
+        }
         if not voting.roll.distrust:
             lives[state.name] = voting.life
         if arbiter.is_fresh(now, voting.arbiter.reached_at, state.timing.timeout_s):

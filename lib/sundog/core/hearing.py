@@ -40,7 +40,7 @@ class Hearing:
         self._heartbeats = heartbeats
         self._leading = leading
         self._generation = generation
-        self.counters: dict[str, int] = {}              # what was dropped, by reason
+        self.counters: dict[str, int] = {}  # what was dropped, by reason
         self._bodies = handlers(Body, "_", self)
 
     def on_heard(self, now: float, event: events.Heard) -> None:
@@ -49,8 +49,11 @@ class Hearing:
             self._stranger(now, event)
             return
         self._peers.heard(now, event.link, event.sender, event.boot_id)
-        if event.body is not None and self._generation.admits(now, event, event.body) \
-                and not self._is_of_a_fork(event.body):
+        if (
+            event.body is not None
+            and self._generation.admits(now, event, event.body)
+            and not self._is_of_a_fork(event.body)
+        ):
             self._bodies[type(event.body)](now, event, event.body)
 
     def _count(self, reason: str) -> None:
@@ -78,15 +81,24 @@ class Hearing:
         leadership = self._state.leadership
         ledger = self._state.ledger
         body = event.body
-        if body is None or event.sender == self.name or not self._generation.admits(now, event, body) \
-                or self._is_of_a_fork(body):
+        if (
+            body is None
+            or event.sender == self.name
+            or not self._generation.admits(now, event, body)
+            or self._is_of_a_fork(body)
+        ):
             return
         if isinstance(body, LedgerIs):
             self._state.learn(body.ledger)
         elif isinstance(body, Elected):
             self._out.append(Send(event.sender, self._heartbeats.said(now)))
-        elif isinstance(body, Heartbeat) and leadership is not None and self._voting.leading(now) \
-                and body.version < ledger.version and self._state.digest == ledger.config_digest:
+        elif (
+            isinstance(body, Heartbeat)
+            and leadership is not None
+            and self._voting.leading(now)
+            and body.version < ledger.version
+            and self._state.digest == ledger.config_digest
+        ):
             self._out.append(Send(event.sender, LedgerIs(ledger, leadership.ballot)))
 
     def _is_of_a_fork(self, body: Body) -> bool:
@@ -99,7 +111,7 @@ class Hearing:
             succeeds = self._fork.succeeds
             self._out += self._fork.met(event, self._agent.reports, body, voting.alone.led)
             if self._fork.succeeds != succeeds:
-                self._heartbeats.report(now)                       # the other waits for it
+                self._heartbeats.report(now)  # the other waits for it
             if self._fork.gives_way:
                 voting.give_way(now, self._fork.gives_way)
                 self._out += self._agent.stop_all(self._fork.gives_way, self._following.doubtful)
@@ -141,7 +153,7 @@ class Hearing:
         if body.boot_id not in ("", self.boot.boot_id):
             return
         if self._following.holds(now) and not self._following.doubtful:
-            return                                      # it comes late: the cluster has admitted this boot since
+            return  # it comes late: the cluster has admitted this boot since
         if body.fatal:
             self._out += join.left_for(self.name, body)
             return
@@ -157,8 +169,9 @@ class Hearing:
 
     def _doubtful(self, now: float, event: events.Heard) -> bool:
         of = (event.sender, event.boot_id)
-        return join.is_doubtful(now, *of, self._state.ledger, self._peers, self._state.timing) \
-            or join.is_restored(*of, event.incarnation, self._state.ledger)
+        return join.is_doubtful(now, *of, self._state.ledger, self._peers, self._state.timing) or join.is_restored(
+            *of, event.incarnation, self._state.ledger
+        )
 
     def _ask(self, now: float, event: events.Heard, body: Ask) -> None:
         if self._state.leadership is not None and self._voting.leading(now):

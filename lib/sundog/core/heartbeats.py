@@ -1,4 +1,5 @@
 """What a node does each beat, and what its heartbeats say."""
+
 from typing import Mapping, Optional
 
 from sundog.core.group import rechecks
@@ -28,22 +29,26 @@ class Heartbeats:
         self.rechecks: Mapping[str, Recheck] = {}
         self.strays: Optional[tuple[StrayReport, ...]] = None
         self._seq = 0
-        self._held = False                              # whether there was a lease at the last beat
+        self._held = False  # whether there was a lease at the last beat
 
     def beat(self, now: float) -> None:
         self.next_at = now + self._state.timing.beat_s
         held = self._following.holds(now)
         if self._held and not held:
-            self._state.say("LEASE-LOST", "warning",
-                            f"{self.name} has no lease any more: it has not heard a leader in time")
+            self._state.say(
+                "LEASE-LOST", "warning", f"{self.name} has no lease any more: it has not heard a leader in time"
+            )
         self._held = held
         leadership = self._state.leadership
         ledger = self._state.ledger
-        if leadership is not None and self._following.lags_for_long(now, leadership.elected_at) \
-                and any(node in self._voting.electorate()[0] for node in join.have(ledger, self._peers)):
-            self._voting.step_aside(now)                # who has the configuration in force starts what it changes
+        if (
+            leadership is not None
+            and self._following.lags_for_long(now, leadership.elected_at)
+            and any(node in self._voting.electorate()[0] for node in join.have(ledger, self._peers))
+        ):
+            self._voting.step_aside(now)  # who has the configuration in force starts what it changes
         elif self._following.lags_for_long(now):
-            self._voting.stand_late()                   # or two that lag would take turns
+            self._voting.stand_late()  # or two that lag would take turns
         self._voting.alive = held or (self._agent.active and self._following.lease_until is not None)
         self._voting.beat(now)
         self.report(now)
@@ -78,16 +83,28 @@ class Heartbeats:
         self._seq += 1
         unknown = self._unknown(now)
         # What is only taken to be here could go on here, but for that: the leader is to give it to another.
-        reports = tuple(one for one in self._agent.said(self._state.ledger)
-                        if one.state != "starting" or one.group not in unknown)
+        reports = tuple(
+            one for one in self._agent.said(self._state.ledger) if one.state != "starting" or one.group not in unknown
+        )
         if self.rechecks:
             self.rechecks = rechecks.still_due(self.rechecks, self._state.ledger, self.name)
-        return Heartbeat(self._seq, now, self._state.ledger.version, self.boot.hostid, reports,
-                         {**self.unfit, **unknown}, self._state.digest, self._voting.alone.vote,
-                         self._links.silent(now), self._fork.found, self._following.ballot, self._fork.succeeds,
-                         rechecks=self.rechecks,
-                         strays=self.strays if self._state.ledger.format >= formats.THIRD else None,
-                         generation=self._state.ledger.generation)
+        return Heartbeat(
+            self._seq,
+            now,
+            self._state.ledger.version,
+            self.boot.hostid,
+            reports,
+            {**self.unfit, **unknown},
+            self._state.digest,
+            self._voting.alone.vote,
+            self._links.silent(now),
+            self._fork.found,
+            self._following.ballot,
+            self._fork.succeeds,
+            rechecks=self.rechecks,
+            strays=self.strays if self._state.ledger.format >= formats.THIRD else None,
+            generation=self._state.ledger.generation,
+        )
 
     def _unknown(self, now: float) -> dict[str, str]:
         """Groups of the ledger that this node cannot know: it has not got the configuration in force for long."""
@@ -95,5 +112,8 @@ class Heartbeats:
             return {}
         known = self._state.cluster.groups
         entries = self._state.ledger.groups
-        return {group: "it has not got the configuration that is in force" for group, entry in entries.items()
-                if group not in known or entry.changed or (entry.epoch and known[group].holds != entry.holds)}
+        return {
+            group: "it has not got the configuration that is in force"
+            for group, entry in entries.items()
+            if group not in known or entry.changed or (entry.epoch and known[group].holds != entry.holds)
+        }

@@ -1,4 +1,5 @@
 """What a node does when it is elected and while it leads: it plans, proposes and grants leases."""
+
 from collections import deque
 
 from sundog.core.heartbeats import Heartbeats
@@ -13,8 +14,8 @@ from sundog.core.member import join
 from sundog.core.state import State
 from sundog.core.vote.electorate import Present
 
-_FIRST_PROBE = 0.25                     # of a beat: after its election a leader's next probe leaves so soon
-_EARLY = 64                             # two beats of 32 nodes
+_FIRST_PROBE = 0.25  # of a beat: after its election a leader's next probe leaves so soon
+_EARLY = 64  # two beats of 32 nodes
 
 
 class Leading:
@@ -27,8 +28,8 @@ class Leading:
         self._following = state.following
         self._peers = state.peers
         self._heartbeats = heartbeats
-        self.early: deque[Waiting] = deque(maxlen=_EARLY)       # heartbeats that came while we did not lead
-        self.proposed = False                           # a ledger, in this step
+        self.early: deque[Waiting] = deque(maxlen=_EARLY)  # heartbeats that came while we did not lead
+        self.proposed = False  # a ledger, in this step
 
     def lead(self, now: float) -> None:
         """Take in what was chosen, plan, propose; once in a step, so that every ledger is durable before the next."""
@@ -39,23 +40,35 @@ class Leading:
             if chosen is not None:
                 self._chosen(chosen)
             if voting.elected:
-                self.proposed = True                   # the ledger that this one carries on
+                self.proposed = True  # the ledger that this one carries on
                 self._begin_to_lead(now)
             leadership = self._state.leadership
             if leadership is not None and leadership.questions and voting.leading(now):
                 fork = self._state.fork.view(voting.arbiter.absent)
-                leadership.answer_questions(leadership.view(now, self._state.cluster, self._peers, fork),
-                                            self._state.ledger)
-            if leadership is None or voting.writer.busy or not voting.leading(now) \
-                    or not (leadership.dirty or now >= leadership.plan_at):
+                leadership.answer_questions(
+                    leadership.view(now, self._state.cluster, self._peers, fork), self._state.ledger
+                )
+            if (
+                leadership is None
+                or voting.writer.busy
+                or not voting.leading(now)
+                or not (leadership.dirty or now >= leadership.plan_at)
+            ):
                 return
             if self.proposed:
                 leadership.plan_at = now
                 return
             agreed = join.all_have(self._state.digest, self._state.ledger, self._peers, self.name)
             present = Present(voting.roll.answering(now), voting.memories.suspects, agreed, voting.roll.ages(now))
-            ledger = leadership.plan(now, self._state.cluster, self._peers, self._state.ledger, present,
-                                     self._state.fork.view(voting.arbiter.absent), voting.writer.timeout_s)
+            ledger = leadership.plan(
+                now,
+                self._state.cluster,
+                self._peers,
+                self._state.ledger,
+                present,
+                self._state.fork.view(voting.arbiter.absent),
+                voting.writer.timeout_s,
+            )
             self._refuse_self(now)
             if ledger is not None:
                 self.proposed = True
@@ -68,8 +81,9 @@ class Leading:
         self._following.lead(ballot, self._state.ledger.version)
         early = [one for one in self.early if now < one[0] + self._state.timing.timeout_s]
         self._state.leadership = Leadership(now, self.name, ballot, voting.led_at, self._state.asking, early, self._out)
-        self._state.say("LEADER-ELECTED", "notice",
-                        f"{self.name} leads the cluster, ballot {generations.ballot_number(ballot)}")
+        self._state.say(
+            "LEADER-ELECTED", "notice", f"{self.name} leads the cluster, ballot {generations.ballot_number(ballot)}"
+        )
         self._peers.forget_beats(now, self.name)
         self._heartbeats.report(now)
         self._state.leadership.announce(self._state.others(), self._state.ledger.version)
@@ -103,10 +117,12 @@ class Leading:
 
     def may_have_lease(self, now: float, leadership: Leadership, node: str, boot_id: str, body: Heartbeat) -> bool:
         coming = self._voting.writer.own.ledger or self._state.ledger
-        return self._state.is_member(node, boot_id) \
-            and not join.may_restart(node, boot_id, body.groups, self._state.ledger, coming) \
-            and proofs.leasable(leadership.proofs.course(node, boot_id)) \
+        return (
+            self._state.is_member(node, boot_id)
+            and not join.may_restart(node, boot_id, body.groups, self._state.ledger, coming)
+            and proofs.leasable(leadership.proofs.course(node, boot_id))
             and now < self._peers.deaf_at(node, boot_id)
+        )
 
     def _lease(self, now: float, leadership: Leadership) -> None:
         """The heartbeats that are due get their leases, if that is still right."""

@@ -3,6 +3,7 @@
 A step ends the same way whatever began it: what was chosen is learned, the leader plans, the groups here follow the
 ledger, failfast's deadline follows the lease, and what must be durable goes out first.
 """
+
 from dataclasses import replace
 from typing import Mapping, Optional
 
@@ -25,7 +26,7 @@ from sundog.core.member import clocks
 from sundog.core.state import State
 from sundog.core.tending import Tending
 
-_DISK = "disk:"                         # a pulse on a disk counts as heard on the link of this name
+_DISK = "disk:"  # a pulse on a disk counts as heard on the link of this name
 
 
 class Node:
@@ -100,7 +101,7 @@ class Node:
         return self.voting.leads_until if self.voting.leads else float("-inf")
 
     @property
-    def parting(self) -> Mapping[str, float]:           # nodes that have said that they end, where this one leads
+    def parting(self) -> Mapping[str, float]:  # nodes that have said that they end, where this one leads
         return {} if self._state.leadership is None else self._state.leadership.leaving
 
     def heard(self, node: str) -> Mapping[str, float]:
@@ -114,14 +115,20 @@ class Node:
     def leader_view(self, now: float) -> Optional[View]:
         """What this node plans by while it leads; None if it does not."""
         leadership = self._state.leadership
-        return None if leadership is None \
+        return (
+            None
+            if leadership is None
             else leadership.view(now, self.cluster, self._peers, self._fork.view(self.voting.arbiter.absent))
+        )
 
     def explain(self, now: float, group: str) -> Placement:
         """Why the group would go where; raises KeyError for a group that is not configured."""
         view = self.leader_view(now)
-        nodes = plan.nodes_seen(view, self.ledger) if view is not None else \
-            placement.nodes_by_ledger(self.cluster, self.ledger, {self.name: self._heartbeats.unfit})
+        nodes = (
+            plan.nodes_seen(view, self.ledger)
+            if view is not None
+            else placement.nodes_by_ledger(self.cluster, self.ledger, {self.name: self._heartbeats.unfit})
+        )
         return placement.place(self.cluster.groups[group], nodes, self.ledger)
 
     def known(self, group: str) -> Mapping[str, str]:
@@ -134,8 +141,9 @@ class Node:
 
     def fence_wanted(self, node: str, boot_id: str) -> bool:
         """Should a Fence that is under way be gone on with?"""
-        return self._state.leadership is not None \
-            and fencing.wanted(self._state.leadership.proofs, node, boot_id, self.ledger, self.cluster)
+        return self._state.leadership is not None and fencing.wanted(
+            self._state.leadership.proofs, node, boot_id, self.ledger, self.cluster
+        )
 
     def wake_at(self, now: float) -> float:
         """The earliest instant at which a Tick can matter; at most a beat away."""
@@ -167,8 +175,9 @@ class Node:
         if self._state.leadership is not None and not self.voting.leading(now):
             # Before the beat: who was paused must not go on to tell others that it leads.
             self._state.leadership = None
-            self._state.say("LEADER-LOST", "warning",
-                            f"{self.name} leads no longer: no majority has acknowledged it in time")
+            self._state.say(
+                "LEADER-LOST", "warning", f"{self.name} leads no longer: no majority has acknowledged it in time"
+            )
         if not self._is_answered(now, event):
             if now >= self._heartbeats.next_at:
                 self._heartbeats.beat(now)
@@ -178,19 +187,34 @@ class Node:
         effects = list(self._out)
         self._out.clear()
         voting = self.voting
-        if voting.blocks is not self._stored.blocks or voting.highest != self._stored.highest \
-                or self.ledger is not self._stored.ledger:
-            self._stored = replace(self._stored, blocks=voting.blocks, highest=voting.highest, ledger=self.ledger,
-                                   distrust=self._stored.distrust if voting.roll.distrust else "")
+        if (
+            voting.blocks is not self._stored.blocks
+            or voting.highest != self._stored.highest
+            or self.ledger is not self._stored.ledger
+        ):
+            self._stored = replace(
+                self._stored,
+                blocks=voting.blocks,
+                highest=voting.highest,
+                ledger=self.ledger,
+                distrust=self._stored.distrust if voting.roll.distrust else "",
+            )
             effects.insert(0, Store(self._stored))
         return effects
 
     def _is_answered(self, now: float, event: events.Event) -> bool:
         """Was it a heartbeat that the leader has only answered? Most are: then nothing else is due."""
         leadership = self._state.leadership
-        return type(event) is events.Heard and type(event.body) is Heartbeat \
-            and leadership is not None and not leadership.dirty and self.voting.leading(now) \
-            and self.voting.chosen is None and not self._fork.gives_way and now < self.wake_at(now)
+        return (
+            type(event) is events.Heard
+            and type(event.body) is Heartbeat
+            and leadership is not None
+            and not leadership.dirty
+            and self.voting.leading(now)
+            and self.voting.chosen is None
+            and not self._fork.gives_way
+            and now < self.wake_at(now)
+        )
 
     def _conclude(self, now: float) -> None:
         if self._fork.gives_way:
@@ -231,8 +255,9 @@ class Node:
         self._forward(self._asking.from_smf(now, "online", event.group, self.name))
 
     def on_requested(self, now: float, event: events.Requested) -> None:
-        ask = Ask(event.ask, event.op, event.group, event.node, event.digest, event.voters, self._state.digest,
-                  event.extends)
+        ask = Ask(
+            event.ask, event.op, event.group, event.node, event.digest, event.voters, self._state.digest, event.extends
+        )
         self._asking.requested(now, ask)
         self._forward(ask)
 

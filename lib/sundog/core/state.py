@@ -1,4 +1,5 @@
 """What the parts of one node's machine share: configuration, ledger, vote, lease and the effects of a step."""
+
 from dataclasses import replace
 from typing import Optional
 
@@ -31,15 +32,16 @@ class State:
         self.timing = cluster.timing
         self.ledger: Ledger = stored.ledger
         self.leadership: Optional[Leadership] = None
-        self.now = float("-inf")                        # of the last step
+        self.now = float("-inf")  # of the last step
         self.out: list[Effect] = []
         self.links = Watch(name, cluster)
         self.peers = Membership(cluster.nodes, cluster.timing.timeout_s)
         self.peers.learned(self.ledger)
         self.voting = Voting(cluster, name, boot, stored, self.peers, self.out)
         self.fork = Fork(cluster, name)
-        self.agent = Agent(name, boot.boot_id, cluster,
-                           incarnation.is_first(boot.incarnation) or self.voting.roll.knows_all)
+        self.agent = Agent(
+            name, boot.boot_id, cluster, incarnation.is_first(boot.incarnation) or self.voting.roll.knows_all
+        )
         self.asking = Asking(name, f"{boot.incarnation}.{boot.boot_id}")
         self.following = Following(stored.ledger.version, cluster.timing)
         self._follow_timing()
@@ -59,8 +61,9 @@ class State:
 
     def is_member(self, node: str, boot_id: str) -> bool:
         """By what is chosen, and by what is on its way: a node that is being deposed gets no lease in between."""
-        return join.is_member(node, boot_id, self.ledger) \
-            and join.is_member(node, boot_id, self.voting.writer.own.ledger or self.ledger)
+        return join.is_member(node, boot_id, self.ledger) and join.is_member(
+            node, boot_id, self.voting.writer.own.ledger or self.ledger
+        )
 
     def learn(self, ledger: Ledger) -> None:
         if ledger.version > self.ledger.version:

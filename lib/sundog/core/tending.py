@@ -1,4 +1,5 @@
 """A node's own groups: they follow the ledger, failfast's deadline follows the lease, and methods get permits."""
+
 from typing import Optional
 
 from sundog.core.group import permits
@@ -42,13 +43,13 @@ class Tending:
         if one is None or (one.boot_id, one.incarnation) != (boot.boot_id, boot.incarnation):
             return False
         if ledger.alone and not self.detached:
-            return False                                # the other node may carry on from a ledger without it
+            return False  # the other node may carry on from a ledger without it
         ours = ledger.held(self.name, boot.boot_id)
         return all(report.state == "stopped" or report.group in ours for report in self._agent.reports)
 
     def answer_permits(self) -> None:
         if not self._agent.known:
-            return                                      # it is about to say what runs here; a refusal is for good
+            return  # it is about to say what runs here; a refusal is for good
         until = self._right_until(self._state.now) if self._standing.at is not None else None
         self._out += self._applicants.answers(self._state.now, self._state.ledger, until, self._agent.stopping)
 

@@ -1,4 +1,5 @@
 """Limits how often a user may write a note or ask for a change, since each of them fills the journal."""
+
 import math
 from typing import Callable, NamedTuple
 
@@ -8,11 +9,13 @@ from sundog.errors import SundogError
 
 class RateLimited(SundogError):
     """The user has to wait."""
+
     code = "rate-limited"
 
 
 class Rate(NamedTuple):
     """`burst` requests may come at once, and then one every `every_s` seconds."""
+
     what: str
     burst: int
     every_s: float
@@ -42,6 +45,10 @@ class Allowances:
         owed_s = self._full_at.get((user, rate), now) - now
         wait_s = math.ceil(round(owed_s - (rate.burst - 1) * rate.every_s, 3))
         if wait_s > 0:
-            raise RateLimited(f"{user} has sent too many {rate.what}: the limit is {rate.burst} at once, then one "
-                              f"every {rate.every_s:g} s", f"try again in {wait_s} s", fields={"wait_s": wait_s})
+            raise RateLimited(
+                f"{user} has sent too many {rate.what}: the limit is {rate.burst} at once, then one "
+                f"every {rate.every_s:g} s",
+                f"try again in {wait_s} s",
+                fields={"wait_s": wait_s},
+            )
         self._full_at[user, rate] = now + owed_s + rate.every_s

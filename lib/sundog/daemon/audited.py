@@ -1,4 +1,5 @@
 """A host's journal: numbers its entries, and keeps audit lines, refusals and notes apart (incident/copies.py)."""
+
 import os
 from collections import Counter
 from contextlib import suppress

@@ -1,4 +1,5 @@
 """Entries of the journal on their way to somebody who follows it, and may not read: `sundog log -f | less`."""
+
 import asyncio
 from collections import deque
 from datetime import datetime, timezone
@@ -35,5 +36,11 @@ class Backlog:
         lost = self._lost
         self._lost = 0
         now = datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
-        return {"time": now, "code": "LOG-LOST", "severity": "warning", "group": "", "node": "",
-                "text": f"{lost} entries are left out here, as nobody read them in time: 'sundog log -n 1000' has them"}
+        return {
+            "time": now,
+            "code": "LOG-LOST",
+            "severity": "warning",
+            "group": "",
+            "node": "",
+            "text": f"{lost} entries are left out here, as nobody read them in time: 'sundog log -n 1000' has them",
+        }

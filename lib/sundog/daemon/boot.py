@@ -1,4 +1,5 @@
 """Who this run of the daemon is: boot id (gone at boot), incarnation (grows at each start), host id."""
+
 import contextlib
 import os
 from binascii import hexlify
@@ -43,9 +44,11 @@ def set_copy_aside(var: str, file_system: str) -> str:
     known = _text(place)
     aside = ""
     if known and not file_system:
-        raise SundogError(f"{var}: zfs(8) does not tell when its file system was made, so whether the votes there are "
-                          "a copy is not known", f"'zfs list -o name,creation {var}' shows why; if it is not of ZFS "
-                          f"any more: rm {place} {ledger}")
+        raise SundogError(
+            f"{var}: zfs(8) does not tell when its file system was made, so whether the votes there are "
+            "a copy is not known",
+            f"'zfs list -o name,creation {var}' shows why; if it is not of ZFS any more: rm {place} {ledger}",
+        )
     if file_system and known not in (None, file_system) and os.path.exists(ledger):
         aside = ledger + ".copied"
         os.replace(ledger, aside)
@@ -68,8 +71,11 @@ def recall(store: Store, lasting: str, this_boot: str) -> Stored:
     if not stored.life:
         stored = replace(stored, life=new_life() + (AFTER_LOSS if counted else ""))
     elif stored.incarnation < counted and not stored.distrust:
-        stored = replace(stored, distrust=f"its vote file is of start {incarnation.starts(stored.incarnation)} of the "
-                         f"coordinator, an older copy than that of start {incarnation.starts(counted)}")
+        stored = replace(
+            stored,
+            distrust=f"its vote file is of start {incarnation.starts(stored.incarnation)} of the "
+            f"coordinator, an older copy than that of start {incarnation.starts(counted)}",
+        )
     elif lacking and not stored.distrust:
         stored = replace(stored, distrust=f"its vote file is an older copy: {lacking} records came after it")
     booted = not os.path.exists(this_boot)

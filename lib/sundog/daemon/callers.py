@@ -1,4 +1,5 @@
 """Who calls on the control socket, and with which rights. Name services may hang, so they are asked in threads."""
+
 import asyncio
 import os
 import pwd
@@ -16,11 +17,12 @@ KEPT_S = 5.0
 MOST_LOOKUPS = 16
 _WITHIN_S = 20.0
 
-Account = tuple[str, list[str]]         # name, authorisations
+Account = tuple[str, list[str]]  # name, authorisations
 
 
 class Caller(NamedTuple):
     """`by` is what the journal calls them; empty for root, whose own word counts."""
+
     user: str
     rights: Rights
     by: str = ""
@@ -70,8 +72,9 @@ class Callers:
 
     async def _look_up(self, who: Union[int, str]) -> Caller:
         now = self._loop.time()
-        self._known = {key: (at, found) for key, (at, found) in self._known.items()
-                       if now < at + KEPT_S or not found.done()}
+        self._known = {
+            key: (at, found) for key, (at, found) in self._known.items() if now < at + KEPT_S or not found.done()
+        }
         if who not in self._known:
             if sum(not found.done() for _, found in self._known.values()) >= MOST_LOOKUPS:
                 raise SundogError(f"the rights of {MOST_LOOKUPS} users are being looked up already", "try again")
@@ -81,8 +84,9 @@ class Callers:
         if not found.done():
             await asyncio.wait({found}, timeout=_WITHIN_S)
         if not found.done():
-            raise SundogError(f"the name service has not told the rights of user {who} within {_WITHIN_S:g} s",
-                              "run it as root")
+            raise SundogError(
+                f"the name service has not told the rights of user {who} within {_WITHIN_S:g} s", "run it as root"
+            )
         caller = found.result()
         if isinstance(caller, SundogError):
             raise caller

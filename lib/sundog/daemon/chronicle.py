@@ -5,6 +5,7 @@ changes that it sees there into a file of its own, with a few entries of its jou
 nodes merge these entries into one history (history_sync.py); incident/records.py describes their fields.
 A health check that fails during a suspension is written when the suspension ends.
 """
+
 import os
 from typing import Any, Callable, Collection, Iterable, Iterator, Mapping, Optional
 
@@ -32,9 +33,16 @@ _AWAY_S = 5.0
 class Chronicle:
     """`follow` is told of each ledger, `look` of who leads now and then. Instants are seconds of one clock."""
 
-    def __init__(self, node: str, folder: str, say: Callable[[str], None], tell: Callable[..., None],
-                 ledger: Callable[[], Ledger] = Ledger, clock: Optional[ClusterClock] = None,
-                 cluster: str = "") -> None:
+    def __init__(
+        self,
+        node: str,
+        folder: str,
+        say: Callable[[str], None],
+        tell: Callable[..., None],
+        ledger: Callable[[], Ledger] = Ledger,
+        clock: Optional[ClusterClock] = None,
+        cluster: str = "",
+    ) -> None:
         self._file = Journal(os.path.join(folder, FILE), say, LARGEST, 0)
         self._node = node
         self._tell = tell
@@ -47,19 +55,19 @@ class Chronicle:
         self.failing_for_s: Callable[[str, str], float] = lambda group, resource: 0.0
         #: Gives the names of this host's own monitors that are bad.
         self.bad_monitors: Callable[[], Iterable[str]] = tuple
-        self._first = True                              # no ledger has come since this daemon started
+        self._first = True  # no ledger has come since this daemon started
         self._led_at = float("inf")
-        self._was_away = False                          # it has heard no leader for a while since the last ledger
+        self._was_away = False  # it has heard no leader for a while since the last ledger
         self._leaderless = False
-        self._owes_leader_back = True                   # the history is to learn when this node has a leader
+        self._owes_leader_back = True  # the history is to learn when this node has a leader
         self._reported_leaderless = False
         self._version = ledger().version
         self._generation = ledger().generation
-        self._orders: dict[str, float] = {}             # node -> `order` of its newest own entry
-        self._away_at: dict[str, tuple[float, int]] = {}        # group -> since when, and its epoch before
-        self._failed_checks: dict[str, dict[str, Mapping[str, Any]]] = {}       # group -> resource -> RESOURCE-ILL
-        self._resumed: dict[str, tuple[upkeep.Upkeep, float]] = {}      # maintenance that has ended, and when
-        self._withheld: dict[tuple[str, str], Entry] = {}       # by group and resource: ill, and suspended
+        self._orders: dict[str, float] = {}  # node -> `order` of its newest own entry
+        self._away_at: dict[str, tuple[float, int]] = {}  # group -> since when, and its epoch before
+        self._failed_checks: dict[str, dict[str, Mapping[str, Any]]] = {}  # group -> resource -> RESOURCE-ILL
+        self._resumed: dict[str, tuple[upkeep.Upkeep, float]] = {}  # maintenance that has ended, and when
+        self._withheld: dict[tuple[str, str], Entry] = {}  # by group and resource: ill, and suspended
 
     # ---- what only this node knows
 
@@ -82,8 +90,11 @@ class Chronicle:
     def _downtime_s(self, group: str, resource: str) -> float:
         """Count from the last good result, but not from before the end of a suspension."""
         now = self.clock.reading().seconds
-        resumed = [now - at for name, (one, at) in self._resumed.items()
-                   if upkeep.suspended({name: one}, group) or upkeep.parts({name: one}, group)]
+        resumed = [
+            now - at
+            for name, (one, at) in self._resumed.items()
+            if upkeep.suspended({name: one}, group) or upkeep.parts({name: one}, group)
+        ]
         return max(min([self.failing_for_s(group, resource), *resumed]), 0.0)
 
     def leave(self) -> None:
@@ -104,8 +115,9 @@ class Chronicle:
                 del self._withheld[group, resource]
             elif entry.state == ONLINE and not _is_suspended(ill, ledger.upkeep):
                 del self._withheld[group, resource]
-                self._write_own(stamped(ill["code"], ill["severity"], ill["text"], group, ill["node"],
-                                        ill.get("fields", {})))
+                self._write_own(
+                    stamped(ill["code"], ill["severity"], ill["text"], group, ill["node"], ill.get("fields", {}))
+                )
 
     def _write_own(self, entry: Entry) -> None:
         order = round(max(self._orders.get(self._node, 0.0) + 0.001, self.clock.reading().seconds), 3)
@@ -113,9 +125,15 @@ class Chronicle:
         self.learn(self._write({**entry, "was": entry["node"], "own": 1, "order": order, **epoch}))
 
     def _write(self, entry: Entry) -> Entry:
-        entry = {**entry, "time": instant(self.clock.time_of_day()), "ledger": self._version, "by": self._node,
-                 "cluster": self._cluster, "clock": list(self.clock.reading())}
-        entry.pop("seq", None)                          # its number in this node's journal
+        entry = {
+            **entry,
+            "time": instant(self.clock.time_of_day()),
+            "ledger": self._version,
+            "by": self._node,
+            "cluster": self._cluster,
+            "clock": list(self.clock.reading()),
+        }
+        entry.pop("seq", None)  # its number in this node's journal
         if self._generation:
             entry["generation"] = self._generation
         self._file.put(entry)
@@ -136,8 +154,10 @@ class Chronicle:
         elif record["code"] == "RESOURCE-WELL":
             self._failed_checks.get(record["group"], {}).pop(facts.finding(record).resource, None)
         elif record["code"] == "ADOPTED":
-            self._failed_checks = {group: {name: one for name, one in failed.items() if one["node"] != by}
-                                   for group, failed in self._failed_checks.items()}
+            self._failed_checks = {
+                group: {name: one for name, one in failed.items() if one["node"] != by}
+                for group, failed in self._failed_checks.items()
+            }
 
     # ---- the ledger
 
@@ -145,8 +165,9 @@ class Chronicle:
         """Does the next ledger tell of what came about without this host?"""
         return self._first and not leads
 
-    def follow(self, before: Ledger, after: Ledger, leads: bool, leaving: Collection[str],
-               silent_s: Callable[[str], float]) -> None:
+    def follow(
+        self, before: Ledger, after: Ledger, leads: bool, leaving: Collection[str], silent_s: Callable[[str], float]
+    ) -> None:
         """`leaving`: the nodes whose coordinators end. `silent_s`: how long a lost node had been silent by now."""
         skipped = after.version != before.version + 1
         late = self.is_late(leads) or (self._was_away and skipped)
@@ -171,8 +192,9 @@ class Chronicle:
                 more["silent_s"] = silent_s(line.node)
             if (served or line.node) in self._orders:
                 more["seen"] = self._orders[served or line.node]
-            self._write({**stamped(line.code, line.severity, line.text, line.group, line.node, fields),
-                         **more, **marks})
+            self._write(
+                {**stamped(line.code, line.severity, line.text, line.group, line.node, fields), **more, **marks}
+            )
             if line.group and not late:
                 self._time_away(line.group, before, after, leads, silent_s)
         self._first = self._was_away = False
@@ -180,8 +202,9 @@ class Chronicle:
             self._resumed[name] = before.upkeep[name], self.clock.reading().seconds
         self._release(after)
 
-    def _time_away(self, group: str, before: Ledger, after: Ledger, leads: bool,
-                   silent_s: Callable[[str], float]) -> None:
+    def _time_away(
+        self, group: str, before: Ledger, after: Ledger, leads: bool, silent_s: Callable[[str], float]
+    ) -> None:
         """Every host measures it, as any may lead when the group is back."""
         was = before.groups.get(group, NEW)
         entry = after.groups.get(group, NEW)
@@ -196,21 +219,32 @@ class Chronicle:
             gone_at, epoch = self._away_at.pop(group)
             away_s = max(now - self._last_good_at(group, epoch, gone_at), 0.0)
             if leads:
-                self._tell("GROUP-BACK", "notice", f"group {group} serves on {serves}, was away {away_s:.1f} s", group,
-                           serves)
+                self._tell(
+                    "GROUP-BACK", "notice", f"group {group} serves on {serves}, was away {away_s:.1f} s", group, serves
+                )
         if entry.cause.code == codes.REMOVED:
             self._away_at.pop(group, None)
 
     def _last_good_at(self, group: str, epoch: int, at_latest: float) -> float:
         clock = self.clock.reading().id
-        return float(min([at_latest, *(one["clock"][1] - facts.silent_s(one)
-                                       for one in self._failed_checks.get(group, {}).values()
-                                       if one.get("epoch") == epoch and one.get("clock", [""])[0] == clock)]))
+        return float(
+            min(
+                [
+                    at_latest,
+                    *(
+                        one["clock"][1] - facts.silent_s(one)
+                        for one in self._failed_checks.get(group, {}).values()
+                        if one.get("epoch") == epoch and one.get("clock", [""])[0] == clock
+                    ),
+                ]
+            )
+        )
 
     # ---- the leader
 
-    def look(self, now: float, leader: str, version: int, waits: Callable[[], str],
-             speaks: Callable[[], bool] = lambda: True) -> None:
+    def look(
+        self, now: float, leader: str, version: int, waits: Callable[[], str], speaks: Callable[[], bool] = lambda: True
+    ) -> None:
         """`waits`: what a cluster without a leader waits for. `speaks`: for the nodes that hear each other."""
         self._version = version
         if leader == self._node:
@@ -233,16 +267,25 @@ class Chronicle:
         if speaks():
             self._reported_leaderless = True
             planned = {"planned": 1} if whole.is_stopped(self._ledger()) else {}
-            self._write_own({**stamped("NO-LEADER", "error", text, "", self._node), "silent_s": round(silent_s, 3),
-                             **planned})
+            self._write_own(
+                {**stamped("NO-LEADER", "error", text, "", self._node), "silent_s": round(silent_s, 3), **planned}
+            )
 
     def _found_leader(self, leader: str) -> None:
         """The first leader of each coordinator is written too: that closes what an earlier coordinator left open."""
         if self._leaderless:
             self._tell("LEADER-BACK", "notice", f"{leader} leads the cluster")
         if self._owes_leader_back:
-            self._write_own(stamped("LEADER-BACK", "notice", f"{leader} leads the cluster", "", self._node,
-                                    {"bad_monitors": list(self.bad_monitors())}))
+            self._write_own(
+                stamped(
+                    "LEADER-BACK",
+                    "notice",
+                    f"{leader} leads the cluster",
+                    "",
+                    self._node,
+                    {"bad_monitors": list(self.bad_monitors())},
+                )
+            )
         self._leaderless = self._reported_leaderless = self._owes_leader_back = False
 
     def close(self) -> None:
@@ -262,14 +305,30 @@ def lines(before: Ledger, after: Ledger, leaving: Collection[str] = ()) -> Itera
     stops = whole.is_stopped(after) and not whole.is_stopped(before)
     for name, entry in after.groups.items():
         was = before.groups.get(name, NEW)
-        if entry.state == OFFLINE and name not in told_offline and entry.cause.code not in codes.WANTED_OFFLINE \
-                and (stops or (was.state == OFFLINE and was.wanted == ONLINE != entry.wanted)):
+        if (
+            entry.state == OFFLINE
+            and name not in told_offline
+            and entry.cause.code not in codes.WANTED_OFFLINE
+            and (stops or (was.state == OFFLINE and was.wanted == ONLINE != entry.wanted))
+        ):
             yield _offline(name, entry, Cause(codes.CLUSTER_STOPPED if stops else codes.OFFLINE_REQUESTED))
-        elif was is not entry and _serving(entry) and (
-                was.epoch != entry.epoch or was.state not in (ONLINE, STOPPING)
-                or was.cause.code == codes.WAITS_FOR_FENCE):
-            yield Line("GROUP-ONLINE", "notice", f"group {name} is online on {entry.owner}: {entry.why}", name,
-                       entry.owner or "", entry.cause)
+        elif (
+            was is not entry
+            and _serving(entry)
+            and (
+                was.epoch != entry.epoch
+                or was.state not in (ONLINE, STOPPING)
+                or was.cause.code == codes.WAITS_FOR_FENCE
+            )
+        ):
+            yield Line(
+                "GROUP-ONLINE",
+                "notice",
+                f"group {name} is online on {entry.owner}: {entry.why}",
+                name,
+                entry.owner or "",
+                entry.cause,
+            )
     for name in sorted(before.groups.keys() - after.groups.keys()):
         yield _offline(name, before.groups[name], Cause(codes.REMOVED))
 
@@ -288,16 +347,18 @@ def _node_down(name: str, ledger: Ledger, leaving: Collection[str]) -> Line:
 
 
 def _offline(name: str, entry: GroupEntry, cause: Cause) -> Line:
-    return Line("OFFLINE", "notice", f"group {name} is offline: {sentences.sentence(cause)}", name, entry.owner or "",
-                cause)
+    return Line(
+        "OFFLINE", "notice", f"group {name} is offline: {sentences.sentence(cause)}", name, entry.owner or "", cause
+    )
 
 
 def _is_suspended(entry: Entry, entries: upkeep.Entries) -> bool:
     """The cluster, the group, the resource, or the monitor that has found it."""
     group = entry["group"]
     found = facts.finding(entry)
-    return upkeep.suspended(entries, group) is not None \
-        or not upkeep.parts(entries, group).isdisjoint((found.resource, found.monitor))
+    return upkeep.suspended(entries, group) is not None or not upkeep.parts(entries, group).isdisjoint(
+        (found.resource, found.monitor)
+    )
 
 
 def _serving(entry: GroupEntry) -> str:

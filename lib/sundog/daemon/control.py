@@ -3,6 +3,7 @@
 One JSON object a line in, one or more JSON lines out; an answer with "ok" ends a request. Every user may connect: the
 kernel tells who it is, and control/rights.py what they may. Users other than root have tighter limits.
 """
+
 import asyncio
 import json
 import os
@@ -48,21 +49,21 @@ class Control:
         self.desk = desk
         self.journal = journal
         self.callers = Callers(loop, self._zones)
-        self.applied_again = ""                         # a configuration that is to be applied again: nodes leave yet
+        self.applied_again = ""  # a configuration that is to be applied again: nodes leave yet
         self._server: Optional[asyncio.AbstractServer] = None
         self._clients = Tasks(loop, "a client of the control socket")
         self._watchers: "list[asyncio.Event]" = []
         self._soon: Optional[asyncio.TimerHandle] = None
         self._looked_at = float("-inf")
         self._mark: object = None
-        self._look_s = 0.0                              # processor time of the last look of a watcher
+        self._look_s = 0.0  # processor time of the last look of a watcher
         self._closing = False
         self._followers = self._connected = 0
-        self._users: "Counter[int]" = Counter()         # connections by uid, without root's
-        self._denials: "tuple[int, Counter[str]]" = (0, Counter())      # in which minute, and by user
+        self._users: "Counter[int]" = Counter()  # connections by uid, without root's
+        self._denials: "tuple[int, Counter[str]]" = (0, Counter())  # in which minute, and by user
         self._allowances = Allowances(loop.time)
         self._turn = asyncio.Lock()
-        self._full = False                              # and that has been said
+        self._full = False  # and that has been said
         self._handlers = handlers()
 
     def _zones(self) -> dict[str, list[str]]:
@@ -132,8 +133,10 @@ class Control:
     def following(self, call: Call) -> Iterator[None]:
         """Who stays connected to hear of every change. Raises BadRequest when too many do."""
         if self._followers >= (MOST_FOLLOWERS if is_root(call.uid) else MOST_FOLLOWERS // 2):
-            raise BadRequest(f"{self._followers} clients follow the status or the journal of this host already",
-                             "end some of them: ps -ef | grep sundog")
+            raise BadRequest(
+                f"{self._followers} clients follow the status or the journal of this host already",
+                "end some of them: ps -ef | grep sundog",
+            )
         self._followers += 1
         try:
             yield
@@ -144,10 +147,18 @@ class Control:
 
     def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         uid = peer_uid(writer.get_extra_info("socket"))
-        if uid is None or not is_root(uid) and (
-                self._users[uid] >= MOST_OF_A_USER or sum(self._users.values()) >= most_connected() // 2):
-            error = Denied("the coordinator answers only users of its own zone") if uid is None else SundogError(
-                "too many commands of users are connected to the coordinator", "end some: ps -ef | grep sundog")
+        if (
+            uid is None
+            or not is_root(uid)
+            and (self._users[uid] >= MOST_OF_A_USER or sum(self._users.values()) >= most_connected() // 2)
+        ):
+            error = (
+                Denied("the coordinator answers only users of its own zone")
+                if uid is None
+                else SundogError(
+                    "too many commands of users are connected to the coordinator", "end some: ps -ef | grep sundog"
+                )
+            )
             writer.write(json.dumps(refusal(error)).encode() + b"\n")
             writer.close()
             return
@@ -156,8 +167,12 @@ class Control:
             writer.transport.abort()
             if not self._full:
                 self._full = True
-                self.journal.add("CLIENTS-FULL", "error", f"the coordinator has {self._connected} clients, "
-                                 "and no other is let in: ps -ef | grep sundog shows those of this host")
+                self.journal.add(
+                    "CLIENTS-FULL",
+                    "error",
+                    f"the coordinator has {self._connected} clients, "
+                    "and no other is let in: ps -ef | grep sundog shows those of this host",
+                )
             return
         self._full = False
         self._connected += 1
@@ -214,8 +229,10 @@ class Control:
             except asyncio.LimitOverrunError as more:
                 caller = await self.callers.identify(call.uid, {})
                 if not caller.rights.configure and caller.user != CONSOLE_USER:
-                    raise Denied(f"{caller.user} may not send more than {SHORT_LINE} bytes",
-                                 f"root allows it by: sundog allow {caller.user} --configure") from None
+                    raise Denied(
+                        f"{caller.user} may not send more than {SHORT_LINE} bytes",
+                        f"root allows it by: sundog allow {caller.user} --configure",
+                    ) from None
                 line += await call.reader.readexactly(more.consumed)
             if len(line) > LARGEST_LINE:
                 raise BadRequest(f"a line longer than {LARGEST_LINE} bytes")
@@ -273,8 +290,9 @@ class Control:
     def _tell_refusal(self, call: Call, error: SundogError) -> None:
         if self._may_tell(call):
             text = one_line(error.what.replace(call.caller.user, call.caller.by, 1))
-            self.desk.tell("DENIED", "notice", text, fields={"user": call.caller.user, "op": call.name,
-                                                             "error": error.code})
+            self.desk.tell(
+                "DENIED", "notice", text, fields={"user": call.caller.user, "op": call.name, "error": error.code}
+            )
 
     def _may_tell(self, call: Call) -> bool:
         """A user's mistakes must not push everything else out of the journal."""

@@ -1,4 +1,5 @@
 """The daemon as its answers, effects and its orderly end see it. loop.Daemon is the one implementation."""
+
 import asyncio
 from typing import Any, Callable, Coroutine, Mapping, Optional, Protocol
 
@@ -55,8 +56,16 @@ class Coordinator(Protocol):
     pending: str
     end: Callable[[Optional[SundogError]], None]
 
-    def tell(self, code: str, severity: str, text: str, group: str = "", node: str = "",
-             more: Mapping[str, Any] = {}, fields: Mapping[str, Any] = {}) -> None:
+    def tell(
+        self,
+        code: str,
+        severity: str,
+        text: str,
+        group: str = "",
+        node: str = "",
+        more: Mapping[str, Any] = {},
+        fields: Mapping[str, Any] = {},
+    ) -> None:
         """Write a line into the journal. `fields`: what programs need to know of the text (journal.stamped)."""
 
     def happen(self, *what: events.Event) -> None:
@@ -68,6 +77,7 @@ class Coordinator(Protocol):
     def begin(self, work: Coroutine[Any, Any, None]) -> None:
         """Run a coroutine beside the loop."""
 
-    async def request(self, op: str, group: str, node: str = "", digest: str = "",
-                      voters: tuple[str, ...] = ()) -> dict[str, Any]:
+    async def request(
+        self, op: str, group: str, node: str = "", digest: str = "", voters: tuple[str, ...] = ()
+    ) -> dict[str, Any]:
         """Ask the leader; raises NotPermitted with its refusal."""

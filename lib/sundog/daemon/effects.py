@@ -1,4 +1,5 @@
 """The core's effects, each carried out by the part of the daemon that it is for."""
+
 from typing import Any, Callable
 
 from sundog.core.ledger import effects, events
@@ -17,17 +18,26 @@ class GaveWay(SundogError):
 class Effects:
     def __init__(self, daemon: Coordinator, permits: Permits, requests: Requests) -> None:
         self._daemon = daemon
-        self.disarmed = False           # the coordinator has stopped everything: later leases arm nothing
+        self.disarmed = False  # the coordinator has stopped everything: later leases arm nothing
         self._refused: set[str] = set()
         self.by_kind: dict[type, Callable[[Any], None]] = {
-            effects.Send: self._send, effects.Greet: self._greet, effects.Store: self._store,
+            effects.Send: self._send,
+            effects.Greet: self._greet,
+            effects.Store: self._store,
             effects.WriteDisk: self._write_disk,
-            effects.Activate: self._activate, effects.Restart: self._restart, effects.Deactivate: self._deactivate,
+            effects.Activate: self._activate,
+            effects.Restart: self._restart,
+            effects.Deactivate: self._deactivate,
             effects.Fence: self._fence,
-            effects.SetDeadline: self._set_deadline, effects.AnswerPermit: permits.answered,
+            effects.SetDeadline: self._set_deadline,
+            effects.AnswerPermit: permits.answered,
             effects.AnswerRestart: lambda answer: permits.restart_gate.answered(answer),
-            effects.AnswerRequest: requests.answered, effects.FetchConfig: self._fetch_config,
-            effects.Journal: self._journal, effects.Leave: self._leave, effects.Forget: self._forget}
+            effects.AnswerRequest: requests.answered,
+            effects.FetchConfig: self._fetch_config,
+            effects.Journal: self._journal,
+            effects.Leave: self._leave,
+            effects.Forget: self._forget,
+        }
 
     def _send(self, effect: effects.Send) -> None:
         try:
@@ -63,7 +73,7 @@ class Effects:
         if not self._daemon.leaving:
             self._daemon.execution.deactivate(effect)
         elif effect.group not in self._daemon.execution.active():
-            self._daemon.happen(events.Deactivated(effect.group, effect.epoch, True))       # not begun, or stopped
+            self._daemon.happen(events.Deactivated(effect.group, effect.epoch, True))  # not begun, or stopped
 
     def _fence(self, effect: effects.Fence) -> None:
         if self._daemon.loop.time() >= self._daemon.node.leads_until:
@@ -89,6 +99,7 @@ class Effects:
 
     def _forget(self, effect: effects.Forget) -> None:
         aside = self._daemon.store.set_aside()
-        self._daemon.tell("GAVE-WAY", "error",
-                          f"{effect.why}; this node begins again without its ledger, kept as {aside}")
+        self._daemon.tell(
+            "GAVE-WAY", "error", f"{effect.why}; this node begins again without its ledger, kept as {aside}"
+        )
         self._daemon.end(GaveWay(effect.why))

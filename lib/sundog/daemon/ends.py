@@ -2,6 +2,7 @@
 
 Clocks of hosts differ, and may be set: then it ends earlier or later, and nothing else depends on it.
 """
+
 import time
 from contextlib import suppress
 from typing import Awaitable, Callable, Iterator
@@ -11,7 +12,7 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 
-End = tuple[str, str, str, int]         # the request that ends it, its group and node, and when
+End = tuple[str, str, str, int]  # the request that ends it, its group and node, and when
 
 
 def ends(ledger: Ledger) -> Iterator[End]:
@@ -40,6 +41,6 @@ class Ends:
         op, group, node, until = end
         if op == upkeep.RESUME:
             await self._check_strays(group.partition(".")[0])
-        with suppress(NotPermitted):    # nobody leads just now; who does next looks as well
+        with suppress(NotPermitted):  # nobody leads just now; who does next looks as well
             await self._daemon.request(op, group, node, str(until))
         self._asked.discard(end)

@@ -3,6 +3,7 @@
 A device that hangs costs its own thread and nobody else's time. Every hour, and soon after the start, the power of the
 other nodes is read by their devices, so that a broken one is known before it is needed.
 """
+
 import asyncio
 import contextlib
 import random
@@ -33,9 +34,10 @@ Open = Callable[[FenceLevel, str], Device]
 
 class Seen(NamedTuple):
     """What a test of a device found. `state` "" before the first."""
+
     state: str = ""
     error: str = ""
-    at: str = ""                        # UTC
+    at: str = ""  # UTC
 
 
 class UnknownNode(SundogError):
@@ -46,10 +48,18 @@ class Fencer:
     """`wanted` tells whether a fence that is under way is still needed, `heard` when each link last brought something
     from a node; `happen` takes events for the core."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, name: str, cluster: Callable[[], Cluster],
-                 wanted: Callable[[str, str], bool], heard: Callable[[str], Mapping[str, float]],
-                 happen: Callable[[Event], None], tell: Tell, begin: Callable[[Coroutine[Any, Any, None]], None],
-                 open_device: Optional[Open] = None) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        name: str,
+        cluster: Callable[[], Cluster],
+        wanted: Callable[[str, str], bool],
+        heard: Callable[[str], Mapping[str, float]],
+        happen: Callable[[Event], None],
+        tell: Tell,
+        begin: Callable[[Coroutine[Any, Any, None]], None],
+        open_device: Optional[Open] = None,
+    ) -> None:
         self.loop = loop
         self.name = name
         self.cluster = cluster
@@ -60,8 +70,8 @@ class Fencer:
         self.begin = begin
         self.open_device = open_device or (lambda level, node: device_of(level, node, name))
         self._seen: dict[tuple[str, FenceLevel], Seen] = {}
-        self._doubted: set[tuple[str, FenceLevel]] = set()         # they said "off" of a node that was heard
-        self._said: dict[tuple[str, int], tuple[str, str]] = {}     # node, level -> boot and what was said of it last
+        self._doubted: set[tuple[str, FenceLevel]] = set()  # they said "off" of a node that was heard
+        self._said: dict[tuple[str, int], tuple[str, str]] = {}  # node, level -> boot and what was said of it last
         self._timer = loop.call_later(random.uniform(*FIRST_TEST_S), self._test_others)
 
     def close(self) -> None:
@@ -90,9 +100,15 @@ class Fencer:
                 answers.append("it is not needed any more")
                 break
             try:
-                off = await self._bounded(level, order.node, lambda device: switch_off(
-                    device, wanted=lambda: self.wanted(order.node, order.boot_id),
-                    doubted=(order.node, device.level) in self._doubted))
+                off = await self._bounded(
+                    level,
+                    order.node,
+                    lambda device: switch_off(
+                        device,
+                        wanted=lambda: self.wanted(order.node, order.boot_id),
+                        doubted=(order.node, device.level) in self._doubted,
+                    ),
+                )
             except FenceFailed as error:
                 answers.append(str(error))
                 self._say_once(order, number + 1, "FENCE-LEVEL", f"{order.node}, level {number + 1}: {error}")
@@ -124,6 +140,7 @@ class Fencer:
             def use() -> Any:
                 with contextlib.closing(device):
                     return call(device)
+
             within_s = level.timeout_s * (2 if device.resumes else 1) + _GRACE_S
             return await asyncio.wait_for(in_thread(self.loop, use), within_s)
         except FenceFailed:
@@ -133,12 +150,14 @@ class Fencer:
         except SundogError as error:
             raise FenceFailed(f"{name_of(level)}: {error.what}", error.remedy or by_hand, error.said) from error
         except (OSError, MemoryError) as error:
-            raise FenceFailed(f"{name_of(level)} cannot be used: {getattr(error, 'strerror', None) or repr(error)}",
-                              by_hand) from error
+            raise FenceFailed(
+                f"{name_of(level)} cannot be used: {getattr(error, 'strerror', None) or repr(error)}", by_hand
+            ) from error
         except Exception as error:  # noqa: BLE001 (a defect of one device's module, or an answer that it cannot take)
             at = traceback.extract_tb(error.__traceback__)[-1]
-            raise FenceFailed(f"{name_of(level)} cannot be used: {error!r} in {at.filename}, line {at.lineno}",
-                              by_hand) from error
+            raise FenceFailed(
+                f"{name_of(level)} cannot be used: {error!r} in {at.filename}, line {at.lineno}", by_hand
+            ) from error
 
     # ---- tests
 
@@ -162,8 +181,14 @@ class Fencer:
         return {node: told[node]} if node else told
 
     async def _test(self, nodes: list[str]) -> None:
-        await asyncio.gather(*(self._read(node, level) for node in nodes for level in self.cluster().fence.get(node, ())
-                               if not FENCES.trait(level.type, "BY_HAND")))
+        await asyncio.gather(
+            *(
+                self._read(node, level)
+                for node in nodes
+                for level in self.cluster().fence.get(node, ())
+                if not FENCES.trait(level.type, "BY_HAND")
+            )
+        )
 
     async def _read(self, node: str, level: FenceLevel) -> None:
         before = self._seen.get((node, level), Seen())

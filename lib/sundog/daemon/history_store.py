@@ -3,6 +3,7 @@
 The methods block, so the coordinator calls them in threads. Records are grouped in buckets, each with a digest. Two
 nodes find what differs between them by comparing the digests, whatever either of them has missed.
 """
+
 import contextlib
 import hashlib
 import json
@@ -44,8 +45,8 @@ class HistoryStore:
         self._lock = threading.Lock()
         self._records: dict[Order, Stored] = {}
         self._digests: dict[str, int] = {}
-        self._lines = 0                 # in the file, also those that better records have replaced
-        self._is_whole = False          # the file has all records, and nothing damaged
+        self._lines = 0  # in the file, also those that better records have replaced
+        self._is_whole = False  # the file has all records, and nothing damaged
 
     def load(self, new_ledger_at: Optional[tuple[int, int]] = None) -> list[Entry]:
         """Read the history, and add what the chronicle has besides. Return the records.
@@ -56,8 +57,10 @@ class HistoryStore:
         skipped: list[str] = []
         with self._lock:
             kept = [one for one in read.of_file(self._path, skipped) if records.is_shared(one)]
-            if any(self._is_foreign(one) or (new_ledger_at is not None and records.version(one) > new_ledger_at)
-                   for one in kept):
+            if any(
+                self._is_foreign(one) or (new_ledger_at is not None and records.version(one) > new_ledger_at)
+                for one in kept
+            ):
                 kept = []
                 with contextlib.suppress(OSError):
                     os.replace(self._path, f"{self._path}.old")
@@ -82,7 +85,7 @@ class HistoryStore:
             added = self._take(usable)
             self._write(added)
         if added:
-            with contextlib.suppress(OSError):          # Alerts are sent when the chronicle has changed.
+            with contextlib.suppress(OSError):  # Alerts are sent when the chronicle has changed.
                 os.utime(os.path.join(self._folder, read.FILE))
         return added
 
@@ -113,12 +116,13 @@ class HistoryStore:
             if not self._is_foreign(entry) and (key not in self._records or rank < self._records[key].rank):
                 digest = int.from_bytes(hashlib.sha256(repr((key, rank)).encode()).digest()[:8], "big")
                 self._drop(key)
-                self._records[key] = Stored(records.position(entry), rank, bucket_of(entry), digest,
-                                            json.dumps(entry, separators=(",", ":")))
+                self._records[key] = Stored(
+                    records.position(entry), rank, bucket_of(entry), digest, json.dumps(entry, separators=(",", ":"))
+                )
                 self._toggle(self._records[key])
                 added[key] = entry
         if len(self._records) > records.MOST:
-            for key in sorted(self._records, key=lambda one: self._records[one].position)[:-records.MOST]:
+            for key in sorted(self._records, key=lambda one: self._records[one].position)[: -records.MOST]:
                 self._drop(key)
         return [entry for key, entry in added.items() if key in self._records]
 
@@ -145,7 +149,7 @@ class HistoryStore:
                     file.write(_joined(self._records[records.key(one)] for one in added))
         except (OSError, SundogError):
             self._is_whole = False
-            with contextlib.suppress(OSError):          # The ledger needs the room more.
+            with contextlib.suppress(OSError):  # The ledger needs the room more.
                 os.unlink(beside(self._path))
 
 

@@ -4,6 +4,7 @@ A node compares its history with the leader's when the ledger has changed, when 
 once a minute. It fetches the buckets that differ, and if it still has more, asks the leader to fetch those. The leader
 passes on what it gets. Without a leader, or with one of an earlier version, a node compares with all that it reaches.
 """
+
 import asyncio
 import contextlib
 from functools import partial
@@ -39,8 +40,16 @@ _OF_EARLIER_VERSIONS = (Older.code, UNKNOWN_OP, Refused.code)
 class HistorySync:
     """`ledger` and `leader` give what this node knows now."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, store: HistoryStore, chronicle: Chronicle, peers: Peers,
-                 ledger: Callable[[], Ledger], leader: Callable[[], Optional[str]], defects: Defects) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        store: HistoryStore,
+        chronicle: Chronicle,
+        peers: Peers,
+        ledger: Callable[[], Ledger],
+        leader: Callable[[], Optional[str]],
+        defects: Defects,
+    ) -> None:
         self._loop = loop
         self._store = store
         self._chronicle = chronicle
@@ -50,15 +59,15 @@ class HistorySync:
         self._defects = defects
         self._followed_ledger = ledger()
         self._followed_leader = leader()
-        self._new_ledger_at: Optional[tuple[int, int]] = None   # the first version, if this node had no ledger
+        self._new_ledger_at: Optional[tuple[int, int]] = None  # the first version, if this node had no ledger
         self._unstored: list[Entry] = []
         self._storing = asyncio.Lock()
         self._loading: "Optional[asyncio.Future[list[Entry]]]" = None
         self._is_loaded = False
         self._changed = asyncio.Event()
         self._running: "Optional[asyncio.Future[bool]]" = None
-        self._news = self._passed_on = 0                # counts what other nodes cannot know by the ledger
-        self._recent_buckets: set[str] = set()          # most likely to differ, so they are asked for at once
+        self._news = self._passed_on = 0  # counts what other nodes cannot know by the ledger
+        self._recent_buckets: set[str] = set()  # most likely to differ, so they are asked for at once
         chronicle.written = self._written
 
     def _written(self, entry: Entry) -> None:
@@ -77,9 +86,10 @@ class HistorySync:
             return
         if ledger.version and not self._followed_ledger.version:
             self._new_ledger_at = ledger.generation, ledger.version
-        if self._running is not None and (leader != self._followed_leader
-                                          or ledger.members != self._followed_ledger.members):
-            self._running.cancel()      # It may be waiting for a node that is gone.
+        if self._running is not None and (
+            leader != self._followed_leader or ledger.members != self._followed_ledger.members
+        ):
+            self._running.cancel()  # It may be waiting for a node that is gone.
         self._followed_ledger = ledger
         self._followed_leader = leader
         self._changed.set()
@@ -211,7 +221,7 @@ class HistorySync:
     async def _store_own(self) -> bool:
         """Put what this node has written into the store. Return False if the store cannot be used yet."""
         if not self._followed_ledger.version:
-            return False                # It is not known yet whether the stored history is about this ledger.
+            return False  # It is not known yet whether the stored history is about this ledger.
         try:
             async with self._storing:
                 if not self._is_loaded:
@@ -223,7 +233,7 @@ class HistorySync:
                 if count:
                     await self._in_thread(partial(self._store.add, self._unstored[:count]))
                     del self._unstored[:count]
-        except SundogError:             # No thread can be started, or the files may not be read.
+        except SundogError:  # No thread can be started, or the files may not be read.
             return False
         return True
 

@@ -1,4 +1,5 @@
 """The journal: one JSON object a line, kept in two files of bounded size, followed by whoever watches."""
+
 import errno
 import json
 import os
@@ -40,9 +41,9 @@ class Journal:
         self._cut = _ends_inside_a_line(path)
         entries, is_all = self._read(recent)
         self._recent: deque[Entry] = deque(entries, recent)
-        self._unread = not is_all                       # the files have entries that were never in memory
+        self._unread = not is_all  # the files have entries that were never in memory
         self._file: Optional[FileIO] = None
-        self._stuck = False                             # it is too long, and that has been said
+        self._stuck = False  # it is too long, and that has been said
         try:
             self._open()
         except OSError as error:
@@ -51,8 +52,16 @@ class Journal:
     def _read(self, count: int) -> tuple[list[Entry], bool]:
         return last_entries(self.path, count)
 
-    def add(self, code: str, severity: str, text: str, group: str = "", node: str = "",
-            more: Mapping[str, Any] = {}, fields: Mapping[str, Any] = {}) -> Entry:
+    def add(
+        self,
+        code: str,
+        severity: str,
+        text: str,
+        group: str = "",
+        node: str = "",
+        more: Mapping[str, Any] = {},
+        fields: Mapping[str, Any] = {},
+    ) -> Entry:
         """Write one entry. `more` keys come last."""
         entry = {**stamped(code, severity, text, group, node, fields), **more}
         self.put(entry)
@@ -78,7 +87,7 @@ class Journal:
 
     def _open(self) -> FileIO:
         if self._file is None:
-            self._file = open(self.path, "ab", buffering=0)     # noqa: SIM115 (open as long as the daemon runs)
+            self._file = open(self.path, "ab", buffering=0)  # noqa: SIM115 (open as long as the daemon runs)
         return self._file
 
     def _write(self, line: bytes) -> None:
@@ -136,8 +145,15 @@ def stamped(code: str, severity: str, text: str, group: str, node: str, fields: 
     without any has no such key, like all entries of earlier versions.
     """
     now = datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
-    entry = {"time": now, "code": code, "severity": severity, "group": printable(group), "node": printable(node),
-             "text": _cleaned(text), "at": round(time.monotonic(), 6)}
+    entry = {
+        "time": now,
+        "code": code,
+        "severity": severity,
+        "group": printable(group),
+        "node": printable(node),
+        "text": _cleaned(text),
+        "at": round(time.monotonic(), 6),
+    }
     return {**entry, "fields": _cleaned(fields)} if fields else entry
 
 

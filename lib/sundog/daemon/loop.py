@@ -3,6 +3,7 @@
 A Store is durable before anything after it in the same step is begun. Ticks come when the core wants them
 (Node.wake_at); nothing here sleeps or polls. Instants are seconds of the loop's clock, which is the monotonic one.
 """
+
 import asyncio
 import os
 import time
@@ -72,12 +73,13 @@ from sundog.peers import Peers
 
 _FAILFAST_WITHIN_S = 1.0
 _SHORTEST_TICK_S = 0.001
-_LATE = 0.25                            # of L: a tick that much behind its time is told
+_LATE = 0.25  # of L: a tick that much behind its time is told
 _LATE_AGAIN_S = 60.0
 
 
 class Daemon(Desk):
     """One node's daemon. The parts are made by main.py and put in with `attach` before `start`."""
+
     board: Board
     exchange: Exchange
     layouts: LayoutReports
@@ -94,8 +96,17 @@ class Daemon(Desk):
     survey: StraySurvey
     confirmer: StopConfirmer
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, node: Node, cluster: Cluster, name: str, boot: events.Boot,
-                 store: Store, journal: AuditedJournal, end: Callable[[Optional[SundogError]], None]) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        node: Node,
+        cluster: Cluster,
+        name: str,
+        boot: events.Boot,
+        store: Store,
+        journal: AuditedJournal,
+        end: Callable[[Optional[SundogError]], None],
+    ) -> None:
         self.loop = loop
         self.node = node
         self.cluster = cluster
@@ -110,12 +121,12 @@ class Daemon(Desk):
         self._ends = Ends(self, lambda group: self.survey.check_all(group))
         self._windows = Windows(self)
         self.alerting = LatestReport(lambda: self.cluster.alerts, loop.time)
-        self.forecasting = asyncio.Lock()       # one thread at a time, so that the loop keeps its share of the CPU
+        self.forecasting = asyncio.Lock()  # one thread at a time, so that the loop keeps its share of the CPU
         self._durations = Durations(loop.time)
         self.leaving = False
-        self._unsure = False            # there may be more here than SMF shows and ledgers have told
-        self.identity = ""              # what is wrong with this host's name or key file, which it goes on without
-        self.pending = ""               # what the end of a coordinator that is disabled waits for
+        self._unsure = False  # there may be more here than SMF shows and ledgers have told
+        self.identity = ""  # what is wrong with this host's name or key file, which it goes on without
+        self.pending = ""  # what the end of a coordinator that is disabled waits for
         self._clocks = Clocks(cluster.timing.guard_s, cluster.timing.timeout_s)
         self._late_at = float("-inf")
         self._queue: deque[events.Event] = deque()
@@ -126,9 +137,20 @@ class Daemon(Desk):
         self.permits, self.requests = Permits(self), Requests(loop, name, boot, self.happen)
         self._effects = Effects(self, self.permits, self.requests)
 
-    def attach(self, lan: Lan, deadline: DeadlineKeeper, execution: Execution, settlement: Settlement,
-               control: Socket, disks: Holders, orders: Orders, health: Health, fencer: Fencer,
-               pinger: Pinger, reservations: Reservations) -> None:
+    def attach(
+        self,
+        lan: Lan,
+        deadline: DeadlineKeeper,
+        execution: Execution,
+        settlement: Settlement,
+        control: Socket,
+        disks: Holders,
+        orders: Orders,
+        health: Health,
+        fencer: Fencer,
+        pinger: Pinger,
+        reservations: Reservations,
+    ) -> None:
         self.lan = lan
         self.deadline = deadline
         self.execution = execution
@@ -142,14 +164,22 @@ class Daemon(Desk):
         self.pinger = pinger
         self.since = Since(os.path.join(os.path.dirname(control.path), "since"))
         self.since.follow(self.loop.time(), self.node.ledger.groups, late=True)
-        self.watched = Watched(self.loop, self.name, execution, lambda: self.node.ledger, self.happen, self.tell,
-                               execution.look_if_older)
+        self.watched = Watched(
+            self.loop, self.name, execution, lambda: self.node.ledger, self.happen, self.tell, execution.look_if_older
+        )
         self.asked_restarts = AskedRestarts(execution, self.happen)
         self.suspensions = Suspensions(self, os.path.dirname(control.path))
         self._host_services = HostServices(self, self.permits.restart_gate, self.suspensions.holds)
         clock = cluster_clock.ClusterClock(os.path.join(os.path.dirname(control.path), cluster_clock.FILE))
-        self.chronicle = Chronicle(self.name, os.path.dirname(self.journal.path), self.journal.say, self.tell,
-                                   lambda: self.node.ledger, clock, self.cluster.name)
+        self.chronicle = Chronicle(
+            self.name,
+            os.path.dirname(self.journal.path),
+            self.journal.say,
+            self.tell,
+            lambda: self.node.ledger,
+            clock,
+            self.cluster.name,
+        )
         self.chronicle.failing_for_s = self.watched.failing_for_s
         self.chronicle.bad_monitors = lambda: self.watched.bad_of_host
         self.journal.follow(self._record_in_history)
@@ -165,8 +195,16 @@ class Daemon(Desk):
         self.happen(events.Adopted(adopted))
         self.happen(events.Tick())
 
-    def tell(self, code: str, severity: str, text: str, group: str = "", node: str = "",
-             more: Mapping[str, Any] = {}, fields: Mapping[str, Any] = {}) -> None:
+    def tell(
+        self,
+        code: str,
+        severity: str,
+        text: str,
+        group: str = "",
+        node: str = "",
+        more: Mapping[str, Any] = {},
+        fields: Mapping[str, Any] = {},
+    ) -> None:
         more = more or self._durations.beside(code, group)
         entry = self.journal.add(code, severity, text, group, node or self.name, more, fields)
         if severity in ("warning", "error"):
@@ -220,7 +258,7 @@ class Daemon(Desk):
         if self.node.ledger is not before or self.node.cluster is not self.cluster:
             self._follow_timing()
         if self.node.ledger.generation != before.generation:
-            self.disks.close()          # an ensemble that has lost its data may be set up again now
+            self.disks.close()  # an ensemble that has lost its data may be set up again now
         if self._unsure and not self.leaving:
             if self.node.ledger is not before:
                 self.execution.learned(self.node.assigned)
@@ -231,8 +269,13 @@ class Daemon(Desk):
             leaving = {**dict.fromkeys(before.detached, now), **self.node.parting}
             wait_s = before.wait_s(self.cluster.timing)
             with self.defects.caught(HISTORY):
-                self.chronicle.follow(before, self.node.ledger, leads, leaving, lambda node:
-                                      self.presence.since_s(node, False, now) if leads else wait_s)
+                self.chronicle.follow(
+                    before,
+                    self.node.ledger,
+                    leads,
+                    leaving,
+                    lambda node: self.presence.since_s(node, False, now) if leads else wait_s,
+                )
         self.history.follow()
         for effect in wanted:
             self._effects.by_kind[type(effect)](effect)
@@ -276,13 +319,22 @@ class Daemon(Desk):
         self._tick = None
         if late_s > _LATE * self.cluster.timing.timeout_s and now >= self._late_at + _LATE_AGAIN_S:
             self._late_at = now
-            self.tell("LOOP-LATE", "warning", f"the coordinator was held up for {late_s:.3f} s: this host, or its root "
-                      f"disk, is too slow for a timeout of {self.cluster.timing.timeout_s:g} s")
+            self.tell(
+                "LOOP-LATE",
+                "warning",
+                f"the coordinator was held up for {late_s:.3f} s: this host, or its root "
+                f"disk, is too slow for a timeout of {self.cluster.timing.timeout_s:g} s",
+            )
         self.happen(events.Tick())
         self._pulses.look(now, self.cluster)
         with self.defects.caught(HISTORY):
-            self.chronicle.look(now, self.node.leader or "", self.node.ledger.version, lambda: missed(self),
-                                lambda: all(self.name <= other for other in self.presence.heard_lately(now)))
+            self.chronicle.look(
+                now,
+                self.node.leader or "",
+                self.node.ledger.version,
+                lambda: missed(self),
+                lambda: all(self.name <= other for other in self.presence.heard_lately(now)),
+            )
         self._ends.look()
         self._attaching.look()
         self._windows.look(now)
@@ -297,16 +349,25 @@ class Daemon(Desk):
         withheld = await self.permits.restart_gate.refusal(group, resource)
         if withheld:
             self.strays.probes.notice_suspended_ends()
-            return {"ok": False, "code": "withheld", "withheld": True,
-                    "error": f"{resource} is not restarted: {withheld}",
-                    "remedy": f"see 'sundog status {group}'"}
+            return {
+                "ok": False,
+                "code": "withheld",
+                "withheld": True,
+                "error": f"{resource} is not restarted: {withheld}",
+                "remedy": f"see 'sundog status {group}'",
+            }
         await self.confirmer.before_start(group, resource)
         permit = await self.permits.permit(group, resource)
         self.execution.permitted(group, resource)
         self._durations.begins(group, resource)
         self.watched.starts(group, resource)
-        return {"ok": True, "epoch": permit.epoch, "force": permit.force, "why": permit.why,
-                "known": dict(permit.known)}
+        return {
+            "ok": True,
+            "epoch": permit.epoch,
+            "force": permit.force,
+            "why": permit.why,
+            "known": dict(permit.known),
+        }
 
     def lease(self) -> Optional[float]:
         """When this node's lease ends, if this boot of it has its place in the ledger, as far as it knows."""
@@ -352,8 +413,15 @@ class Daemon(Desk):
     async def check_strays_before(self, request: str, group: str) -> str:
         return await self.survey.before(request, group)
 
-    async def request(self, op: str, group: str, node: str = "", digest: str = "",
-                      voters: tuple[str, ...] = (), extends: Mapping[str, tuple[str, ...]] = {}) -> Answer:
+    async def request(
+        self,
+        op: str,
+        group: str,
+        node: str = "",
+        digest: str = "",
+        voters: tuple[str, ...] = (),
+        extends: Mapping[str, tuple[str, ...]] = {},
+    ) -> Answer:
         """Ask the leader; raises NotPermitted with its refusal."""
         said = await self.requests.request(op, group, node, digest, voters, extends)
         return {"ok": True, "text": said.text, **(vars(said.findings) if said.findings else {})}
@@ -379,23 +447,23 @@ class Daemon(Desk):
         if not runs_on(self):
             await self._stop_and_disarm()
         elif self.node.detached:
-            await self.deadline.confirmed(self.cluster.timing.timeout_s)        # the core has disarmed it
+            await self.deadline.confirmed(self.cluster.timing.timeout_s)  # the core has disarmed it
         else:
-            self._effects.disarmed = True                                       # it stays as an earlier run left it
+            self._effects.disarmed = True  # it stays as an earlier run left it
         self.orders.stop_by(None)
         await self.orders.confirmed(_FAILFAST_WITHIN_S)
         await farewell.vote_on(self)
 
     async def _stop_and_disarm(self) -> None:
         await self.execution.stop_all()
-        await hand_over(self)           # what it was given just then, or stopped by itself
-        self._effects.disarmed = True   # the core was not asked for these stops: a lease that comes now is for nothing
+        await hand_over(self)  # what it was given just then, or stopped by itself
+        self._effects.disarmed = True  # the core was not asked for these stops: a lease that comes now is for nothing
         if not self._unsure:
             self.deadline.set(None)
             await self.deadline.confirmed(_FAILFAST_WITHIN_S)
 
     async def close(self) -> None:
-        self._closed = True             # what is still on its way finds nobody
+        self._closed = True  # what is still on its way finds nobody
         if self._tick is not None:
             self._tick.cancel()
         self._tasks.cancel()

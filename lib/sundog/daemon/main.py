@@ -3,6 +3,7 @@
 Exit status, as svc.startd reads it: 0 ended on request, 96 the configuration is wrong or the cluster refuses this node
 (a human is needed, so: maintenance); anything else is tried again.
 """
+
 import asyncio
 import contextlib
 import os
@@ -133,15 +134,19 @@ class Run:
         self.types = types
         self._laid_out = os.path.join(paths.run, "laid_out")
         self._fingerprint = os.path.join(paths.run, "layout_fingerprint")
-        self._lock = OnlyOne(os.path.join(paths.run, PRIVATE, "lock"), "another sundogd runs on this host",
-                             "svcs -p svc:/system/sundog/coordinator:default", os.path.join(paths.run, "lock"))
+        self._lock = OnlyOne(
+            os.path.join(paths.run, PRIVATE, "lock"),
+            "another sundogd runs on this host",
+            "svcs -p svc:/system/sundog/coordinator:default",
+            os.path.join(paths.run, "lock"),
+        )
         self.shelf = Shelf(os.path.join(paths.var, "bundles"), paths.etc)
         self.cluster, self._edited = edited.in_force(self.shelf, self._last_laid_out(), types, self._runs_something)
         self.cluster = self.cluster.with_separator(instance_separator(host.states(), paths.var))
         keep_private(paths.etc, self.cluster.files)
         self.identity = Identity(paths.run, self.cluster, self._runs_something, name)
         self.name, self.key = self.identity.name, self.identity.key
-        first = not os.path.exists(os.path.join(paths.run, "incarnation"))      # start in this boot
+        first = not os.path.exists(os.path.join(paths.run, "incarnation"))  # start in this boot
         self._aside = set_copy_aside(paths.var, host.file_system(paths.var)) if first else ""
         self.store = Store(os.path.join(paths.var, "ledger"))
         stored = recall(self.store, *(os.path.join(place, "incarnation") for place in (paths.var, paths.run)))
@@ -204,14 +209,24 @@ class Run:
             await self.daemon.strays.check(self.daemon.strays.targets(self.cluster.groups), _FIRST_CHECK_S)
         await self.daemon.control.open()
         await self.daemon.settlement.open()
-        say(f"node {self.name} of cluster {self.cluster.name}, start {incarnation.starts(self.boot.incarnation)}"
-            + (f", adopts {', '.join(f'{group} ({what})' for group, what in adopted.items())}" if adopted else ""))
+        say(
+            f"node {self.name} of cluster {self.cluster.name}, start {incarnation.starts(self.boot.incarnation)}"
+            + (f", adopts {', '.join(f'{group} ({what})' for group, what in adopted.items())}" if adopted else "")
+        )
         if self._aside:
-            self.daemon.tell("VOTE-COPIED", "warning", f"the vote file had been copied with its file system, as a boot "
-                             f"environment is: it is set aside as {self._aside}, and this node begins with a new life")
+            self.daemon.tell(
+                "VOTE-COPIED",
+                "warning",
+                f"the vote file had been copied with its file system, as a boot "
+                f"environment is: it is set aside as {self._aside}, and this node begins with a new life",
+            )
         if self._edited and not edited.has_digest(self._edited, self.node.ledger.config_digest, self.types):
-            self.daemon.tell("CONFIG-EDITED", "error", "cluster.yaml was changed by hand while groups run here, which "
-                             f"go on by the one before: to put the new one in force, sundog apply {self._edited}")
+            self.daemon.tell(
+                "CONFIG-EDITED",
+                "error",
+                "cluster.yaml was changed by hand while groups run here, which "
+                f"go on by the one before: to put the new one in force, sundog apply {self._edited}",
+            )
         if late:
             # Beside the heartbeats: what runs here has a lease, and svccfg may take longer than that.
             self.daemon.settlement.catch_up(self._lay_out, set(self.cluster.groups) - set(adopted), refused)
@@ -237,7 +252,7 @@ class Run:
     def _lay_out(self) -> None:
         """Files and SMF instances: once a boot for the same configuration."""
         with contextlib.suppress(NotKept):
-            self.shelf.put(Bundle(self.cluster.source, self.cluster.files))     # for edited.py
+            self.shelf.put(Bundle(self.cluster.source, self.cluster.files))  # for edited.py
         self.shelf.lay_out(self.cluster.files)
         self._apply(self.cluster)
 
@@ -257,10 +272,12 @@ class Run:
 
     def _runs_something(self) -> bool:
         try:
-            return any(seen.moving or seen.state not in (DISABLED, OFFLINE, *UNFINISHED)
-                       for seen in self.host.states().values())
+            return any(
+                seen.moving or seen.state not in (DISABLED, OFFLINE, *UNFINISHED)
+                for seen in self.host.states().values()
+            )
         except SundogError:
-            return True                                 # whoever cannot see it changes nothing under it
+            return True  # whoever cannot see it changes nothing under it
 
     def _apply(self, cluster: Cluster) -> None:
         """Make the SMF instances those of `cluster`, and remember that they are.
@@ -276,7 +293,7 @@ class Run:
             self.host.apply(cluster)
         except LayoutFailed as failed:
             if extended.isdisjoint(failed.causes):
-                write_whole(self._laid_out, cluster.digest.encode())    # the other groups run by it
+                write_whole(self._laid_out, cluster.digest.encode())  # the other groups run by it
             raise
         write_whole(self._laid_out, cluster.digest.encode())
         write_whole(self._fingerprint, self.host.layout_fingerprint(cluster).encode())
@@ -285,7 +302,7 @@ class Run:
         if self.begun.is_set():
             self.readiness.report()
         else:
-            self.loop.call_soon(self.readiness.report)      # the core must first learn what runs here
+            self.loop.call_soon(self.readiness.report)  # the core must first learn what runs here
         self.daemon.layouts.own_changed()
         self.daemon.control.changed()
 
@@ -298,9 +315,14 @@ class Run:
         self.shutdown = Shutdown(daemon, self.host, self.readiness, self.fast, self.begun)
         boot = (self.boot.boot_id, self.boot.incarnation)
         lan = Lan(loop, cluster, self.name, boot, self.key, daemon.happen, daemon.tell)
-        deadline = DeadlineKeeper(loop, os.path.join(paths.run, "coordinator"), os.path.join(paths.run, "failfast"),
-                                  self.boot.incarnation * 1_000_000, daemon.tell,
-                                  lambda: reset(daemon.settlement.cluster.protection.expiry))
+        deadline = DeadlineKeeper(
+            loop,
+            os.path.join(paths.run, "coordinator"),
+            os.path.join(paths.run, "failfast"),
+            self.boot.incarnation * 1_000_000,
+            daemon.tell,
+            lambda: reset(daemon.settlement.cluster.protection.expiry),
+        )
         orders = Orders(loop, self.name, deadline.send, daemon.tell)
         orders.follow(cluster.protection)
         deadline.other = orders.take
@@ -308,39 +330,102 @@ class Run:
         daemon.begin(last.watch(lambda: deadline.at))
         sick = last.before(deadline.condemn, lambda: daemon.health.unfit)
         barred = last.before(deadline.condemn, lambda: "its key was taken off a shared disk")
-        health = Health(loop, lambda: daemon.settlement.cluster.protection, paths.var, daemon.tell,
-                        lambda: deadline.at is not None, sick, self.readiness.report)
+        health = Health(
+            loop,
+            lambda: daemon.settlement.cluster.protection,
+            paths.var,
+            daemon.tell,
+            lambda: deadline.at is not None,
+            sick,
+            self.readiness.report,
+        )
         execution = Execution(loop, self.fast, self.host, cluster, daemon.happen, daemon.tell, self._sweep)
-        settlement = Settlement(loop, self.slow, cluster, self.name, self.key, self.shelf, self.types, execution,
-                                lambda: self.node.ledger, daemon.request, self._apply, daemon.happen, daemon.tell)
+        settlement = Settlement(
+            loop,
+            self.slow,
+            cluster,
+            self.name,
+            self.key,
+            self.shelf,
+            self.types,
+            execution,
+            lambda: self.node.ledger,
+            daemon.request,
+            self._apply,
+            daemon.happen,
+            daemon.tell,
+        )
         control = Control(loop, os.path.join(paths.run, "control"), daemon, self.journal)
-        fencer = Fencer(loop, self.name, lambda: settlement.cluster, self.node.fence_wanted, self.node.heard,
-                        daemon.happen, daemon.tell, daemon.begin)
-        holders = Holders(self.racks, maker(loop, cluster, self.name, self.key, lambda: self.node.ledger,
-                                            Aliases(self.racks), daemon.happen, daemon.tell,
-                                            lambda: self.node.cluster.timing))
+        fencer = Fencer(
+            loop,
+            self.name,
+            lambda: settlement.cluster,
+            self.node.fence_wanted,
+            self.node.heard,
+            daemon.happen,
+            daemon.tell,
+            daemon.begin,
+        )
+        holders = Holders(
+            self.racks,
+            maker(
+                loop,
+                cluster,
+                self.name,
+                self.key,
+                lambda: self.node.ledger,
+                Aliases(self.racks),
+                daemon.happen,
+                daemon.tell,
+                lambda: self.node.cluster.timing,
+            ),
+        )
         arbiter = self.node.voting.arbiter
-        pinger = Pinger(loop, cluster, daemon.happen, daemon.tell,
-                        lambda: arbiter.absent or loop.time() >= arbiter.silent_from(), execution.active)
-        reservations = Reservations(loop, self.name, lambda: settlement.cluster, daemon.lease,
-                                    lambda: self.node.leased_from,
-                                    lambda: {*daemon.members(), *self.node.ledger.detached}, execution.active,
-                                    barred, fencer.test_soon, daemon.tell)
-        daemon.attach(lan, deadline, execution, settlement, control, holders, orders, health, fencer, pinger,
-                      reservations)
+        pinger = Pinger(
+            loop,
+            cluster,
+            daemon.happen,
+            daemon.tell,
+            lambda: arbiter.absent or loop.time() >= arbiter.silent_from(),
+            execution.active,
+        )
+        reservations = Reservations(
+            loop,
+            self.name,
+            lambda: settlement.cluster,
+            daemon.lease,
+            lambda: self.node.leased_from,
+            lambda: {*daemon.members(), *self.node.ledger.detached},
+            execution.active,
+            barred,
+            fencer.test_soon,
+            daemon.tell,
+        )
+        daemon.attach(
+            lan, deadline, execution, settlement, control, holders, orders, health, fencer, pinger, reservations
+        )
         daemon.stretching = Stretching(daemon, self.host, self.slow, paths.run, paths.var)
         daemon.network_changed = self.readiness.network_changed
-        daemon.pools = PoolWatch(loop, self.host.pool_commands(), execution, lambda: self.node.ledger,
-                                 daemon.happen, daemon.tell)
+        daemon.pools = PoolWatch(
+            loop, self.host.pool_commands(), execution, lambda: self.node.ledger, daemon.happen, daemon.tell
+        )
         daemon.children = Children(loop)
         daemon.peers = Peers(lambda: settlement.cluster, self.name, self.key, daemon.members)
         daemon.layouts = LayoutReports(settlement, daemon.peers, str(self.boot.incarnation), daemon.begin)
         settlement.groups_changed = self.readiness.may_be_fit
         settlement.failures_changed = self._layout_failures_changed
-        daemon.secrets = SecretReplicator(loop, SecretStore(paths.etc, paths.var), daemon.peers,
-                                          lambda: self.node.ledger.members, daemon.tell)
-        daemon.history = HistorySync(loop, HistoryStore(paths.var, cluster.name), daemon.chronicle, daemon.peers,
-                                     lambda: self.node.ledger, lambda: self.node.leader, daemon.defects)
+        daemon.secrets = SecretReplicator(
+            loop, SecretStore(paths.etc, paths.var), daemon.peers, lambda: self.node.ledger.members, daemon.tell
+        )
+        daemon.history = HistorySync(
+            loop,
+            HistoryStore(paths.var, cluster.name),
+            daemon.chronicle,
+            daemon.peers,
+            lambda: self.node.ledger,
+            lambda: self.node.leader,
+            daemon.defects,
+        )
         daemon.cluster_links = ClusterLinks(daemon, daemon.peers, paths.var)
         settlement.server.requests = Relay(control.path).serve
         daemon.queries = Queries(loop, self.name, daemon.peers.ask_all, daemon.watched.is_verified)
@@ -391,8 +476,12 @@ class Run:
         """Once a minute: who could not connect tries again, and the event loop does each second."""
         if self.loop.time() >= self._refused_at + _REFUSED_AGAIN_S:
             self._refused_at = self.loop.time()
-            self.daemon.tell("ACCEPT-FAILED", "error", f"no connection can be accepted: {error.strerror}; pfiles "
-                             f"{os.getpid()} tells what is open, swap -s whether there is memory")
+            self.daemon.tell(
+                "ACCEPT-FAILED",
+                "error",
+                f"no connection can be accepted: {error.strerror}; pfiles "
+                f"{os.getpid()} tells what is open, swap -s whether there is memory",
+            )
 
     def _asked_to_end(self) -> None:
         """SIGTERM: stop what runs here if the coordinator is disabled, leave it running if it is restarted."""
@@ -415,7 +504,7 @@ def life() -> int:
     refused = be_urgent()
     if refused:
         say(f"warning: no real-time class, so a busy host may hold the coordinator up: {refused}")
-    spawner.enable()                    # after be_urgent: it inherits the real-time class
+    spawner.enable()  # after be_urgent: it inherits the real-time class
     try:
         require_global_zone()
         run = Run(Paths(), ThisHost(), resource.parameters())

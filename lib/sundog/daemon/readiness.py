@@ -1,4 +1,5 @@
 """Which groups this host could take: looked at twice a minute, and reported to the leader with each heartbeat."""
+
 import asyncio
 import contextlib
 from concurrent.futures import Executor
@@ -33,14 +34,22 @@ class Readiness:
         self.slow = slow
         self.loop = daemon.loop
         self.name = daemon.name
-        self.unfit: dict[str, str] = {}                 # what preflight found last
-        self.handed_over = False                        # the coordinator ends: no group is to come here any more
+        self.unfit: dict[str, str] = {}  # what preflight found last
+        self.handed_over = False  # the coordinator ends: no group is to come here any more
         self._standby = Standby(daemon.tell)
-        self._cut_off: dict[str, str] = {}              # while a look is under way: what the network lacks by now
-        self._without_network: set[str] = set()         # groups, when the network changed last
+        self._cut_off: dict[str, str] = {}  # while a look is under way: what the network lacks by now
+        self._without_network: set[str] = set()  # groups, when the network changed last
         self._next_look: Optional[asyncio.TimerHandle] = None
-        self._rechecks = Rechecks(self.loop, self.name, lambda: daemon.settlement.cluster, lambda: daemon.node.ledger,
-                                  self._failing, self._bad_monitors, daemon.happen, self.may_be_fit)
+        self._rechecks = Rechecks(
+            self.loop,
+            self.name,
+            lambda: daemon.settlement.cluster,
+            lambda: daemon.node.ledger,
+            self._failing,
+            self._bad_monitors,
+            daemon.happen,
+            self.may_be_fit,
+        )
 
     def start(self) -> None:
         self.loop.call_later(_FIRST_PREFLIGHT_S, self.look)
@@ -58,8 +67,9 @@ class Readiness:
         if groups & self.unfit.keys():
             self.look()
 
-    def _failing(self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]],
-                 known: Mapping[str, Mapping[str, str]]) -> set[str]:
+    def _failing(
+        self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]], known: Mapping[str, Mapping[str, str]]
+    ) -> set[str]:
         return self.host.failing(cluster, asked, known) | (asked.keys() & self.daemon.settlement.refused.keys())
 
     def _bad_monitors(self) -> tuple[str, ...]:
@@ -69,11 +79,18 @@ class Readiness:
 
     async def _look_ahead(self) -> None:
         self.daemon.orders.follow(self.daemon.settlement.cluster.protection)
-        self._say_identity(await self.loop.run_in_executor(self.slow, self.identity.troubles,
-                                                           self.daemon.settlement.cluster))
+        self._say_identity(
+            await self.loop.run_in_executor(self.slow, self.identity.troubles, self.daemon.settlement.cluster)
+        )
         self._cut_off = {}
-        unfit = await self.loop.run_in_executor(self.slow, self.host.unfit, self._without_adoptable(),
-                                                self.name, self.daemon.execution.active(), self._known())
+        unfit = await self.loop.run_in_executor(
+            self.slow,
+            self.host.unfit,
+            self._without_adoptable(),
+            self.name,
+            self.daemon.execution.active(),
+            self._known(),
+        )
         self.unfit = self._not_begun({**self._cut_off, **unfit})
         self._standby.found(self.unfit, self.daemon.settlement.cluster.groups)
         self.report()
@@ -87,9 +104,15 @@ class Readiness:
         adoptable = self.daemon.strays.register.adoptable()
         if not adoptable:
             return cluster
-        return replace(cluster, groups={
-            name: replace(group, resources=tuple(one for one in group.resources if (name, one.name) not in adoptable))
-            for name, group in cluster.groups.items()})
+        return replace(
+            cluster,
+            groups={
+                name: replace(
+                    group, resources=tuple(one for one in group.resources if (name, one.name) not in adoptable)
+                )
+                for name, group in cluster.groups.items()
+            },
+        )
 
     def _not_begun(self, found: dict[str, str]) -> dict[str, str]:
         """Without groups that have begun to start here during the look, which took what they bring for leftovers."""
@@ -99,10 +122,14 @@ class Readiness:
     async def _look_at_network(self) -> None:
         """A switch that fails takes the links of several hosts: no group must be moved from one of them to the next."""
         with contextlib.suppress(SundogError):
-            found = self._not_begun(await in_thread(self.loop, partial(
-                self.host.cut_off, self._without_adoptable(), self.name, self.daemon.execution.active())))
+            found = self._not_begun(
+                await in_thread(
+                    self.loop,
+                    partial(self.host.cut_off, self._without_adoptable(), self.name, self.daemon.execution.active()),
+                )
+            )
             self._cut_off.update(found)
-            self.unfit = {**found, **self.unfit}      # that a link is back the next preflight says
+            self.unfit = {**found, **self.unfit}  # that a link is back the next preflight says
             self.report()
             before = self._without_network
             self._without_network = set(found)
@@ -131,6 +158,9 @@ class Readiness:
             leaves = {parting.MARK: parting.LEAVING}
         groups = self.daemon.settlement.cluster.groups if sick else {}
         ill = {name: sick for name, group in groups.items() if self.name in group.nodes and name not in active}
-        refused = {name: f"its SMF instances cannot be set up: {shorten_message(cause, MAX_REASON)}"
-                   for name, cause in self.daemon.settlement.refused.items() if name not in active}
+        refused = {
+            name: f"its SMF instances cannot be set up: {shorten_message(cause, MAX_REASON)}"
+            for name, cause in self.daemon.settlement.refused.items()
+            if name not in active
+        }
         self.daemon.happen(Preflight({**self.unfit, **refused, **ill, **leaves}))

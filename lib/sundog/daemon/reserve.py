@@ -6,6 +6,7 @@ failfast resets the host. The reserve is given up piece by piece, as whatever ha
 Removing a file frees nothing that a snapshot has, and each new boot environment makes one. So the pieces are written
 again in turn, and the newest is given up first.
 """
+
 import asyncio
 import errno
 import itertools
@@ -63,7 +64,7 @@ class Reserve:
                 try:
                     os.unlink(path)
                 except OSError:
-                    os.truncate(path, 0)        # some versions of ZFS need space to remove a file
+                    os.truncate(path, 0)  # some versions of ZFS need space to remove a file
                 self._say(f"{self._folder} is full: {path} is given up for the vote file; free some space now")
                 return True
         return False
@@ -78,7 +79,7 @@ class Reserve:
             free = os.statvfs(self._folder)
             if free.f_bavail * free.f_frsize < 2 * PIECES * PIECE:
                 return
-            write(path, os.urandom(PIECE), PRIVATE)             # ZFS would compress zeros to nothing
+            write(path, os.urandom(PIECE), PRIVATE)  # ZFS would compress zeros to nothing
 
     async def keep_filled(self) -> None:
         """Runs until the daemon ends."""

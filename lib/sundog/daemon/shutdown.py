@@ -1,4 +1,5 @@
 """The coordinator's end on SMF's request: its groups go on if it is restarted, and are handed over if disabled."""
+
 import asyncio
 from concurrent.futures import Executor
 
@@ -16,19 +17,20 @@ _TAKEN_BACK_WITHIN_S = 1.0
 class Shutdown:
     """`begun` is set when the daemon has adopted what runs here."""
 
-    def __init__(self, daemon: Daemon, host: Surroundings, readiness: Readiness, fast: Executor,
-                 begun: asyncio.Event) -> None:
+    def __init__(
+        self, daemon: Daemon, host: Surroundings, readiness: Readiness, fast: Executor, begun: asyncio.Event
+    ) -> None:
         self.daemon = daemon
         self.host = host
         self.readiness = readiness
         self.fast = fast
         self.begun = begun
         self.loop = daemon.loop
-        self.leaving = False                            # SMF has asked for the end
+        self.leaving = False  # SMF has asked for the end
         self.handing_over = asyncio.Lock()
 
     def begin(self) -> None:
-        self._stop_in_time()                            # before anything is asked
+        self._stop_in_time()  # before anything is asked
         self.leaving = True
         self.daemon.begin(self._leave())
 
@@ -48,7 +50,7 @@ class Shutdown:
 
     async def _leave(self) -> None:
         if await self._disabled():
-            await self.begun.wait()     # what runs here is not known before: failfast would be disarmed over it
+            await self.begun.wait()  # what runs here is not known before: failfast would be disarmed over it
             await unless_called_off(self.daemon, self._hand_over(), self._disabled)
         self.daemon.end(None)
 
@@ -59,7 +61,7 @@ class Shutdown:
         await self._hand_over()
         while await self._disabled():
             await asyncio.sleep(_ASK_AGAIN_S)
-        self.daemon.end(None)           # it stays up after all: SMF starts a daemon that takes groups again
+        self.daemon.end(None)  # it stays up after all: SMF starts a daemon that takes groups again
 
     async def _hand_over(self) -> None:
         async with self.handing_over:

@@ -1,4 +1,5 @@
 """What `sundogd` is to be: a node's coordinator, or with --witness a witness. Imports only what that needs."""
+
 import gc
 import os
 import sys
@@ -34,14 +35,16 @@ def main(arguments: Optional[list[str]] = None) -> int:
     given = sys.argv[1:] if arguments is None else arguments
     if "--witness" in given:
         from sundog.witness.main import main as witness
+
         return witness(given)
     if "-h" in given or "--help" in given:
         sys.stdout.write(HELP)
         return OK
     if os.path.exists(STARTED_BEFORE):
-        be_urgent()         # the lease runs during a restart, and imports take seconds on a busy host
-    gc.disable()            # imports make many objects and no garbage
+        be_urgent()  # the lease runs during a restart, and imports take seconds on a busy host
+    gc.disable()  # imports make many objects and no garbage
     from sundog.daemon.main import main as coordinator
+
     gc.freeze()
     gc.enable()
     return coordinator(given)

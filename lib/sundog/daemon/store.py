@@ -3,6 +3,7 @@
 Writing is one pwrite and one fdatasync into the older place, so a torn write leaves the one before. A second file tells
 how many records there were, so that an older copy of the first that is put back is known.
 """
+
 import errno
 import hashlib
 import os
@@ -19,8 +20,8 @@ from sundog.solaris.log import log
 
 PLACE = 1 << 20
 _MAGIC = b"SUNDOGV1"
-_COUNT = 64                             # bytes of the second file, written at once
-_HEAD = struct.Struct(">8sQI32s")       # magic, sequence, length, SHA-256 of sequence and text
+_COUNT = 64  # bytes of the second file, written at once
+_HEAD = struct.Struct(">8sQI32s")  # magic, sequence, length, SHA-256 of sequence and text
 
 
 class StoreFailed(SundogError):
@@ -46,7 +47,7 @@ class Store:
         except OSError as error:
             raise StoreFailed(f"{path}: {error.strerror}", self._remedy) from None
         self._sequence = 0
-        self._count: Optional[int] = None               # descriptor of the second file
+        self._count: Optional[int] = None  # descriptor of the second file
 
     def load(self) -> Stored:
         """The newest whole record; an empty one when nothing was ever written."""
@@ -55,13 +56,17 @@ class Store:
         stored: Optional[Stored]
         if not found:
             if any(place.strip(b"\0") for place in raw):
-                raise ConfigProblem(f"{self.path}: both copies are damaged", "if every other node is healthy, "
-                                    f"remove {self.path}: the node then learns everything from them")
+                raise ConfigProblem(
+                    f"{self.path}: both copies are damaged",
+                    f"if every other node is healthy, remove {self.path}: the node then learns everything from them",
+                )
             return Stored()
         if any(stored is None for _, stored in found):
-            raise ConfigProblem(f"{self.path}: written by another version of Sundog",
-                                f"install that version again; or, if a majority of the other votes is there, remove "
-                                f"{self.path}: this node then has no vote until the cluster takes it in again")
+            raise ConfigProblem(
+                f"{self.path}: written by another version of Sundog",
+                f"install that version again; or, if a majority of the other votes is there, remove "
+                f"{self.path}: this node then has no vote until the cluster takes it in again",
+            )
         self._sequence, stored = max(found, key=lambda one: one[0])
         assert stored is not None
         return stored
@@ -70,8 +75,10 @@ class Store:
         """Durable when it returns."""
         text = pack(stored)
         if _HEAD.size + len(text) > PLACE:
-            raise StoreFailed(f"{self.path}: a record of {len(text)} bytes; {PLACE - _HEAD.size} fit",
-                              "make the configuration smaller: fewer groups in one cluster")
+            raise StoreFailed(
+                f"{self.path}: a record of {len(text)} bytes; {PLACE - _HEAD.size} fit",
+                "make the configuration smaller: fewer groups in one cluster",
+            )
         sequence = self._sequence + 1
         raw = _HEAD.pack(_MAGIC, sequence, len(text), _digest(sequence, text)) + text
         try:
@@ -96,7 +103,7 @@ class Store:
                 self._count = os.open(f"{self.path}.count", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
             os.pwrite(self._count, f"{self._sequence} {life}".ljust(_COUNT).encode(), 0)
         except OSError:
-            pass                        # the record itself is safe; without this an older copy is found out less often
+            pass  # the record itself is safe; without this an older copy is found out less often
 
     def lacks(self, stored: Stored) -> int:
         """How many records came after the one that `load` found, as far as is known: more than 0 in an older copy."""
@@ -134,7 +141,7 @@ def _whole(raw: bytes) -> Optional[tuple[int, Optional[Stored]]]:
     if raw[:7] == _MAGIC[:7] and raw[:8] != _MAGIC:
         return 0, None
     magic, sequence, length, digest = _HEAD.unpack_from(raw)
-    text = raw[_HEAD.size:_HEAD.size + length]
+    text = raw[_HEAD.size : _HEAD.size + length]
     if magic != _MAGIC or _digest(sequence, text) != digest:
         return None
     try:

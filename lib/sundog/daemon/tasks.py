@@ -1,4 +1,5 @@
 """What runs beside the event loop's callbacks: coroutines, held until they end, their failures made known; threads."""
+
 import asyncio
 import threading
 from typing import Any, Callable, Coroutine, Mapping
@@ -54,7 +55,7 @@ def in_thread(loop: asyncio.AbstractEventLoop, call: Callable[[], Any]) -> "asyn
 
     def settle(error: Any, result: Any) -> None:
         if answer.done():
-            return                      # nobody waits any more
+            return  # nobody waits any more
         if error is None:
             answer.set_result(result)
         else:

@@ -1,4 +1,5 @@
 """Tells the core which failback windows are open, by the local time of the host that leads."""
+
 import time
 
 from sundog.config.sections.placement import window_is_open
@@ -20,9 +21,14 @@ class Windows:
         self._look_at = now + daemon.cluster.timing.timeout_s
         clock = time.localtime()
         groups = daemon.cluster.groups
-        due = [name for name, entry in daemon.node.ledger.groups.items()
-               if name in groups and entry.state == ONLINE and failback.preferred(groups[name], entry.owner)
-               and window_is_open(groups[name].failback, 60 * clock.tm_hour + clock.tm_min)]
+        due = [
+            name
+            for name, entry in daemon.node.ledger.groups.items()
+            if name in groups
+            and entry.state == ONLINE
+            and failback.preferred(groups[name], entry.owner)
+            and window_is_open(groups[name].failback, 60 * clock.tm_hour + clock.tm_min)
+        ]
         if due:
             daemon.begin(self._tell(due))
 
@@ -30,4 +36,4 @@ class Windows:
         try:
             await self._daemon.request(failback.WINDOW, ",".join(groups))
         except NotPermitted:
-            pass                        # the next leader looks at its own clock
+            pass  # the next leader looks at its own clock

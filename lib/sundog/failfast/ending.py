@@ -2,6 +2,7 @@
 
 A panic stops nothing, needs no disk, and no process has to be made for it. Standard library only, as server.py.
 """
+
 from __future__ import annotations
 
 import ctypes
@@ -20,7 +21,7 @@ IN_A_ZONE = "this is a non-global zone, which cannot be a node: a zone cannot pa
 USE_GLOBAL_ZONE = "run Sundog in the global zone, where it can fail this zone over as a resource"
 
 _TRY_AGAIN_S = 0.2
-_REBOOTS_WITHIN_S = 0.05                # half of the shortest guard of a lease
+_REBOOTS_WITHIN_S = 0.05  # half of the shortest guard of a lease
 _libc = ctypes.CDLL(None, use_errno=True)
 _call = getattr(_libc, "uadmin", None)
 
@@ -62,7 +63,7 @@ class Ready:
         try:
             os.kill(self.pid, next(number for number, name in self.ORDERS.items() if name == how))
         except OSError:
-            pass                        # it has gone already, and failed
+            pass  # it has gone already, and failed
 
 
 def is_in_non_global_zone() -> bool:

@@ -3,6 +3,7 @@
 Standard library only, beside server.py. What is asked wrongly, or for help, is answered before anything is touched:
 a second failfast that took the socket would leave the first with a deadline that nobody moves, and the host is reset.
 """
+
 from __future__ import annotations
 
 import errno
@@ -38,7 +39,9 @@ USAGE = 2
 MISCONFIGURED = 96
 LOCK = "/var/run/sundog/failfast.lock"
 USED = "usage: sundog-failfast [-h]\n"
-HELP = USED + """
+HELP = (
+    USED
+    + """
 Holds the deadline by which sundogd must have renewed this host's lease, and resets the host when it has not.
 SMF runs it, without arguments and once on a host.
 
@@ -55,6 +58,7 @@ exit status:
   2   called with arguments: nothing was touched
   96  it could not reset this host: this is a non-global zone, or uadmin(2) is refused (SMF: maintenance)
 """
+)
 
 
 def only_one(path: str = LOCK) -> bool:
@@ -63,7 +67,7 @@ def only_one(path: str = LOCK) -> bool:
     The lock is the process's, not its children's (fcntl(2)): what outlives it for a moment stops no restart.
     """
     make_run_folder(os.path.dirname(path))
-    fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)        # never closed: that would give it up
+    fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)  # never closed: that would give it up
     try:
         fcntl.lockf(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except OSError as error:
@@ -108,6 +112,7 @@ def hold() -> int:
 
     def expire(how: str) -> None:
         reset(how, ready)
+
     sock = listen()
     keeper = Keeper()
     signal.signal(signal.SIGTERM, lambda *_: asked_to_end(keeper, expire))

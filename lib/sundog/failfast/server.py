@@ -5,6 +5,7 @@ where the host allows it. From the deadline on nothing is written to a file or r
 Protocol (docs/developer/architecture.md): datagrams `VERB ID …`, answered `ok ID …`. Deadlines are kept in a mapped
 file, so that a failfast that was restarted holds them again. main.py starts it.
 """
+
 from __future__ import annotations
 
 import ctypes
@@ -32,9 +33,9 @@ RESETTING = "/etc/svc/volatile/resetting"
 #: The order in which deadlines lie in the mapped file: the lease's, and that of the host's orderly end.
 LEASE = 0
 STOP = 1
-LOCK_ALL_MEMORY = 3                     # MCL_CURRENT | MCL_FUTURE
+LOCK_ALL_MEMORY = 3  # MCL_CURRENT | MCL_FUTURE
 
-_RECORD = struct.Struct(">dI")          # deadline (0: none), CRC-32 of it
+_RECORD = struct.Struct(">dI")  # deadline (0: none), CRC-32 of it
 _STRIDE = 64
 _TRY_AGAIN_S = 0.2
 _LONGEST_WAIT_S = 1.0
@@ -60,7 +61,7 @@ class Deadline:
         os.close(fd)
         self._from = which * _STRIDE
         at, crc = _RECORD.unpack_from(self._map, self._from)
-        blank = not any(self._map[self._from:self._from + _RECORD.size])
+        blank = not any(self._map[self._from : self._from + _RECORD.size])
         if not blank and zlib.crc32(struct.pack(">d", at)) != crc:
             # Cut short in the middle of a change: something was armed, so the safe reading is a short deadline.
             at = now() + _LONGEST_WAIT_S
@@ -68,7 +69,7 @@ class Deadline:
 
     def set(self, at: float | None) -> None:
         number = struct.pack(">d", at or 0.0)
-        self._map[self._from:self._from + _RECORD.size] = number + struct.pack(">I", zlib.crc32(number))
+        self._map[self._from : self._from + _RECORD.size] = number + struct.pack(">I", zlib.crc32(number))
         self.at = at
 
 
@@ -79,15 +80,15 @@ class Watchdog:
     """
 
     def __init__(self) -> None:
-        self.words: list[str] = []      # how ipmitool is called; empty: there is no watchdog
+        self.words: list[str] = []  # how ipmitool is called; empty: there is no watchdog
         self.period_s = 0.0
-        self.interrupt = 0              # of the last second, as IPMI counts them
-        self.counting = False           # as far as we know
-        self.failed = 0                 # commands in a row
-        self._unknown = False           # it may count since before this boot: stopped once, if nothing is held
+        self.interrupt = 0  # of the last second, as IPMI counts them
+        self.counting = False  # as far as we know
+        self.failed = 0  # commands in a row
+        self._unknown = False  # it may count since before this boot: stopped once, if nothing is held
         self._due_at = self._until = 0.0
         self._pid = 0
-        self._todo: list[str] = []      # "set", "stroke", "stop"
+        self._todo: list[str] = []  # "set", "stroke", "stop"
         self._given_up: list[str] = []  # how to call what is to be stopped, once the configuration has no watchdog
 
     @property
@@ -120,8 +121,17 @@ class Watchdog:
             return [*self.words, "raw", "0x06", "0x22"]
         count = round(self.period_s * 10)
         numbers = (1 | self.interrupt << 4, 1 if self.interrupt else 0) if order == "set" else (0, 0)
-        return [*(self.words or self._given_up), "raw", "0x06", "0x24", "0x04", *map(str, numbers), "0x10",
-                str(count & 255), str(count >> 8)]
+        return [
+            *(self.words or self._given_up),
+            "raw",
+            "0x06",
+            "0x24",
+            "0x04",
+            *map(str, numbers),
+            "0x10",
+            str(count & 255),
+            str(count >> 8),
+        ]
 
     def step(self, instant: float, held: bool) -> None:
         """Do what is due; `held`: a deadline is held, so the watchdog is to count."""
@@ -139,7 +149,7 @@ class Watchdog:
 
     def _run(self, instant: float) -> None:
         """fork(2), not posix_spawn(3C): that one waits for exec(2), which may have to read a disk that hangs."""
-        command = self._command(self._todo[0])          # not in the child, which must not come back with an error
+        command = self._command(self._todo[0])  # not in the child, which must not come back with an error
         try:
             self._pid = os.fork()
         except (OSError, MemoryError):
@@ -261,8 +271,12 @@ def be_urgent() -> None:
         os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(os.sched_get_priority_min(os.SCHED_RR) + 1))
     except (AttributeError, OSError) as error:
         try:
-            pid = os.posix_spawn("/usr/bin/priocntl", ["priocntl", "-s", "-c", "RT", "-p", "1", "-i", "pid",
-                                                       str(os.getpid())], {}, setpgroup=0)
+            pid = os.posix_spawn(
+                "/usr/bin/priocntl",
+                ["priocntl", "-s", "-c", "RT", "-p", "1", "-i", "pid", str(os.getpid())],
+                {},
+                setpgroup=0,
+            )
             os.waitpid(pid, 0)
         except OSError:
             complain("warning: no real-time class: %s" % error)
@@ -281,8 +295,13 @@ def listen(path: str = SOCKET) -> socket.socket:
     return sock
 
 
-def serve(sock: socket.socket, keeper: Keeper, expire: Callable[[str], None] = reset,
-          clock: Callable[[], float] = now, once: bool = False) -> None:
+def serve(
+    sock: socket.socket,
+    keeper: Keeper,
+    expire: Callable[[str], None] = reset,
+    clock: Callable[[], float] = now,
+    once: bool = False,
+) -> None:
     """Answer requests and call `expire` from the deadline on, again and again, until the host is gone.
 
     The clock is looked at before anything that has arrived meanwhile: a host that was stopped and goes on after its
@@ -320,21 +339,26 @@ def _take(sock: socket.socket, keeper: Keeper) -> None:
         if sender:
             sock.sendto(said, sender)
     except (OSError, MemoryError):
-        pass                            # the asker is gone or does not read; it will ask again
+        pass  # the asker is gone or does not read; it will ask again
 
 
 def is_disabled(wait_s: float) -> bool:
     """Does SMF end failfast for good, and not to start another one? Yes, if that is not known within `wait_s`."""
     try:
         receives, sends = os.pipe()
-        pid = os.posix_spawn("/usr/bin/svcs", ["svcs", "-H", "-o", "nstate", FMRI], os.environ, setpgroup=0,
-                             file_actions=[(os.POSIX_SPAWN_DUP2, sends, 1)])
+        pid = os.posix_spawn(
+            "/usr/bin/svcs",
+            ["svcs", "-H", "-o", "nstate", FMRI],
+            os.environ,
+            setpgroup=0,
+            file_actions=[(os.POSIX_SPAWN_DUP2, sends, 1)],
+        )
         os.close(sends)
         said = os.read(receives, 100) if select.select([receives], [], [], wait_s)[0] else b""
         os.close(receives)
         if not said:
             os.kill(pid, signal.SIGKILL)
-            return True                 # not waited for: it may hang in the kernel
+            return True  # not waited for: it may hang in the kernel
         os.waitpid(pid, 0)
     except OSError:
         return True
@@ -349,8 +373,8 @@ def asked_to_end(keeper: Keeper, expire: Callable[[str], None] = reset) -> None:
     """
     if keeper.at is not None and os.path.exists(RESETTING):
         keeper.lease.set(now())
-        expire("reset")                 # a crash dump would tell nothing
-        return                          # to where it is tried again
+        expire("reset")  # a crash dump would tell nothing
+        return  # to where it is tried again
     left_s = _LONGEST_WAIT_S if keeper.at is None else max(0.0, keeper.at - now()) / 2
     if keeper.idle or not is_disabled(min(left_s, _LONGEST_WAIT_S)):
         os._exit(0)

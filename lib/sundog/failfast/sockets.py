@@ -4,6 +4,7 @@ Earlier releases bound both in /var/run/sundog, where any user of illumos could 
 process may still be of such a release. So the coordinator goes on sending to the old name of failfast's socket, which
 is now a symbolic link, and whichever process is restarted first moves the other's socket into the private folder.
 """
+
 from __future__ import annotations
 
 import os
@@ -56,7 +57,7 @@ def hide_earlier(path: str) -> None:
         except FileExistsError:
             pass
         except OSError:
-            os.replace(moved, path)     # /var/run is full: a socket that nobody reaches would reset the host
+            os.replace(moved, path)  # /var/run is full: a socket that nobody reaches would reset the host
 
 
 def remove(path: str) -> None:

@@ -84,15 +84,19 @@ class AgentDevice(Device):
         own = self.params
         tool = self._tool()
         given = [("action", action), *own.options, *self._secrets()]
-        if own.agent in TIMED and self.level.timeout_s > time_of(own.agent, dict(own.options)) \
-                and "power_timeout" not in [plain(name) for name, _ in own.options]:
+        if (
+            own.agent in TIMED
+            and self.level.timeout_s > time_of(own.agent, dict(own.options))
+            and "power_timeout" not in [plain(name) for name, _ in own.options]
+        ):
             # Else it gives up before the time that the configuration gives it.
             given.append(("power_timeout", f"{self.level.timeout_s:.0f}"))
         lines = [f"{name}={_kept(value)}" for name, value in given]
         done = self.run([tool], timeout_s=patience_s, input="\n".join(lines) + "\n")
         if done.timed_out:
-            raise NoAnswer(f"{self.name} did not end within {done.took_s:.0f} s", self._by_hand(action),
-                           done.last_line or None)
+            raise NoAnswer(
+                f"{self.name} did not end within {done.took_s:.0f} s", self._by_hand(action), done.last_line or None
+            )
         return done
 
     def _secrets(self) -> list[tuple[str, str]]:
@@ -106,13 +110,16 @@ class AgentDevice(Device):
             raise FenceFailed(why, "put a device that cuts the power in its place")
         tool = installed(*(f"{place}/{self.params.agent}" for place in PLACES))
         if tool is None:
-            raise FenceFailed(f"{self.params.agent} is in none of {', '.join(PLACES)}",
-                              "install the package fence-agents, or put the agent into one of them")
+            raise FenceFailed(
+                f"{self.params.agent} is in none of {', '.join(PLACES)}",
+                "install the package fence-agents, or put the agent into one of them",
+            )
         return tool
 
     def _failure(self, done: Done, how: str = "") -> FenceFailed:
-        return FenceFailed(f"{self.name} failed with status {done.rc}{how}", self._by_hand("status"),
-                           done.last_line or None)
+        return FenceFailed(
+            f"{self.name} failed with status {done.rc}{how}", self._by_hand("status"), done.last_line or None
+        )
 
     def _by_hand(self, action: str) -> str:
         return f"try '{self.params.agent}' by hand with action={action} and the options on its standard input"

@@ -3,6 +3,7 @@
 The password goes by -f FILE, never on the command line. Words as ipmitool's lib/ipmi_chassis.c and lanplus.c print
 them; only with -v does it tell a login that is refused from silence.
 """
+
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Address, quoted
@@ -15,7 +16,7 @@ from sundog.solaris.watchdog import program, unread
 TITLE = "controller by IPMI"
 EXAMPLE = "{type: ipmi, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc}"
 
-_USER_BYTES = 16                        # IPMI 2.0, 22.28
+_USER_BYTES = 16  # IPMI 2.0, 22.28
 #: Seconds that ipmitool waits for one answer, and how often it asks (-N, -R).
 _ONE_ANSWER_S = 1
 _TIMES = 3
@@ -38,8 +39,11 @@ class Params(NamedTuple):
 def check(node: str, spec: Record, report: Report) -> None:
     user = str(spec.value("user", ""))
     if len(user.encode()) > _USER_BYTES:
-        report.refuse(spec["user"].mark, f"fence.{node}: user {quoted(user)} is longer than the {_USER_BYTES} bytes "
-                      "that IPMI takes", "give it a user with a shorter name")
+        report.refuse(
+            spec["user"].mark,
+            f"fence.{node}: user {quoted(user)} is longer than the {_USER_BYTES} bytes that IPMI takes",
+            "give it a user with a shorter name",
+        )
 
 
 def device(level: FenceLevel, node: str, me: str) -> Device:
@@ -73,8 +77,28 @@ class IpmiDevice(Device):
         own = self.params
         suite = [] if own.cipher is None else ["-C", str(own.cipher)]
         # By itself it asks for an administrator's session, which is refused to an operator, who may switch the power.
-        argv = [tool, "-v", "-I", "lanplus", "-H", own.address, "-U", own.user, "-L", "OPERATOR",
-                "-f", own.password_file, *suite, "-N", str(_ONE_ANSWER_S), "-R", str(_TIMES), "chassis", "power", verb]
+        argv = [
+            tool,
+            "-v",
+            "-I",
+            "lanplus",
+            "-H",
+            own.address,
+            "-U",
+            own.user,
+            "-L",
+            "OPERATOR",
+            "-f",
+            own.password_file,
+            *suite,
+            "-N",
+            str(_ONE_ANSWER_S),
+            "-R",
+            str(_TIMES),
+            "chassis",
+            "power",
+            verb,
+        ]
         done = self.run(argv, timeout_s=patience_s)
         if done.ok:
             return done
@@ -85,7 +109,7 @@ class IpmiDevice(Device):
         if tool is None:
             raise FenceFailed("this host has no ipmitool", "pkg install ipmitool")
         path = self.params.password_file
-        secret(path)                            # for its mode: ipmitool would read any
+        secret(path)  # for its mode: ipmitool would read any
         why = unread(path)
         if why:
             raise FenceFailed(f"password file {path} {why}", "")
@@ -98,8 +122,11 @@ class IpmiDevice(Device):
             return NoAnswer(f"{self.name} did not answer within {done.took_s:.0f} s", by_hand, said)
         told = next((line for line in done.said.splitlines() if any(word in line.lower() for word in _REFUSED)), "")
         if told:
-            return LoginRefused(f"{self.name} does not take user {self.params.user} or the password in "
-                                f"{self.params.password_file}", by_hand, told.strip("> "))
+            return LoginRefused(
+                f"{self.name} does not take user {self.params.user} or the password in {self.params.password_file}",
+                by_hand,
+                told.strip("> "),
+            )
         if any(word in done.said for word in _SILENT):
             return NoAnswer(f"{self.name} does not answer", by_hand, said)
         if "Unable to establish" in done.said:

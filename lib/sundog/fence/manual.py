@@ -1,4 +1,5 @@
 """No device: an operator looks at the node, sees to it that it is off, and says so."""
+
 from typing import NamedTuple
 
 from sundog.config.model import FenceLevel
@@ -22,8 +23,9 @@ class ManualDevice(Device):
         return UNKNOWN
 
     def off(self, patience_s: float) -> None:
-        raise OperatorNeeded(f"an operator must see to it that {self.node} is off",
-                             f"then: sundog fence confirm {self.node}")
+        raise OperatorNeeded(
+            f"an operator must see to it that {self.node} is off", f"then: sundog fence confirm {self.node}"
+        )
 
     def on(self, patience_s: float) -> None:
         """Whoever switched it off switches it on."""

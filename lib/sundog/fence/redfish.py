@@ -3,6 +3,7 @@
 HTTPS with Basic authentication, or with a session where that is switched off (DSP0266, 13.3.4). The certificate is
 checked against `certificate`, a file of PEM, or not at all.
 """
+
 import base64
 import contextlib
 import http.client
@@ -20,8 +21,9 @@ from sundog.link import pinned
 from sundog.text import clean
 
 TITLE = "controller by Redfish"
-EXAMPLE = ("{type: redfish, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc, "
-           "certificate: /etc/sundog/bmc.pem}")
+EXAMPLE = (
+    "{type: redfish, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc, certificate: /etc/sundog/bmc.pem}"
+)
 
 ROOT = "/redfish/v1/"
 SYSTEMS = ROOT + "Systems"
@@ -36,6 +38,7 @@ _STATES: Mapping[str, str] = {"On": ON, "PoweringOn": ON, "PoweringOff": ON, "Pa
 
 class Certificate(Field):
     """A file of PEM certificates, or the word that none is looked at."""
+
     kind = "a certificate"
     example = "/etc/sundog/bmc.pem, or unchecked"
 
@@ -46,13 +49,17 @@ class Certificate(Field):
 
 class ResourcePath(Field):
     """The path of a ComputerSystem (DMTF DSP0266)."""
+
     kind = "a Redfish path"
     example = "/redfish/v1/Systems/1"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "" if text.startswith("/redfish/") and text.isprintable() and " " not in text \
+        return (
+            ""
+            if text.startswith("/redfish/") and text.isprintable() and " " not in text
             else "it does not begin with '/redfish/', or has a blank"
+        )
 
 
 class Port(int):
@@ -70,6 +77,7 @@ class Params(NamedTuple):
 
 class Answer(NamedTuple):
     """`location`: where it sends us, or what it has made. `token`: of a new session."""
+
     status: int
     text: bytes
     location: str = ""
@@ -81,14 +89,14 @@ def device(level: FenceLevel, node: str, me: str) -> Device:
 
 
 class RedfishDevice(Device):
-    resumes = True                      # until the service has said otherwise
+    resumes = True  # until the service has said otherwise
     unsaid = "'system' must be the path of a ComputerSystem, which has a PowerState"
 
     def __init__(self, level: FenceLevel, node: str) -> None:
         super().__init__(level, node)
         assert isinstance(level.params, Params)
         self.params = level.params
-        self._token = self._session = ""                # once Basic authentication was refused
+        self._token = self._session = ""  # once Basic authentication was refused
 
     def ready(self) -> None:
         secret(self.params.password_file)
@@ -111,7 +119,7 @@ class RedfishDevice(Device):
     def close(self) -> None:
         """A controller has room for some sessions only. Nobody waits for its answer."""
         if self._session:
-            with contextlib.suppress(RuntimeError):     # no thread: it ends by itself, later
+            with contextlib.suppress(RuntimeError):  # no thread: it ends by itself, later
                 threading.Thread(target=self._log_out, daemon=True, name="redfish").start()
 
     def _suspends(self, system: Mapping[str, Any], until: float) -> bool:
@@ -122,8 +130,13 @@ class RedfishDevice(Device):
         told = action.get("@Redfish.ActionInfo")
         if not isinstance(kinds, list) and isinstance(told, str):
             parameters = self._get(told, until).get("Parameters")
-            kinds = next((one.get("AllowableValues") for one in parameters if _mapping(one).get("Name") == "ResetType"),
-                         None) if isinstance(parameters, list) else None
+            kinds = (
+                next(
+                    (one.get("AllowableValues") for one in parameters if _mapping(one).get("Name") == "ResetType"), None
+                )
+                if isinstance(parameters, list)
+                else None
+            )
         return not isinstance(kinds, list) or "Suspend" in kinds
 
     def _system(self, until: float) -> str:
@@ -133,8 +146,11 @@ class RedfishDevice(Device):
         members = self._get(SYSTEMS, until).get("Members")
         paths = [one.get("@odata.id") for one in members if isinstance(one, dict)] if isinstance(members, list) else []
         if len(paths) != 1 or not isinstance(paths[0], str):
-            raise FenceFailed(f"{self.name} has {len(paths)} systems under {SYSTEMS}",
-                              "say which is meant by 'system: PATH'", ", ".join(map(str, paths)) or None)
+            raise FenceFailed(
+                f"{self.name} has {len(paths)} systems under {SYSTEMS}",
+                "say which is meant by 'system: PATH'",
+                ", ".join(map(str, paths)) or None,
+            )
         return paths[0]
 
     def _reset(self, kind: str, patience_s: float) -> None:
@@ -155,7 +171,7 @@ class RedfishDevice(Device):
             if self._token:
                 answer = self._asked(verb, path, until, body)
             elif login.status == 403:
-                answer = login                          # it says why; a 401 may only be for Basic authentication
+                answer = login  # it says why; a 401 may only be for Basic authentication
         if answer.status in _MOVED and answer.location:
             path = self._moved(verb, path, answer.location)
             answer = self._asked(verb, path, until, body)
@@ -205,12 +221,19 @@ class RedfishDevice(Device):
         try:
             connection.request(verb, path, None if body is None else json.dumps(body), headers)
             answer = connection.getresponse()
-            return Answer(answer.status, answer.read(_LARGEST), answer.getheader("Location") or "",
-                          answer.getheader("X-Auth-Token") or "")
+            return Answer(
+                answer.status,
+                answer.read(_LARGEST),
+                answer.getheader("Location") or "",
+                answer.getheader("X-Auth-Token") or "",
+            )
         except ssl.SSLCertVerificationError as error:
-            raise FenceFailed(f"{self.name} shows another certificate than those in {own.certificate}",
-                              f"if it has a new one: openssl s_client -connect {self._place()} < /dev/null | "
-                              f"openssl x509 > {own.certificate}", error.verify_message) from None
+            raise FenceFailed(
+                f"{self.name} shows another certificate than those in {own.certificate}",
+                f"if it has a new one: openssl s_client -connect {self._place()} < /dev/null | "
+                f"openssl x509 > {own.certificate}",
+                error.verify_message,
+            ) from None
         except (OSError, http.client.HTTPException) as error:
             raise NoAnswer(f"{self.name} does not answer {verb} {path}", self._by_hand(path), str(error)) from None
         finally:
@@ -219,18 +242,25 @@ class RedfishDevice(Device):
     def _understood(self, verb: str, path: str, status: int, text: bytes) -> dict[str, Any]:
         said = f"status {status} {_told(text)}".strip()
         if status == 401:
-            raise LoginRefused(f"{self.name} does not take user {self.params.user} or the password in "
-                               f"{self.params.password_file}", self._by_hand(path), said)
+            raise LoginRefused(
+                f"{self.name} does not take user {self.params.user} or the password in {self.params.password_file}",
+                self._by_hand(path),
+                said,
+            )
         if status == 403:
             # Also for a password that is to be changed first: only the controller's own words tell.
-            raise LoginRefused(f"{self.name} does not let user {self.params.user} {verb} {path}", self._by_hand(path),
-                               said)
+            raise LoginRefused(
+                f"{self.name} does not let user {self.params.user} {verb} {path}", self._by_hand(path), said
+            )
         if not 200 <= status < 300:
             raise FenceFailed(f"{self.name} refused {verb} {path}", self._by_hand(path), said)
         found = _read(text or b"{}")
         if not isinstance(found, dict):
-            raise FenceFailed(f"{self.name} answers {path} with something that is no JSON object",
-                              "is it a Redfish service?", clean(text, 60))
+            raise FenceFailed(
+                f"{self.name} answers {path} with something that is no JSON object",
+                "is it a Redfish service?",
+                clean(text, 60),
+            )
         return found
 
     def _by_hand(self, path: str) -> str:
@@ -266,4 +296,4 @@ def _told(text: bytes) -> str:
     more = error.get("@Message.ExtendedInfo")
     parts: list[Any] = [_mapping(one).get("Message") for one in more] if isinstance(more, list) else []
     words = [one for one in (*parts, error.get("message")) if isinstance(one, str) and one]
-    return clean(" ".join(words[:len(parts)] or words), 400) or clean(text, 200)
+    return clean(" ".join(words[: len(parts)] or words), 400) or clean(text, 200)

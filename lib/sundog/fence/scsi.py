@@ -3,6 +3,7 @@
 Every node has its key on every disk (claim.py). A node is barred when its key is on none of its disks, each of which is
 reserved for who has one: whoever lost its key has each write refused by the disk itself, whenever it goes on.
 """
+
 import os
 import time
 
@@ -64,19 +65,25 @@ class ScsiDevice(Device):
     def _must_have_disks(self) -> None:
         """No disk at all would be no key on any."""
         if not self.disks:
-            raise FenceFailed(f"the fence of type scsi has no devices for this host, {self.me or 'which is no node'}",
-                              "add them to its devices in the configuration")
+            raise FenceFailed(
+                f"the fence of type scsi has no devices for this host, {self.me or 'which is no node'}",
+                "add them to its devices in the configuration",
+            )
 
     def _has_key(self, disk: Disk, until: float) -> bool:
         keys = disk.keys(left(until))
         held = disk.reservation(left(until))
         refuse_strangers(disk, self.params.cluster, keys, held)
         if self.own not in keys:
-            raise FenceFailed(f"disk {disk.path} has no key of this node, {self.me} ({self.own:#x})",
-                              "it gets there when nothing runs here: sundog log tells what it waits for")
+            raise FenceFailed(
+                f"disk {disk.path} has no key of this node, {self.me} ({self.own:#x})",
+                "it gets there when nothing runs here: sundog log tells what it waits for",
+            )
         if held is None:
-            raise FenceFailed(f"disk {disk.path} is not reserved: who has no key can write to it",
-                              "it is reserved when every node of the cluster has its key there")
+            raise FenceFailed(
+                f"disk {disk.path} is not reserved: who has no key can write to it",
+                "it is reserved when every node of the cluster has its key there",
+            )
         return self.victim in keys
 
     def _bar(self, disk: Disk, until: float) -> None:

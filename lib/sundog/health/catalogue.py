@@ -1,4 +1,5 @@
 """Every problem code, with its severity and how alerts treat it. docs/reference/health.md has the same table."""
+
 from typing import NamedTuple
 
 #: The verdict on a cluster. `critical` also names a severity.
@@ -18,6 +19,7 @@ class ProblemType(NamedTuple):
     A problem is in the status at once. It is worth an alert only when it has lasted `alert_after_s`, so that a start or
     an election sends none. `incident`: the incident history reports the same event, with its own alert.
     """
+
     severity: str
     subject: str
     alert_after_s: float
@@ -27,17 +29,21 @@ class ProblemType(NamedTuple):
 
 PROBLEM_TYPES: dict[str, ProblemType] = {
     "no-quorum": ProblemType(
-        CRITICAL, "cluster", 30, "this node is in no partition with a majority of the votes", incident=True),
+        CRITICAL, "cluster", 30, "this node is in no partition with a majority of the votes", incident=True
+    ),
     "group-owner-down": ProblemType(
-        CRITICAL, "group", 10, "the group's owner is down, and the failover waits for fencing or a timeout",
-        incident=True),
+        CRITICAL,
+        "group",
+        10,
+        "the group's owner is down, and the failover waits for fencing or a timeout",
+        incident=True,
+    ),
     "group-down": ProblemType(CRITICAL, "group", 30, "a wanted group runs nowhere", incident=True),
     "group-stop-failed": ProblemType(CRITICAL, "group", 10, "the group did not stop on its owner", incident=True),
     "group-unhealthy": ProblemType(
-        CRITICAL, "group", 30, "a resource of an online group failed its health check, or is not online",
-        incident=True),
-    "group-recovering": ProblemType(
-        CRITICAL, "group", 60, "the group stops or starts after a failure", incident=True),
+        CRITICAL, "group", 30, "a resource of an online group failed its health check, or is not online", incident=True
+    ),
+    "group-recovering": ProblemType(CRITICAL, "group", 60, "the group stops or starts after a failure", incident=True),
     "cluster-stopped": ProblemType(WARNING, "cluster", 0, "an operator ran `sundog cluster stop`"),
     "node-down": ProblemType(WARNING, "node", 30, "a node is down or not in the cluster", incident=True),
     "node-detached": ProblemType(WARNING, "node", 0, "a node runs its groups without a coordinator"),
@@ -50,9 +56,11 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "stray-resource": ProblemType(WARNING, "group", 15, "a resource is active on a node without a permit"),
     "group-needs-start": ProblemType(WARNING, "group", 60, "a group with `start: manual` waits for an operator"),
     "failure-recorded": ProblemType(
-        WARNING, "group", 60, "a recent failure keeps the group from a node", incident=True),
+        WARNING, "group", 60, "a recent failure keeps the group from a node", incident=True
+    ),
     "host-unhealthy": ProblemType(
-        WARNING, "node", 15, "a probe of `protection` fails, or its name, key, watchdog or SCSI key is wrong"),
+        WARNING, "node", 15, "a probe of `protection` fails, or its name, key, watchdog or SCSI key is wrong"
+    ),
     "host-monitor-failed": ProblemType(WARNING, "monitor", 15, "a monitor of the host is bad", incident=True),
     "state-disk-full": ProblemType(WARNING, "node", 0, "/var/sundog is full"),
     "state-disk-low": ProblemType(WARNING, "node", 60, "/var/sundog is 90 % full, with less than 1 GiB free"),
@@ -61,20 +69,24 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "alertd-down": ProblemType(WARNING, "daemon", 30, "alerts are configured, and alertd is absent or hangs"),
     "alert-channel-failed": ProblemType(WARNING, "alert", 60, "an alert channel does not accept its alerts"),
     "history-failed": ProblemType(
-        WARNING, "daemon", 60, "an internal error keeps a node from writing or merging the incident history"),
+        WARNING, "daemon", 60, "an internal error keeps a node from writing or merging the incident history"
+    ),
     "layout-failed": ProblemType(WARNING, "node", 30, "a node cannot set up the SMF instances of the configuration"),
     "config-not-in-force": ProblemType(WARNING, "node", 120, "a node runs another configuration than the cluster"),
     "check-failed": ProblemType(
-        WARNING, "check", 60, "a health check is bad, but frozen, suspended or only a part of `any` or `all`"),
+        WARNING, "check", 60, "a health check is bad, but frozen, suspended or only a part of `any` or `all`"
+    ),
     "check-warning": ProblemType(WARNING, "check", 60, "a health check passes with a warning, such as a full pool"),
     "group-misplaced": ProblemType(WARNING, "group", 600, "a running group breaks a placement rule"),
     "group-on-drained-node": ProblemType(WARNING, "group", 0, "a group still runs on a drained node"),
     "group-in-transition": ProblemType(
-        WARNING, "group", 120, "a planned start, restart or switchover is in progress, or a restart by SMF"),
+        WARNING, "group", 120, "a planned start, restart or switchover is in progress, or a restart by SMF"
+    ),
     "maintenance": ProblemType(WARNING, "maintenance", 0, "something is drained, suspended, frozen or stretched"),
     "leader-election": ProblemType(UNKNOWN, "cluster", 30, "the leader is gone, and this node's lease still holds"),
     "health-failed": ProblemType(
-        UNKNOWN, "daemon", 60, "an internal error keeps a node from working out or exchanging the health"),
+        UNKNOWN, "daemon", 60, "an internal error keeps a node from working out or exchanging the health"
+    ),
     "report-missing": ProblemType(UNKNOWN, "node", 60, "a node is up, but its health report is missing or old"),
     "monitord-hung": ProblemType(UNKNOWN, "daemon", 20, "monitord is silent, so its last results count as unknown"),
     "check-unknown": ProblemType(UNKNOWN, "check", 60, "a health check cannot tell, or its result is overdue"),

@@ -1,4 +1,5 @@
 """The problems that a node finds in the results of its own health checks. The rows are those of the status."""
+
 from typing import Any, Iterator, Mapping, Optional, Union
 
 from sundog.config.model import Cluster, Group, Monitor, Resource
@@ -14,16 +15,18 @@ _SPARE_S = 15.0
 _STOPPED_STATES = ("maintenance", "disabled")
 
 
-def of_group(group: Group, node: str, ledger: Ledger, states: Mapping[str, str], rows: Mapping[str, Row],
-             online_s: float) -> Iterator[Problem]:
+def of_group(
+    group: Group, node: str, ledger: Ledger, states: Mapping[str, str], rows: Mapping[str, Row], online_s: float
+) -> Iterator[Problem]:
     """Judge a group that has been online on `node` for `online_s`.
 
     `states` are the SMF states of its resources, and `rows` the results of its checks by resource or monitor.
     """
     frozen = upkeep.parts(ledger.upkeep, group.name)
     is_suspended = upkeep.suspended(ledger.upkeep, group.name) is not None
-    not_online = {name: state for name, state in states.items()
-                  if state != "online" and name not in frozen and not is_suspended}
+    not_online = {
+        name: state for name, state in states.items() if state != "online" and name not in frozen and not is_suspended
+    }
     failures = [f"{name} is {state}" for name, state in not_online.items() if state in _STOPPED_STATES]
     checks: list[Union[Resource, Monitor]] = [*group.resources, *group.monitors]
     for check in (one for one in checks if one.name in rows):
@@ -42,13 +45,23 @@ def of_group(group: Group, node: str, ledger: Ledger, states: Mapping[str, str],
             is_planned = is_paused or (is_starting and problem.code == "check-unknown")
             yield problem._replace(group=group.name, planned=is_planned)
     if failures:
-        yield Problem("group-unhealthy", group.name, node,
-                      f"group {group.name} is unhealthy on {node}: {', '.join(failures)}",
-                      f"see 'sundog explain {group.name}'", group.name)
+        yield Problem(
+            "group-unhealthy",
+            group.name,
+            node,
+            f"group {group.name} is unhealthy on {node}: {', '.join(failures)}",
+            f"see 'sundog explain {group.name}'",
+            group.name,
+        )
     elif not_online:
-        yield Problem("group-in-transition", group.name, node,
-                      f"SMF restarts {', '.join(not_online)} of group {group.name} on {node}",
-                      f"if this lasts, see 'svcs -x' on {node}", group.name)
+        yield Problem(
+            "group-in-transition",
+            group.name,
+            node,
+            f"SMF restarts {', '.join(not_online)} of group {group.name} on {node}",
+            f"if this lasts, see 'svcs -x' on {node}",
+            group.name,
+        )
 
 
 def of_host(cluster: Cluster, node: str, ledger: Ledger, rows: Mapping[str, Row]) -> Iterator[Problem]:
@@ -74,8 +87,9 @@ def _of_row(name: str, node: str, check: Union[Resource, Monitor], row: Row, rem
     if state == "bad":
         return Problem("check-failed", name, node, f"{subject} fails: {row['said']}", remedy)
     if state == "unknown":
-        return Problem("check-unknown", name, node,
-                       f"{subject} has no result: {row.get('warning') or row['said']}", remedy)
+        return Problem(
+            "check-unknown", name, node, f"{subject} has no result: {row.get('warning') or row['said']}", remedy
+        )
     if state == "waiting" and row["for_s"] > check.watch.every_s + check.watch.within_s + _SPARE_S:
         return Problem("check-unknown", name, node, f"{subject} has no result: the first one is overdue", remedy)
     if row.get("warning"):

@@ -1,4 +1,5 @@
 """What the health model judges besides the ledger: a report of each node, and the leader's view of the cluster."""
+
 from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.model import Cluster
@@ -14,29 +15,32 @@ NOT_ADMITTED = "not-admitted"
 
 class FenceTest(NamedTuple):
     """The last test of one device of the node `target`. `error` is empty if the device answered."""
+
     target: str
     device: str
     error: str
-    is_done: bool = True                # False: the node has not tested it yet
+    is_done: bool = True  # False: the node has not tested it yet
 
 
 class NodeReport(NamedTuple):
     """What only the node itself can know. It changes with the state of the node, and not as time passes."""
-    problems: tuple[Problem, ...] = ()                  # of its host, daemons and health checks
-    reached: tuple[str, ...] = ()                       # quorum devices and disk links that answered lately
-    unreached: tuple[str, ...] = ()                     # those that have been silent for long
-    silent_links: tuple[tuple[str, str], ...] = ()      # peer and link
+
+    problems: tuple[Problem, ...] = ()  # of its host, daemons and health checks
+    reached: tuple[str, ...] = ()  # quorum devices and disk links that answered lately
+    unreached: tuple[str, ...] = ()  # those that have been silent for long
+    silent_links: tuple[tuple[str, str], ...] = ()  # peer and link
     fence_tests: tuple[FenceTest, ...] = ()
-    resources: Mapping[str, Mapping[str, str]] = {}     # group -> resource -> state, where that is not online
-    is_distrusted: bool = False                         # its vote file has lost data, so it does not vote
+    resources: Mapping[str, Mapping[str, str]] = {}  # group -> resource -> state, where that is not online
+    is_distrusted: bool = False  # its vote file has lost data, so it does not vote
 
 
 class ClusterView(NamedTuple):
     """What the leader knows from heartbeats and votes. Without a leader, only `silent` is known."""
-    silent: tuple[str, ...] = ()                        # nodes that have not been heard for timing.timeout
-    lost_votes: Mapping[str, str] = {}                  # voter -> why it does not vote
-    no_standby: Mapping[str, str] = {}                  # group -> what keeps it from its other nodes
-    old_configuration: tuple[str, ...] = ()             # nodes
+
+    silent: tuple[str, ...] = ()  # nodes that have not been heard for timing.timeout
+    lost_votes: Mapping[str, str] = {}  # voter -> why it does not vote
+    no_standby: Mapping[str, str] = {}  # group -> what keeps it from its other nodes
+    old_configuration: tuple[str, ...] = ()  # nodes
 
 
 class Evidence(NamedTuple):
@@ -45,6 +49,7 @@ class Evidence(NamedTuple):
     `has_quorum` stays true through an election, as long as this node's lease lasts. `waits` tells what a node without
     quorum waits for. `older` names the nodes whose version sends no reports.
     """
+
     cluster: Cluster
     ledger: Ledger
     leader: Optional[str]
@@ -53,7 +58,7 @@ class Evidence(NamedTuple):
     reports: Mapping[str, NodeReport]
     waits: str = ""
     older: tuple[str, ...] = ()
-    layout_failures: Sequence[Mapping[str, Any]] = ()   # as in the status
+    layout_failures: Sequence[Mapping[str, Any]] = ()  # as in the status
 
     def is_up(self, node: str) -> bool:
         """Is the node heard and, where there is a quorum to admit it, in the cluster?"""

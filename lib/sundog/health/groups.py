@@ -1,4 +1,5 @@
 """The problems of groups that follow from the ledger: is each wanted group serving, and where it should be?"""
+
 from typing import Iterator, Optional, Sequence
 
 from sundog.config.model import Group
@@ -65,12 +66,23 @@ def _outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Proble
     owner = entry.owner
     explain = f"see 'sundog explain {name}'"
     if is_owner_down(entry, evidence):
-        return Problem("group-owner-down", name, owner,
-                       f"group {name} may not be serving: its owner {owner} is down, and the failover has to wait",
-                       f"{explain}; if {owner} is surely off, run 'sundog fence confirm {owner}'", name)
+        return Problem(
+            "group-owner-down",
+            name,
+            owner,
+            f"group {name} may not be serving: its owner {owner} is down, and the failover has to wait",
+            f"{explain}; if {owner} is surely off, run 'sundog fence confirm {owner}'",
+            name,
+        )
     if entry.state == STOP_FAILED:
-        return Problem("group-stop-failed", name, owner, f"group {name} did not stop on {owner}: {entry.why}",
-                       f"remove the cause, then run 'sundog group clear {name}'", name)
+        return Problem(
+            "group-stop-failed",
+            name,
+            owner,
+            f"group {name} did not stop on {owner}: {entry.why}",
+            f"remove the cause, then run 'sundog group clear {name}'",
+            name,
+        )
     if entry.state == ONLINE:
         if not entry.is_unhealthy or upkeep.suspended(evidence.ledger.upkeep, name) is not None:
             return None
@@ -112,12 +124,25 @@ def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, loa
     if entry.state != ONLINE:
         return
     if upkeep.drained(evidence.ledger.upkeep, owner) is not None:
-        yield Problem("group-on-drained-node", name, owner, f"group {name} is still on {owner}, which is drained",
-                      f"see 'sundog explain {name}' before you shut {owner} down", name, planned=True)
+        yield Problem(
+            "group-on-drained-node",
+            name,
+            owner,
+            f"group {name} is still on {owner}, which is drained",
+            f"see 'sundog explain {name}' before you shut {owner} down",
+            name,
+            planned=True,
+        )
     broken_rule = misplaced(group, load)
     if broken_rule:
-        yield Problem("group-misplaced", name, owner, f"group {name} breaks a placement rule: {broken_rule}",
-                      "see 'sundog balance'", name)
+        yield Problem(
+            "group-misplaced",
+            name,
+            owner,
+            f"group {name} breaks a placement rule: {broken_rule}",
+            "see 'sundog balance'",
+            name,
+        )
 
 
 def _recorded_problems(name: str, entry: GroupEntry) -> Iterator[Problem]:
@@ -126,12 +151,23 @@ def _recorded_problems(name: str, entry: GroupEntry) -> Iterator[Problem]:
         last = entry.failures[-1]
         count = sum(failure.count for failure in entry.failures)
         times = f" {count} times" if count > len(nodes) else ""
-        yield Problem("failure-recorded", name, last.node if len(nodes) == 1 else None,
-                      f"group {name} failed on {listed(nodes)}{times}: {last.reason or 'no reason given'}",
-                      f"to clear the failure, run 'sundog group clear {name}'", name)
+        yield Problem(
+            "failure-recorded",
+            name,
+            last.node if len(nodes) == 1 else None,
+            f"group {name} failed on {listed(nodes)}{times}: {last.reason or 'no reason given'}",
+            f"to clear the failure, run 'sundog group clear {name}'",
+            name,
+        )
     for stray in entry.strays:
-        yield Problem("stray-resource", name, stray.node, f"group {name} is {stray}",
-                      f"stop the resource on {stray.node}; until then the group starts on no other node", name)
+        yield Problem(
+            "stray-resource",
+            name,
+            stray.node,
+            f"group {name} is {stray}",
+            f"stop the resource on {stray.node}; until then the group starts on no other node",
+            name,
+        )
     for thing, devices in entry.devices.items():
         if devices.stale_since:
             pool = thing.partition(" ")[2]
@@ -140,5 +176,11 @@ def _recorded_problems(name: str, entry: GroupEntry) -> Iterator[Problem]:
                 remedy += "; an operator has accepted the loss for the next start"
             elif entry.state == OFFLINE:
                 remedy += f"; to start on the stale device, run 'sundog group online {name} --accept-loss'"
-            yield Problem("stale-mirror", pool, None, f"pool {pool} of group {name} has a stale device: the group "
-                          "starts only where a current one is visible", remedy, name)
+            yield Problem(
+                "stale-mirror",
+                pool,
+                None,
+                f"pool {pool} of group {name} has a stale device: the group starts only where a current one is visible",
+                remedy,
+                name,
+            )

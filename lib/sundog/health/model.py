@@ -1,4 +1,5 @@
 """Finds all problems of a cluster in the evidence. The same evidence gives the same problems on every node."""
+
 from typing import Iterator, NamedTuple
 
 from sundog.core.lead import whole
@@ -18,10 +19,20 @@ def assess(evidence: Evidence) -> list[Problem]:
 
     Without quorum the ledger may be out of date, so nothing is concluded from it about groups or standbys.
     """
-    reported = [problem for node, report in sorted(evidence.reports.items()) if evidence.is_up(node)
-                for problem in report.problems if groups.is_current(problem, evidence)]
-    problems = [*reported, *_cluster_problems(evidence), *_node_problems(evidence), *_layout_problems(evidence),
-                *_maintenance(evidence)]
+    reported = [
+        problem
+        for node, report in sorted(evidence.reports.items())
+        if evidence.is_up(node)
+        for problem in report.problems
+        if groups.is_current(problem, evidence)
+    ]
+    problems = [
+        *reported,
+        *_cluster_problems(evidence),
+        *_node_problems(evidence),
+        *_layout_problems(evidence),
+        *_maintenance(evidence),
+    ]
     if evidence.has_quorum:
         problems += groups.problems(evidence)
     return worst_first([*problems, *redundancy.problems(evidence)])
@@ -31,16 +42,32 @@ def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
     name = evidence.cluster.name
     is_stopped = whole.is_stopped(evidence.ledger)
     if is_stopped:
-        yield Problem("cluster-stopped", name, None, f"cluster {name} was stopped by an operator",
-                      "run 'sundog cluster start'", planned=True)
+        yield Problem(
+            "cluster-stopped",
+            name,
+            None,
+            f"cluster {name} was stopped by an operator",
+            "run 'sundog cluster start'",
+            planned=True,
+        )
     if not evidence.has_quorum:
         detail = evidence.waits or "no leader is elected"
-        yield Problem("no-quorum", name, None, f"no quorum: {detail}",
-                      "bring back the missing nodes or quorum devices; see 'sundog quorum status', and ask the other "
-                      "nodes, too", planned=is_stopped)
+        yield Problem(
+            "no-quorum",
+            name,
+            None,
+            f"no quorum: {detail}",
+            "bring back the missing nodes or quorum devices; see 'sundog quorum status', and ask the other nodes, too",
+            planned=is_stopped,
+        )
     elif evidence.leader is None:
-        yield Problem("leader-election", name, None, "the cluster is electing a leader",
-                      "if this lasts, see 'sundog quorum status'")
+        yield Problem(
+            "leader-election",
+            name,
+            None,
+            "the cluster is electing a leader",
+            "if this lasts, see 'sundog quorum status'",
+        )
 
 
 def _node_problems(evidence: Evidence) -> Iterator[Problem]:
@@ -49,29 +76,58 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
     is_stopped = whole.is_stopped(ledger)
     for node in evidence.cluster.nodes:
         if node in ledger.detached:
-            yield Problem("node-detached", node, node,
-                          f"{node} runs its groups without a coordinator, and nothing watches or moves them",
-                          f"run 'svcadm enable -r sundog' on {node}; if it is off, 'sundog fence confirm {node}'",
-                          planned=True)
+            yield Problem(
+                "node-detached",
+                node,
+                node,
+                f"{node} runs its groups without a coordinator, and nothing watches or moves them",
+                f"run 'svcadm enable -r sundog' on {node}; if it is off, 'sundog fence confirm {node}'",
+                planned=True,
+            )
         elif not evidence.is_up(node):
-            yield Problem("node-down", node, node, f"{node} is down or not in the cluster",
-                          f"boot {node} if it is off, else check the network and run 'svcs -x sundog' there; "
-                          "see 'sundog log'",
-                          planned=is_stopped or upkeep.drained(ledger.upkeep, node) is not None)
+            yield Problem(
+                "node-down",
+                node,
+                node,
+                f"{node} is down or not in the cluster",
+                f"boot {node} if it is off, else check the network and run 'svcs -x sundog' there; see 'sundog log'",
+                planned=is_stopped or upkeep.drained(ledger.upkeep, node) is not None,
+            )
         elif node in evidence.older:
-            yield Problem("report-missing", node, node,
-                          f"{node} runs an earlier version of Sundog, which does not exchange health reports",
-                          f"upgrade {node}; until then run 'sundog status' there", planned=True)
+            yield Problem(
+                "report-missing",
+                node,
+                node,
+                f"{node} runs an earlier version of Sundog, which does not exchange health reports",
+                f"upgrade {node}; until then run 'sundog status' there",
+                planned=True,
+            )
         elif node not in evidence.reports and evidence.leader in evidence.older:
-            yield Problem("report-missing", node, node, f"there is no health report of {node}: the leader runs an "
-                          "earlier version of Sundog, which passes none on", f"upgrade {evidence.leader}", planned=True)
+            yield Problem(
+                "report-missing",
+                node,
+                node,
+                f"there is no health report of {node}: the leader runs an "
+                "earlier version of Sundog, which passes none on",
+                f"upgrade {evidence.leader}",
+                planned=True,
+            )
         elif node not in evidence.reports or (view is None and node == evidence.leader):
-            yield Problem("report-missing", node, node, f"there is no current health report of {node}",
-                          f"check that the nodes reach each other's TCP port: 'sundog status --from {node}'")
+            yield Problem(
+                "report-missing",
+                node,
+                node,
+                f"there is no current health report of {node}",
+                f"check that the nodes reach each other's TCP port: 'sundog status --from {node}'",
+            )
         if view is not None and node in view.old_configuration and evidence.is_up(node):
-            yield Problem("config-not-in-force", node, node,
-                          f"{node} does not run configuration {ledger.config_version} yet",
-                          f"see 'sundog log --local' on {node}")
+            yield Problem(
+                "config-not-in-force",
+                node,
+                node,
+                f"{node} does not run configuration {ledger.config_version} yet",
+                f"see 'sundog log --local' on {node}",
+            )
 
 
 def _layout_problems(evidence: Evidence) -> Iterator[Problem]:
@@ -79,8 +135,13 @@ def _layout_problems(evidence: Evidence) -> Iterator[Problem]:
         failures = [failure for failure in evidence.layout_failures if failure["node"] == node]
         names = [failure["group"] for failure in failures if failure["group"]]
         what = f"set up the SMF instances of {listed(names)}" if names else "take the configuration"
-        yield Problem("layout-failed", node, node, f"{node} cannot {what}: {failures[0]['cause']}",
-                      f"remove the cause on {node}; the node tries again by itself")
+        yield Problem(
+            "layout-failed",
+            node,
+            node,
+            f"{node} cannot {what}: {failures[0]['cause']}",
+            f"remove the cause on {node}; the node tries again by itself",
+        )
 
 
 def _maintenance(evidence: Evidence) -> Iterator[Problem]:
@@ -96,13 +157,26 @@ def _maintenance(evidence: Evidence) -> Iterator[Problem]:
             command = f"sundog {verb} {name.lstrip('.')}"
         else:
             command = f"sundog group resume {name}" if name else "sundog resume"
-        yield Problem("maintenance", subject, node, f"{subject} is {upkeep.done(key)}: {entry}",
-                      f"to end it, run '{command}'", group, planned=True)
+        yield Problem(
+            "maintenance",
+            subject,
+            node,
+            f"{subject} is {upkeep.done(key)}: {entry}",
+            f"to end it, run '{command}'",
+            group,
+            planned=True,
+        )
     for group, stretch in evidence.ledger.stretches.items():
         subject = timeouts.subject(group)
-        yield Problem("maintenance", subject, None,
-                      f"{subject} is stretched {stretch.factor:g} times: {stretch.reason} ({stretch.by})",
-                      "to end it, use 'sundog timeouts reset'", group or None, planned=True)
+        yield Problem(
+            "maintenance",
+            subject,
+            None,
+            f"{subject} is stretched {stretch.factor:g} times: {stretch.reason} ({stretch.by})",
+            "to end it, use 'sundog timeouts reset'",
+            group or None,
+            planned=True,
+        )
 
 
 def _is_resource(evidence: Evidence, part: str) -> bool:

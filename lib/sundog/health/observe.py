@@ -1,4 +1,5 @@
 """Reads the evidence that a node's core has. The coordinator and the simulator both use it."""
+
 from typing import Callable, Mapping
 
 from sundog.config.model import Cluster
@@ -25,8 +26,11 @@ def has_quorum(node: Node, now: float) -> bool:
 def heard_nodes(node: Node, now: float) -> list[str]:
     """Return the node itself and the others that it exchanges frames with, in the order of the configuration."""
     since = now - node.links.patience_s
-    return [name for name in node.cluster.nodes if name == node.name
-            or any(node.heard(name).get(link, NEVER) > since for link in node.links.ways.get(name, ()))]
+    return [
+        name
+        for name in node.cluster.nodes
+        if name == node.name or any(node.heard(name).get(link, NEVER) > since for link in node.links.ways.get(name, ()))
+    ]
 
 
 def groups_without_standby(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> Mapping[str, str]:
@@ -34,8 +38,9 @@ def groups_without_standby(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> Ma
     return placement.alone(cluster.groups.values(), nodes, ledger)
 
 
-def cluster_view(node: Node, now: float,
-                 search: Callable[[Cluster, Nodes, Ledger], Mapping[str, str]] = groups_without_standby) -> ClusterView:
+def cluster_view(
+    node: Node, now: float, search: Callable[[Cluster, Nodes, Ledger], Mapping[str, str]] = groups_without_standby
+) -> ClusterView:
     """Return the leader's view, or what a node that does not lead can tell of it."""
     cluster = node.cluster
     ledger = node.ledger
@@ -47,7 +52,7 @@ def cluster_view(node: Node, now: float,
     old_configuration = []
     for name, member in ledger.members.items():
         if not member.joined:
-            continue                    # the ledger tells that, and tells sooner when the node is back
+            continue  # the ledger tells that, and tells sooner when the node is back
         heard_at = max(view.peers.heard_at(name, member.boot_id), view.elected_at)
         beat = view.peers.peers[name].beat
         if name != node.name and now - heard_at > cluster.timing.timeout_s:
@@ -66,7 +71,7 @@ def _lost_votes(node: Node, now: float) -> dict[str, str]:
         named = ledger.voters.get(name)
         seen = node.voting.life if name == node.name else node.voting.memories.lives.get(name, "")
         if name == voters.ARBITER and named is not None:
-            continue                    # each node asks the ping targets itself, and reports the result
+            continue  # each node asks the ping targets itself, and reports the result
         if name in ledger.distrusted and ledger.distrusted[name] == (seen or named):
             lost[name] = DISTRUSTED
         elif name != voters.ARBITER and ages.get(name, float("inf")) > node.cluster.timing.timeout_s:
@@ -85,14 +90,18 @@ def core_report(node: Node, now: float) -> NodeReport:
     unreached = []
     for name, disk in node.voting.disks.by_name.items():
         if node.voting.roll.idle.get(name) == watching.WAIT and node.leader != node.name:
-            continue                    # this node does not look at it while another leads
+            continue  # this node does not look at it while another leads
         age_s = now - (NEVER if disk.read_at is None else disk.read_at)
         if age_s <= _REACHED_WITHIN * timeout_s:
             reached.append(name)
         elif age_s > _UNREACHED_AFTER * timeout_s:
             unreached.append(name)
-    return NodeReport(reached=tuple(reached), unreached=tuple(unreached), silent_links=_silent_links(node, now),
-                      is_distrusted=bool(node.voting.roll.distrust))
+    return NodeReport(
+        reached=tuple(reached),
+        unreached=tuple(unreached),
+        silent_links=_silent_links(node, now),
+        is_distrusted=bool(node.voting.roll.distrust),
+    )
 
 
 def _silent_links(node: Node, now: float) -> tuple[tuple[str, str], ...]:

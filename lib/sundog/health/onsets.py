@@ -1,12 +1,13 @@
 """When each problem began. The collector's times replace a node's own, so that all nodes give the same."""
+
 from typing import Iterable, Mapping, NamedTuple
 
 from sundog.health.problem import Key
 
 
 class Onset(NamedTuple):
-    at: float                           # on this node's monotonic clock
-    since: int                          # seconds since the epoch
+    at: float  # on this node's monotonic clock
+    since: int  # seconds since the epoch
 
 
 class Onsets:

@@ -1,4 +1,5 @@
 """A problem, the order of problems, and the verdict that follows from them."""
+
 from typing import Any, Iterable, NamedTuple, Optional, Sequence
 
 from sundog.health.catalogue import CRITICAL, DEGRADED, OK, PROBLEM_TYPES, STOPPED
@@ -12,6 +13,7 @@ Key = tuple[str, str, str]
 
 class Problem(NamedTuple):
     """`name` is that of the subject. `planned`: the problem follows from what an operator asked for."""
+
     code: str
     name: str
     node: Optional[str]
@@ -31,10 +33,20 @@ class Problem(NamedTuple):
     def as_json(self, since: float, since_s: float) -> dict[str, Any]:
         """`since` is in seconds since the epoch, and `since_s` the age by a monotonic clock."""
         kind = PROBLEM_TYPES[self.code]
-        return {"code": self.code, "severity": kind.severity, "subject": {"kind": kind.subject, "name": self.name},
-                "node": self.node, "group": self.group, "since": since, "since_s": round(since_s, 1),
-                "message": self.message, "remedy": self.remedy, "planned": self.planned, "incident": kind.incident,
-                "alert_after_s": kind.alert_after_s}
+        return {
+            "code": self.code,
+            "severity": kind.severity,
+            "subject": {"kind": kind.subject, "name": self.name},
+            "node": self.node,
+            "group": self.group,
+            "since": since,
+            "since_s": round(since_s, 1),
+            "message": self.message,
+            "remedy": self.remedy,
+            "planned": self.planned,
+            "incident": kind.incident,
+            "alert_after_s": kind.alert_after_s,
+        }
 
 
 def worst_first(problems: Iterable[Problem]) -> list[Problem]:
@@ -58,4 +70,4 @@ def listed(names: Sequence[str]) -> str:
     """Join names for a message. A long list ends with the number of the rest."""
     if len(names) <= _MOST_NAMES:
         return ", ".join(names)
-    return f"{', '.join(names[:_MOST_NAMES - 1])} and {len(names) - _MOST_NAMES + 1} more"
+    return f"{', '.join(names[: _MOST_NAMES - 1])} and {len(names) - _MOST_NAMES + 1} more"

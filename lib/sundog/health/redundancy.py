@@ -1,4 +1,5 @@
 """Lost redundancy: everything serves, but the next failure would not be survived as configured."""
+
 from typing import Iterator, Mapping
 
 from sundog.core.ledger import upkeep
@@ -19,7 +20,7 @@ from sundog.health.problem import Problem, listed
 
 Reports = Mapping[str, NodeReport]
 
-_DISK = "disk:"                         # a partition, in the names of links
+_DISK = "disk:"  # a partition, in the names of links
 _VOTE_REASONS = {
     SILENT: "does not answer",
     DISTRUSTED: "has lost data that it had acknowledged",
@@ -59,15 +60,24 @@ def _votes(evidence: Evidence, view: ClusterView, reports: Reports) -> Iterator[
             yield _vote_lost(evidence, name, reason or SILENT)
             continue
         for node in cut_off:
-            yield Problem("vote-unreachable", name, node, f"{node} cannot reach {_voter(evidence, name)}",
-                          f"check the path from {node} to it; see 'sundog log --local' on {node}")
+            yield Problem(
+                "vote-unreachable",
+                name,
+                node,
+                f"{node} cannot reach {_voter(evidence, name)}",
+                f"check the path from {node} to it; see 'sundog log --local' on {node}",
+            )
 
 
 def _vote_lost(evidence: Evidence, name: str, reason: str) -> Problem:
     node = name if name in evidence.cluster.nodes else None
-    return Problem("vote-lost", name, node,
-                   f"{_voter(evidence, name)} has no vote: it {_VOTE_REASONS.get(reason, reason)}",
-                   "the next failure may stop every group; see 'sundog quorum status'")
+    return Problem(
+        "vote-lost",
+        name,
+        node,
+        f"{_voter(evidence, name)} has no vote: it {_VOTE_REASONS.get(reason, reason)}",
+        "the next failure may stop every group; see 'sundog quorum status'",
+    )
 
 
 def _voter(evidence: Evidence, name: str) -> str:
@@ -93,8 +103,13 @@ def _links(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
         culprit = min(common) if len(common) == 1 else None
         nodes = listed(sorted(frozenset.union(*broken)))
         where = f"on {culprit}" if culprit else f"between {nodes}"
-        yield Problem("link-lost", link, culprit, f"heartbeat link {link} is lost {where}",
-                      "check its cables, switch ports and addresses; see 'sundog link list'")
+        yield Problem(
+            "link-lost",
+            link,
+            culprit,
+            f"heartbeat link {link} is lost {where}",
+            "check its cables, switch ports and addresses; see 'sundog link list'",
+        )
 
 
 def _is_disk_unreached(link: str, reports: Reports, *nodes: str) -> bool:
@@ -112,13 +127,21 @@ def _fence_devices(reports: Reports) -> Iterator[Problem]:
     for (target, device), tests in devices.items():
         failing = [node for node, test in tests.items() if test.error]
         if failing:
-            yield Problem("fence-device-failed", device, target,
-                          f"fence device {device} of {target} does not work: {tests[failing[0]].error}",
-                          f"repair it, then run 'sundog fence test {target}' on {listed(failing)}")
+            yield Problem(
+                "fence-device-failed",
+                device,
+                target,
+                f"fence device {device} of {target} does not work: {tests[failing[0]].error}",
+                f"repair it, then run 'sundog fence test {target}' on {listed(failing)}",
+            )
         elif not any(test.is_done for test in tests.values()):
-            yield Problem("fence-device-untested", device, target,
-                          f"fence device {device} of {target} has not been tested yet",
-                          f"run 'sundog fence test {target}' on another node")
+            yield Problem(
+                "fence-device-untested",
+                device,
+                target,
+                f"fence device {device} of {target} has not been tested yet",
+                f"run 'sundog fence test {target}' on another node",
+            )
 
 
 def _standbys(evidence: Evidence, view: ClusterView) -> Iterator[Problem]:
@@ -128,8 +151,15 @@ def _standbys(evidence: Evidence, view: ClusterView) -> Iterator[Problem]:
         if group is None or entry.state != ONLINE or entry.strays or groups.is_owner_down(entry, evidence):
             continue
         standbys = [node for node in group.nodes if node != entry.owner]
-        yield Problem("no-standby", name, None, f"group {name} has no ready standby: {reasons}",
-                      f"see 'sundog explain {name}'", name, planned=_are_in_maintenance(evidence, standbys))
+        yield Problem(
+            "no-standby",
+            name,
+            None,
+            f"group {name} has no ready standby: {reasons}",
+            f"see 'sundog explain {name}'",
+            name,
+            planned=_are_in_maintenance(evidence, standbys),
+        )
 
 
 def _are_in_maintenance(evidence: Evidence, nodes: list[str]) -> bool:

@@ -1,4 +1,5 @@
 """Evidence as the plain values that nodes exchange. Readers ignore fields that a later version appends."""
+
 from typing import Any, Mapping
 
 from sundog.health.catalogue import PROBLEM_TYPES
@@ -17,16 +18,25 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
         reached=tuple(map(str, plain["reached"])),
         unreached=tuple(map(str, plain["unreached"])),
         silent_links=tuple((str(one[0]), str(one[1])) for one in plain["silent_links"]),
-        fence_tests=tuple(FenceTest(str(one[0]), str(one[1]), str(one[2]), bool(one[3]))
-                          for one in plain["fence_tests"]),
+        fence_tests=tuple(
+            FenceTest(str(one[0]), str(one[1]), str(one[2]), bool(one[3])) for one in plain["fence_tests"]
+        ),
         resources={str(group): _texts(states) for group, states in plain["resources"].items()},
-        is_distrusted=bool(plain["is_distrusted"]))
+        is_distrusted=bool(plain["is_distrusted"]),
+    )
 
 
 def _read_problem(fields: list[Any]) -> Problem:
     code, name, node, message, remedy, group, planned = fields[:7]
-    problem = Problem(str(code), str(name), str(node) if node else None, str(message), str(remedy),
-                      str(group) if group else None, bool(planned))
+    problem = Problem(
+        str(code),
+        str(name),
+        str(node) if node else None,
+        str(message),
+        str(remedy),
+        str(group) if group else None,
+        bool(planned),
+    )
     if problem.code not in PROBLEM_TYPES:
         # A later version has found it. This one cannot judge it, and must not hide it.
         return problem._replace(code="report-missing", name=problem.node or problem.name)
@@ -35,8 +45,12 @@ def _read_problem(fields: list[Any]) -> Problem:
 
 def read_view(plain: Mapping[str, Any]) -> ClusterView:
     """Reverse `ClusterView._asdict`."""
-    return ClusterView(tuple(map(str, plain["silent"])), _texts(plain["lost_votes"]), _texts(plain["no_standby"]),
-                       tuple(map(str, plain["old_configuration"])))
+    return ClusterView(
+        tuple(map(str, plain["silent"])),
+        _texts(plain["lost_votes"]),
+        _texts(plain["no_standby"]),
+        tuple(map(str, plain["old_configuration"])),
+    )
 
 
 def write_onsets(onsets: Mapping[Key, Onset], now: float) -> list[list[Any]]:

@@ -3,6 +3,7 @@
 An entry has the wall clock (`time`), the host's monotonic clock (`at`) and its number in the host's journal (`seq`).
 The wall clock was set back between two entries if it has advanced less than the monotonic clock.
 """
+
 from datetime import datetime, timezone
 from typing import Any, Iterable, Iterator, Mapping, NamedTuple, Sequence
 
@@ -21,6 +22,7 @@ _EPOCH = datetime(1970, 1, 1)
 
 class Reading(NamedTuple):
     """A host's clocks at one entry. `peak_s`: the latest time that the wall clock had shown by then."""
+
     seq: int
     at: float
     wall_s: float

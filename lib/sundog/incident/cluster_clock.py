@@ -3,6 +3,7 @@
 Durations come from a monotonic clock that all nodes share: each keeps the offset from its own monotonic clock to the
 leader's reading, and goes on with it if it becomes the leader. Times of day are those of the leader's wall clock.
 """
+
 import contextlib
 import json
 import os
@@ -20,8 +21,9 @@ _AGREE_S = 1.0
 class ClusterClock:
     """`path` keeps the offset for readers, and for the next coordinator of this boot."""
 
-    def __init__(self, path: str = "", monotonic: Callable[[], float] = time.monotonic,
-                 wall: Callable[[], float] = time.time) -> None:
+    def __init__(
+        self, path: str = "", monotonic: Callable[[], float] = time.monotonic, wall: Callable[[], float] = time.time
+    ) -> None:
         self._path = path
         self._monotonic = monotonic
         self._wall = wall
@@ -57,7 +59,7 @@ class ClusterClock:
     def _keep(self) -> None:
         if not self._path:
             return
-        with contextlib.suppress(OSError):              # Without the file, readers go by the wall clock.
+        with contextlib.suppress(OSError):  # Without the file, readers go by the wall clock.
             descriptor = os.open(f"{self._path}.new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
             with open(descriptor, "w", encoding="ascii") as file:
                 json.dump(self._offset, file)

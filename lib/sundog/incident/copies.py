@@ -3,6 +3,7 @@
 Audit lines, refusals, notes and logins are written to the journal and to a file of their kind. Each kind may fill only
 its share of a journal file; beyond that its lines go to their own file alone. Readers merge all files by `seq`.
 """
+
 import heapq
 import os
 from contextlib import suppress
@@ -14,6 +15,7 @@ from sundog.incident.reader import stream
 
 class Copy(NamedTuple):
     """`largest`: the bytes at which its file is rotated. `share`: the part of a journal file that it may fill."""
+
     name: str
     largest: int
     share: float
@@ -25,8 +27,10 @@ NOTES = Copy("notes", 1 << 20, 1 / 8)
 LOGINS = Copy("logins", 1 << 20, 1 / 8)
 COPIES = (AUDIT, REFUSALS, NOTES, LOGINS)
 BY_CODE = {
-    **dict.fromkeys(("ASKED", "LOSS-ACCEPTED", "QUORUM-FORCED", "SECRET-CHANGED", "BACKUP-WRITTEN", "RESTORED",
-                     "CONSOLE-ACTION"), AUDIT),
+    **dict.fromkeys(
+        ("ASKED", "LOSS-ACCEPTED", "QUORUM-FORCED", "SECRET-CHANGED", "BACKUP-WRITTEN", "RESTORED", "CONSOLE-ACTION"),
+        AUDIT,
+    ),
     **dict.fromkeys(("DENIED", "REQUEST-FAILED", "LOGIN-FAILED"), REFUSALS),
     **dict.fromkeys(("LOGIN", "LOGOUT"), LOGINS),
     "NOTE": NOTES,

@@ -1,4 +1,5 @@
 """Entries of journals: read from their files, and chosen by what an operator looks for."""
+
 import heapq
 import os
 from collections import deque
@@ -34,28 +35,31 @@ Entry = Mapping[str, Any]
 @dataclass(frozen=True)
 class Choice:
     """What fits all of these; an empty one lets everything through. `since`, `until`: UTC, as entries have it."""
+
     groups: Sequence[str] = ()
     nodes: Sequence[str] = ()
     codes: Sequence[str] = ()
-    severity: str = ""                  # and what is worse
+    severity: str = ""  # and what is worse
     since: str = ""
     until: str = ""
-    text: str = ""                      # a part of the text, in any case
-    hosts: Sequence[str] = ()           # who wrote it
+    text: str = ""  # a part of the text, in any case
+    hosts: Sequence[str] = ()  # who wrote it
 
     def __bool__(self) -> bool:
         return self != Choice()
 
     def fits(self, entry: Entry) -> bool:
         severity = str(entry.get("severity"))
-        return (not self.groups or entry.get("group") in self.groups) \
-            and (not self.nodes or entry.get("node") in self.nodes) \
-            and (not self.codes or entry.get("code") in self.codes) \
-            and (not self.severity or severity in SEVERITIES[SEVERITIES.index(self.severity):]) \
-            and (not self.since or str(entry.get("time")) >= self.since) \
-            and (not self.until or str(entry.get("time")) < self.until) \
-            and (not self.text or self.text.casefold() in str(entry.get("text")).casefold()) \
+        return (
+            (not self.groups or entry.get("group") in self.groups)
+            and (not self.nodes or entry.get("node") in self.nodes)
+            and (not self.codes or entry.get("code") in self.codes)
+            and (not self.severity or severity in SEVERITIES[SEVERITIES.index(self.severity) :])
+            and (not self.since or str(entry.get("time")) >= self.since)
+            and (not self.until or str(entry.get("time")) < self.until)
+            and (not self.text or self.text.casefold() in str(entry.get("text")).casefold())
             and (not self.hosts or entry.get("host") in self.hosts)
+        )
 
     def select(self, found: Iterable[Entry]) -> Iterator[tuple[float, Entry]]:
         """The entries that fit, each with the latest time that its host's clock had shown by then.
@@ -64,8 +68,9 @@ class Choice:
         """
         since_s = clocks.seconds(self.since) if self.since else float("-inf")
         others = replace(self, since="")
-        return ((peak_s, entry) for peak_s, entry in clocks.with_peaks(found)
-                if peak_s >= since_s and others.fits(entry))
+        return (
+            (peak_s, entry) for peak_s, entry in clocks.with_peaks(found) if peak_s >= since_s and others.fits(entry)
+        )
 
     def last(self, found: Iterable[Entry], lines: int) -> list[Entry]:
         return list(deque((entry for _, entry in self.select(found)), lines))
@@ -87,8 +92,12 @@ class Choice:
     def request(self, lines: int) -> dict[str, Any]:
         """The control request for these entries. A single group is named as such, for its administrator's right."""
         words = {key: value if isinstance(value, str) else ",".join(value) for key, value in vars(self).items()}
-        return {"op": "journal", "lines": lines, **{key: word for key, word in words.items() if word},
-                "group": self.groups[0] if len(self.groups) == 1 else ""}
+        return {
+            "op": "journal",
+            "lines": lines,
+            **{key: word for key, word in words.items() if word},
+            "group": self.groups[0] if len(self.groups) == 1 else "",
+        }
 
 
 def instant(text: str, now: datetime) -> str:
@@ -135,8 +144,10 @@ def each(path: str, damage: Optional[Damage] = None) -> Iterator[Entry]:
     except OSError as error:
         raise NoJournal(f"{path}: {error.strerror}") from error
     if damage and not is_journal:
-        raise NoJournal(f"{path} has no line of a journal ({damage})", "name a copy of /var/sundog/journal, or what "
-                        "'sundog log --json' has printed")
+        raise NoJournal(
+            f"{path} has no line of a journal ({damage})",
+            "name a copy of /var/sundog/journal, or what 'sundog log --json' has printed",
+        )
 
 
 def merged(journals: Iterable[Sequence[Entry]]) -> list[Entry]:
@@ -166,30 +177,37 @@ def of_cluster(answers: Mapping[str, Mapping[str, Any]], lines: int, each: int) 
     for timed in (timed for journal in journals for timed in journal if not starts or timed[:2] >= max(starts)):
         once.setdefault(identity(timed[2]), timed)
     ordered = [entry for _, _, entry in sorted(once.values(), key=lambda timed: timed[:2])]
-    return {"ok": True, "entries": ordered[-lines:] if lines else [], "hosts": sorted(answers),
-            "missing": {node: answer["error"] for node, answer in answers.items() if not answer["ok"]},
-            "truncated": bool(starts),
-            "cursors": {node: cursor for answer in reached.values()
-                        for node, cursor in answer.get("cursors", {}).items()}}
+    return {
+        "ok": True,
+        "entries": ordered[-lines:] if lines else [],
+        "hosts": sorted(answers),
+        "missing": {node: answer["error"] for node, answer in answers.items() if not answer["ok"]},
+        "truncated": bool(starts),
+        "cursors": {node: cursor for answer in reached.values() for node, cursor in answer.get("cursors", {}).items()},
+    }
 
 
 def _timed(node: str, answer: Mapping[str, Any], now_s: float) -> list[tuple[float, str, Entry]]:
     """A host's entries by their times on the common clock, which shows `now_s`. An earlier version tells no clock."""
     found = answer["entries"]
     own = [entry for entry in found if entry.get("host") == node] if "clock" in answer else []
-    timed = [(clocks.seconds(entry["time"]), entry["time"], entry) for entry in found
-             if not own or entry.get("host") != node]
+    timed = [
+        (clocks.seconds(entry["time"]), entry["time"], entry) for entry in found if not own or entry.get("host") != node
+    ]
     if own:
         behind_s = now_s - answer["clock"]
         shift_s = behind_s if behind_s > OTHER_CLOCK_S else 0.0
-        timed += [(time_s + shift_s, "", entry)
-                  for time_s, entry in zip(clocks.present_times(own, answer["clock"], answer["at"]), own)]
+        timed += [
+            (time_s + shift_s, "", entry)
+            for time_s, entry in zip(clocks.present_times(own, answer["clock"], answer["at"]), own)
+        ]
     return sorted(timed, key=lambda one: one[:2])
 
 
 def advised(entry: Entry) -> Entry:
     """With `remedy` as plain text; "" where nothing is to be done, or the code is of a later version."""
     from sundog.codes import CODES
+
     code = CODES.get(str(entry.get("code")))
     return {**entry, "remedy": code.remedy.replace("`", "'") if code else ""}
 

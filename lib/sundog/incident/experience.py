@@ -1,4 +1,5 @@
 """How long each group took to start and to stop, by the chronicle. Durations are seconds."""
+
 from typing import Iterable, NamedTuple, Optional, Sequence
 
 from sundog.incident import read
@@ -10,6 +11,7 @@ RECENT = 20
 
 class Times(NamedTuple):
     """`fencings`: from giving up a silent owner until the group was assigned to another node."""
+
     starts: Sequence[float] = ()
     stops: Sequence[float] = ()
     fencings: Sequence[float] = ()
@@ -52,5 +54,7 @@ def _times(entries: Sequence[Entry], group: str) -> Times:
     return Times(
         starts=[move.phases[-1].took_s for move in past if move.target and move.phases[-1].kind == STARTED],
         stops=[phase.took_s for move in past for phase in move.phases if phase.kind == STOPPED],
-        fencings=[move.phases[1].took_s for move in past
-                  if [phase.kind for phase in move.phases[:2]] == [NOTICED, PASSED_ON]])
+        fencings=[
+            move.phases[1].took_s for move in past if [phase.kind for phase in move.phases[:2]] == [NOTICED, PASSED_ON]
+        ],
+    )

@@ -1,4 +1,5 @@
 """What an entry of a chronicle or journal says, as data. The text is only consulted for entries without fields."""
+
 from typing import Any, Mapping
 
 from sundog.core.cause import codes, legacy, sentences
@@ -7,9 +8,16 @@ from sundog.core.cause.codes import Cause
 Entry = Mapping[str, Any]
 
 #: Codes that alerts send as warnings, and who warns; "": the resource or monitor that the entry is about.
-WARNINGS = {"RESOURCE-WARNING": "", "STANDBY-UNFIT": "standby", "PREFLIGHT-FAILED": "preflight",
-            "RESOURCE-NOT-ADDED": "apply", "EVENT-FAILED": "cluster link", "STARTED-AGAIN": "",
-            "STRAY-ACTIVE": "standby", "STRAY-EXPIRED": "standby"}
+WARNINGS = {
+    "RESOURCE-WARNING": "",
+    "STANDBY-UNFIT": "standby",
+    "PREFLIGHT-FAILED": "preflight",
+    "RESOURCE-NOT-ADDED": "apply",
+    "EVENT-FAILED": "cluster link",
+    "STARTED-AGAIN": "",
+    "STRAY-ACTIVE": "standby",
+    "STRAY-EXPIRED": "standby",
+}
 #: The owner's health checks. A resource that is restarted where it runs changes nothing in the ledger.
 CHECKS = ("RESOURCE-ILL", "RESTARTING", "RESOURCE-WELL")
 

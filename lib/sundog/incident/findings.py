@@ -3,6 +3,7 @@
 Each is an incident of its own: a full disk must not keep the incident of a failover open. A node that is cut off opens
 its incident alone, so the id depends on nothing that the other nodes do meanwhile.
 """
+
 from typing import Optional
 
 from sundog.core.cause import sentences
@@ -28,8 +29,8 @@ class NodeIncidents:
         self.found: list[tuple[int, Incident]] = []
         self._began_at: list[float] = []
         self._monitors: dict[str, dict[str, int]] = {}  # node -> monitor -> its open incident, as an index of `found`
-        self._no_quorum: dict[str, int] = {}            # node -> the same
-        self._taken: dict[tuple[str, int], int] = {}    # node and number of an id -> a higher number to try
+        self._no_quorum: dict[str, int] = {}  # node -> the same
+        self._taken: dict[tuple[str, int], int] = {}  # node and number of an id -> a higher number to try
         self._repeats: dict[str, int] = {}
 
     def take(self, place: int, at: float, entry: Entry) -> None:
@@ -75,22 +76,55 @@ class NodeIncidents:
             said = found.detail
         if not is_warning:
             monitors[monitor] = len(self.found)
-        self._open(place, at, Incident(
-            self._free_id(node, int(seconds(time))), time, time if is_warning else "", time, False, said, (), (), "",
-            False, True, (entry,), Finding(node, str(entry.get("group") or ""), name, is_warning), node,
-            0.0 if is_warning else None))
+        self._open(
+            place,
+            at,
+            Incident(
+                self._free_id(node, int(seconds(time))),
+                time,
+                time if is_warning else "",
+                time,
+                False,
+                said,
+                (),
+                (),
+                "",
+                False,
+                True,
+                (entry,),
+                Finding(node, str(entry.get("group") or ""), name, is_warning),
+                node,
+                0.0 if is_warning else None,
+            ),
+        )
 
     def _lose_quorum(self, place: int, at: float, entry: Entry) -> None:
         node = str(entry["node"])
         time = str(entry["time"])
         if node in self._no_quorum and not self.found[self._no_quorum[node]][1].ended:
-            return                      # its coordinator was restarted meanwhile
+            return  # its coordinator was restarted meanwhile
         name = f"{entry.get('ledger', 0)}-{node}-quorum"
         repeats = self._repeats[name] = self._repeats.get(name, -1) + 1
         self._no_quorum[node] = len(self.found)
-        self._open(place, at, Incident(f"{name}+{repeats}" if repeats else name, time, "", time,
-                                       bool(entry.get("planned")), str(entry["text"]), (), (), node, False, True,
-                                       (entry,), by=node))
+        self._open(
+            place,
+            at,
+            Incident(
+                f"{name}+{repeats}" if repeats else name,
+                time,
+                "",
+                time,
+                bool(entry.get("planned")),
+                str(entry["text"]),
+                (),
+                (),
+                node,
+                False,
+                True,
+                (entry,),
+                by=node,
+            ),
+        )
 
     def _open(self, place: int, at: float, incident: Incident) -> None:
         self.found.append((place, incident))
@@ -102,8 +136,16 @@ class NodeIncidents:
         place, old = self.found[index]
         time = str(entry["time"])
         lasted_s = max(at - self._began_at[index], 0.0)
-        self.found[index] = place, old._replace(ended=end_time(old.began, lasted_s, time), changed=time, leaderless="",
-                                                entries=(*old.entries, entry), lasted_s=round(lasted_s, 3))
+        self.found[index] = (
+            place,
+            old._replace(
+                ended=end_time(old.began, lasted_s, time),
+                changed=time,
+                leaderless="",
+                entries=(*old.entries, entry),
+                lasted_s=round(lasted_s, 3),
+            ),
+        )
 
     def _free_id(self, node: str, number: int) -> str:
         """Name a finding after its second, or the next one that is free."""

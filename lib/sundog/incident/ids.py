@@ -1,4 +1,5 @@
 """Finds an incident by an id that a node has given it, perhaps in a mail, before the nodes had merged their views."""
+
 import re
 from typing import Optional, Sequence
 

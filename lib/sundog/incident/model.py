@@ -1,4 +1,5 @@
 """An incident, as commands, the console and alerts get it."""
+
 from typing import Any, Mapping, NamedTuple, Optional
 
 Entry = Mapping[str, Any]
@@ -20,25 +21,27 @@ class Fared(NamedTuple):
 
     `away_s`: its downtime, up to now if it is still down; None: no node has seen the outage begin and end.
     """
+
     group: str
     state: str
-    was: str                            # where it served before; "": nowhere
-    node: str                           # where it is, or is going to
-    since: str                          # in this state, UTC
+    was: str  # where it served before; "": nowhere
+    node: str  # where it is, or is going to
+    since: str  # in this state, UTC
     away_s: Optional[float]
-    why: str                            # of what it is in now
-    code: str                           # which said so
+    why: str  # of what it is in now
+    code: str  # which said so
 
 
 class Lost(NamedTuple):
     node: str
     since: str
-    back: str                           # when it joined again or was removed; "": not yet
+    back: str  # when it joined again or was removed; "": not yet
     removed: bool = False
 
 
 class Finding(NamedTuple):
     """What moves no group: a bad answer to a host's own monitor, or a warning of any monitor or resource."""
+
     node: str
     group: str
     name: str
@@ -47,18 +50,19 @@ class Finding(NamedTuple):
 
 class Incident(NamedTuple):
     """`ended` is empty while it lasts. A host may come back later, which is the last of it."""
+
     id: str
     began: str
     ended: str
-    changed: str                        # when the last of it happened
-    asked: bool                         # planned work, and all of it went well
+    changed: str  # when the last of it happened
+    asked: bool  # planned work, and all of it went well
     cause: str
     groups: tuple[Fared, ...]
     nodes: tuple[Lost, ...]
-    leaderless: str                     # the host that hears no leader; "": it hears one
-    late: bool                          # no node has seen it happen, only its result
-    own: bool                           # it has changed nothing in the ledger, so `by` reports it, not the leader
+    leaderless: str  # the host that hears no leader; "": it hears one
+    late: bool  # no node has seen it happen, only its result
+    own: bool  # it has changed nothing in the ledger, so `by` reports it, not the leader
     entries: tuple[Entry, ...]
-    finding: Optional[Finding] = None   # it is about this alone
-    by: str = ""                        # the node that has opened an `own` incident
-    lasted_s: Optional[float] = None    # by a monotonic clock; None while it lasts
+    finding: Optional[Finding] = None  # it is about this alone
+    by: str = ""  # the node that has opened an `own` incident
+    lasted_s: Optional[float] = None  # by a monotonic clock; None while it lasts

@@ -2,6 +2,7 @@
 
 Every host's chronicle has the decisions, the journal of an owner how it carried them out.
 """
+
 from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.core.cause import codes
@@ -18,14 +19,25 @@ _RECENT_S = 600.0
 #: How far the clocks of two hosts may differ for one's steps to be matched with the other's phase.
 _SKEW_S = 5.0
 #: What an owner's journal tells, and no chronicle.
-DONE = frozenset(("GROUP-STOPPING", "GROUP-STOPPED", "GROUP-STARTING", "GROUP-ONLINE", "GROUP-KEPT", "RESOURCE-ILL",
-                  "RESOURCE-WELL", "GROUP-ANSWERS"))
+DONE = frozenset(
+    (
+        "GROUP-STOPPING",
+        "GROUP-STOPPED",
+        "GROUP-STARTING",
+        "GROUP-ONLINE",
+        "GROUP-KEPT",
+        "RESOURCE-ILL",
+        "RESOURCE-WELL",
+        "GROUP-ANSWERS",
+    )
+)
 
 Entry = Mapping[str, Any]
 
 
 class Step(NamedTuple):
     """Seconds since 1970."""
+
     text: str
     begin: float
     end: float
@@ -43,8 +55,13 @@ class Phase(NamedTuple):
     steps: tuple[Step, ...] = ()
 
     def shifted(self, by_s: float) -> "Phase":
-        return Phase(self.kind, self.text, self.begin + by_s, self.end + by_s,
-                     tuple(Step(one.text, one.begin + by_s, one.end + by_s) for one in self.steps))
+        return Phase(
+            self.kind,
+            self.text,
+            self.begin + by_s,
+            self.end + by_s,
+            tuple(Step(one.text, one.begin + by_s, one.end + by_s) for one in self.steps),
+        )
 
     @property
     def took_s(self) -> float:
@@ -53,6 +70,7 @@ class Phase(NamedTuple):
 
 class Move(NamedTuple):
     """`source`, `target`: empty where it ran nowhere before, or does afterwards. `away_s`: None: it is not known."""
+
     source: str
     target: str
     why: str
@@ -69,31 +87,46 @@ class Move(NamedTuple):
 
         def span(one: Any) -> dict[str, Any]:
             return {"text": one.text, "at_s": round(one.begin - begin, 3), "took_s": round(one.took_s, 3)}
-        return {"begin": begin, "from": self.source or None, "to": self.target or None, "why": self.why,
-                "away_s": None if self.away_s is None else round(self.away_s, 3),
-                "phases": [{"kind": phase.kind, **span(phase), "steps": [span(step) for step in phase.steps]}
-                           for phase in self.phases]}
+
+        return {
+            "begin": begin,
+            "from": self.source or None,
+            "to": self.target or None,
+            "why": self.why,
+            "away_s": None if self.away_s is None else round(self.away_s, 3),
+            "phases": [
+                {"kind": phase.kind, **span(phase), "steps": [span(step) for step in phase.steps]}
+                for phase in self.phases
+            ],
+        }
 
 
 def from_plain(told: Mapping[str, Any]) -> Move:
     """The inverse of Move.plain."""
+
     def span(one: Mapping[str, Any]) -> Step:
         return Step(one["text"], told["begin"] + one["at_s"], told["begin"] + one["at_s"] + one["took_s"])
+
     phases = tuple(Phase(one["kind"], *span(one), tuple(map(span, one["steps"]))) for one in told["phases"])
     return Move(told["from"] or "", told["to"] or "", told["why"], phases, told["away_s"])
 
 
 def with_steps(move: Move, foreign: Sequence[Entry]) -> Move:
     """Add the steps that other hosts took. The phases keep this host's times, so clocks need not agree exactly."""
+
     def filled(phase: Phase) -> Phase:
         code = {STARTED: "GROUP-ONLINE", STOPPED: "GROUP-STOPPED"}.get(phase.kind)
         node = move.target if phase.kind == STARTED else move.source
-        near = [(abs(seconds(one) - phase.end), one) for one in foreign
-                if one["code"] == code and one.get("steps") and one["node"] == node]
+        near = [
+            (abs(seconds(one) - phase.end), one)
+            for one in foreign
+            if one["code"] == code and one.get("steps") and one["node"] == node
+        ]
         if phase.steps or not near:
             return phase
         off_s, entry = min(near, key=lambda pair: pair[0])
         return phase._replace(steps=steps(phase.end, entry)) if off_s < _SKEW_S else phase
+
     return move._replace(phases=tuple(map(filled, move.phases)))
 
 
@@ -101,8 +134,17 @@ def with_handover(move: Move, foreign: Sequence[Entry]) -> Move:
     """End the stop when the old owner's journal does, if its clock agrees. The rest of that phase is the handover."""
     phases: list[Phase] = []
     for phase in move.phases:
-        stopped = [at for one in foreign if one["code"] == "GROUP-STOPPED" and one["node"] == move.source
-                   and phase.begin < (at := seconds(one)) < phase.end] if phase.kind == STOPPED and move.target else []
+        stopped = (
+            [
+                at
+                for one in foreign
+                if one["code"] == "GROUP-STOPPED"
+                and one["node"] == move.source
+                and phase.begin < (at := seconds(one)) < phase.end
+            ]
+            if phase.kind == STOPPED and move.target
+            else []
+        )
         if stopped:
             phases += [phase._replace(end=stopped[-1]), Phase(PASSED_ON, "is passed on", stopped[-1], phase.end)]
         else:
@@ -119,8 +161,14 @@ def with_answers(found: Sequence[Move], entries: Iterable[Entry]) -> list[Move]:
             continue
         took_s = -waits[0].begin
         online_at = seconds(entry) - took_s
-        off_s, at = min(((abs(move.phases[-1].end - online_at), at) for at, move in enumerate(found)
-                         if move.target == entry["node"]), default=(_SKEW_S, 0))
+        off_s, at = min(
+            (
+                (abs(move.phases[-1].end - online_at), at)
+                for at, move in enumerate(found)
+                if move.target == entry["node"]
+            ),
+            default=(_SKEW_S, 0),
+        )
         if off_s < _SKEW_S:
             begin = found[at].phases[-1].end
             phase = Phase(ANSWERED, ANSWERED, begin, begin + took_s, steps(begin + took_s, entry))
@@ -146,13 +194,13 @@ class _Reader:
         self.moves: list[Move] = []
         self._phases: list[Phase] = []
         self._why = self._source = self._owner = ""
-        self._lost_at: Optional[float] = None           # since when it serves nobody
-        self._silent: dict[str, tuple[float, float]] = {}       # node -> when it was last heard, and given up
+        self._lost_at: Optional[float] = None  # since when it serves nobody
+        self._silent: dict[str, tuple[float, float]] = {}  # node -> when it was last heard, and given up
         self._ill: Optional[Step] = None
-        self._failed_at: Optional[float] = None         # the last good result of a health check that fails
+        self._failed_at: Optional[float] = None  # the last good result of a health check that fails
         self._starts_on = ""
         self._is_removed = False
-        self._to_wall_s = 0.0                           # from the stopwatch to the time of day, at the last entry
+        self._to_wall_s = 0.0  # from the stopwatch to the time of day, at the last entry
 
     def read(self, at: float, entry: Entry) -> None:
         handler = _HANDLERS.get(str(entry.get("code")))
@@ -164,7 +212,7 @@ class _Reader:
         if not self._phases and entry.get("was"):
             self._owner = str(entry["was"])
         handler(self, at, str(entry.get("node") or ""), entry)
-        if entry.get("late"):           # it was over when this host learned of it: nothing is known of its length
+        if entry.get("late"):  # it was over when this host learned of it: nothing is known of its length
             self._phases = []
             self._silent = {}
             self._lost_at = None
@@ -208,7 +256,7 @@ class _Reader:
     # ---- entries: when, about which node
 
     def node_down(self, at: float, node: str, entry: Entry) -> None:
-        self._silent.pop(node, None)                    # the latest comes last
+        self._silent.pop(node, None)  # the latest comes last
         self._silent[node] = at - facts.silent_s(entry), at
 
     def ill(self, at: float, node: str, entry: Entry) -> None:
@@ -237,14 +285,14 @@ class _Reader:
     def assigned(self, at: float, node: str, entry: Entry) -> None:
         """The leader has given it to a node."""
         if self._is(STARTED) and self._starts_on == node:
-            return                      # several journals tell of it
+            return  # several journals tell of it
         if facts.cause(entry).code == codes.FIRST_START and not self._phases:
             self.moves = []
             self._lost_at = None
             self._owner = ""
         gone = self._owner
         if not gone and entry["code"] == "TAKEOVER" and self._lost_at is None and "ledger" not in entry:
-            gone = next(reversed(self._silent), "")     # a journal may begin after the group's last start
+            gone = next(reversed(self._silent), "")  # a journal may begin after the group's last start
         if gone in self._silent and not self._phases and at - self._silent[gone][1] < _RECENT_S:
             heard_at, given_up_at = self._silent[gone]
             self._owner = gone
@@ -267,7 +315,7 @@ class _Reader:
 
     def offline(self, at: float, node: str, entry: Entry) -> None:
         if self._owner in self._silent and self._lost_at is None:
-            self._lost_at = self._silent[self._owner][0]        # no node could take it over at once
+            self._lost_at = self._silent[self._owner][0]  # no node could take it over at once
         if self._is(PASSED_ON) and len(self._phases) > 1:
             self._phases.pop()
         else:
@@ -282,12 +330,23 @@ class _Reader:
 
 
 _HANDLERS = {
-    "NODE-DOWN": _Reader.node_down, "RESOURCE-ILL": _Reader.ill, "RESOURCE-WELL": _Reader.well,
+    "NODE-DOWN": _Reader.node_down,
+    "RESOURCE-ILL": _Reader.ill,
+    "RESOURCE-WELL": _Reader.well,
     "GROUP-WELL": _Reader.well,
-    "MOVE": _Reader.stops, "STOPPING": _Reader.stops, "GROUP-STOPPING": _Reader.stops,
-    "GROUP-STOPPED": _Reader.stopped, "ASSIGNED": _Reader.assigned, "TAKEOVER": _Reader.assigned,
-    "GROUP-STARTING": _Reader.starts, "GROUP-ONLINE": _Reader.online,
-    "OFFLINE": _Reader.offline, "SUSPENDED-DOWN": _Reader.offline, "STAYS": _Reader.stays, "GROUP-KEPT": _Reader.stays}
+    "MOVE": _Reader.stops,
+    "STOPPING": _Reader.stops,
+    "GROUP-STOPPING": _Reader.stops,
+    "GROUP-STOPPED": _Reader.stopped,
+    "ASSIGNED": _Reader.assigned,
+    "TAKEOVER": _Reader.assigned,
+    "GROUP-STARTING": _Reader.starts,
+    "GROUP-ONLINE": _Reader.online,
+    "OFFLINE": _Reader.offline,
+    "SUSPENDED-DOWN": _Reader.offline,
+    "STAYS": _Reader.stays,
+    "GROUP-KEPT": _Reader.stays,
+}
 
 
 def seconds(entry: Entry) -> float:
@@ -300,5 +359,9 @@ def steps(at: float, entry: Optional[Entry]) -> tuple[Step, ...]:
     told = (entry or {}).get("steps")
     if not isinstance(told, dict):
         return ()
-    return tuple(sorted((Step(str(name), at - began, at - ended) for name, (began, ended) in told.items()),
-                        key=lambda step: step.begin))
+    return tuple(
+        sorted(
+            (Step(str(name), at - began, at - ended) for name, (began, ended) in told.items()),
+            key=lambda step: step.begin,
+        )
+    )

@@ -1,4 +1,5 @@
 """How often and how long groups were away, by the cluster's history."""
+
 import time
 from collections import Counter
 from typing import Any, Iterable
@@ -38,5 +39,7 @@ def outages(folder: str) -> Answer:
     """`gaps`: the history has the result of an outage but not its length. Raises ConfigProblem."""
     now = time.time()
     found = incidents(read.entries(folder), now)
-    return {"outages": summed(found, now),
-            "gaps": any(one.late and now - seconds(one.changed) <= max(WINDOWS_S.values()) for one in found)}
+    return {
+        "outages": summed(found, now),
+        "gaps": any(one.late and now - seconds(one.changed) <= max(WINDOWS_S.values()) for one in found),
+    }

@@ -1,4 +1,5 @@
 """Answers from the journal and chronicle in a folder, as plain values: for commands and for the coordinator."""
+
 import os
 import time
 from collections import deque
@@ -32,9 +33,13 @@ def incidents(folder: str, lines: int, wanted: str = "", group: str = "", planne
     found = [one for one in found if not group or any(fared.group == group for fared in one.groups)]
     if wanted and not found:
         raise ConfigProblem(f"incident {quoted(wanted)} is not about group {group}", "'sundog incident list' has all")
-    return {"incidents": [{**words.as_json(one), "lasted": words.lasted(one), "text": words.text(one),
-                           "late": one.late}
-                          for one in found[-lines:]], "skipped": history.skipped}
+    return {
+        "incidents": [
+            {**words.as_json(one), "lasted": words.lasted(one), "text": words.text(one), "late": one.late}
+            for one in found[-lines:]
+        ],
+        "skipped": history.skipped,
+    }
 
 
 def _is_hidden(incident: Incident) -> bool:
@@ -57,15 +62,17 @@ def _of_earlier_ledger(history: read.History, now: float, taken: set[str]) -> li
     if not history.earlier:
         return []
     ended = history.local[len(history.earlier)]["time"]
-    return [one._replace(id=f"{one.id}.old" if one.id in taken else one.id, ended=one.ended or ended, leaderless="")
-            for one in story.incidents(history.earlier, min(now, story.seconds(ended)))]
+    return [
+        one._replace(id=f"{one.id}.old" if one.id in taken else one.id, ended=one.ended or ended, leaderless="")
+        for one in story.incidents(history.earlier, min(now, story.seconds(ended)))
+    ]
 
 
 def timeline(folder: str, group: str, count: int, files: Sequence[str] = (), foreign: Sequence[Entry] = ()) -> Answer:
     """`foreign`: entries of the nodes' journals, which add the steps of resources. `gaps`: no node has seen a move."""
     try:
         history = read.entries(folder)
-    except ConfigProblem:               # The first release wrote no chronicle.
+    except ConfigProblem:  # The first release wrote no chronicle.
         history = read.History()
         if not os.path.lexists(os.path.join(folder, "journal")):
             raise
@@ -78,12 +85,15 @@ def timeline(folder: str, group: str, count: int, files: Sequence[str] = (), for
         foreign = entries.merged([foreign or own, *copies])
     else:
         known = entries.merged([history, [one for one in own if one["code"] in DONE or not history], *copies])
-    found = moves(known, group)[-count - 1:]
+    found = moves(known, group)[-count - 1 :]
     details = [one for one in (*known, *foreign) if one.get("group") == group and one["code"] in DONE]
     found = [with_handover(move, foreign) if history.is_shared else move for move in found]
     found = with_answers([with_steps(move, foreign) for move in found], details)[-count:]
-    return {"moves": [move.plain() for move in found], "skipped": skipped,
-            "gaps": any(one.get("late") and one.get("group") == group for one in known)}
+    return {
+        "moves": [move.plain() for move in found],
+        "skipped": skipped,
+        "gaps": any(one.get("late") and one.get("group") == group for one in known),
+    }
 
 
 def _about(group: str, found: Iterable[Entry]) -> Sequence[Entry]:

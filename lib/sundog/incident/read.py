@@ -1,4 +1,5 @@
 """The cluster's history as the files of a node have it, whether its coordinator runs or not."""
+
 import os
 import stat
 from typing import Any, Iterator, Optional
@@ -21,11 +22,11 @@ class History(list[dict[str, Any]]):
 
     def __init__(self) -> None:
         super().__init__()
-        self.skipped: list[str] = []                    # what was left out of each damaged file
-        self.is_shared = False                          # False: only this node's view, as earlier releases kept it
+        self.skipped: list[str] = []  # what was left out of each damaged file
+        self.is_shared = False  # False: only this node's view, as earlier releases kept it
         self.now: Optional[Reading] = None
-        self.local: list[dict[str, Any]] = []           # this node's own view
-        self.earlier: list[dict[str, Any]] = []         # of that, the part before the present ledger began
+        self.local: list[dict[str, Any]] = []  # this node's own view
+        self.earlier: list[dict[str, Any]] = []  # of that, the part before the present ledger began
 
 
 def entries(folder: str = DIRECTORY) -> History:

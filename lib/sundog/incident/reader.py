@@ -3,6 +3,7 @@
 A line that is no entry is skipped and counted: the last line before a power cut may be torn, and a file that an
 operator names may be anything. Every entry that comes out has a valid time, and text in all of TEXT_KEYS.
 """
+
 import json
 import math
 import os
@@ -26,12 +27,14 @@ _BYTE_ORDER_MARK = b"\xef\xbb\xbf"
 
 class NoJournal(SundogError):
     """A file that cannot be read, or has no line of a journal."""
+
     code = "no-journal"
 
 
 @dataclass
 class Damage:
     """What was left out of one file. `cut_off` names the limit at which reading ended, if it did."""
+
     lines: int = 0
     first_line: int = 0
     cut_off: str = ""
@@ -42,10 +45,15 @@ class Damage:
     def __str__(self) -> str:
         said = []
         if self.lines:
-            which = f"line {self.first_line} is" if self.lines == 1 \
+            which = (
+                f"line {self.first_line} is"
+                if self.lines == 1
                 else f"{self.lines} lines, from line {self.first_line} on, are"
-            said.append(f"{which} skipped: no journal entry, longer than {LONGEST_LINE >> 10} KiB, or nested deeper "
-                        f"than {DEEPEST} levels")
+            )
+            said.append(
+                f"{which} skipped: no journal entry, longer than {LONGEST_LINE >> 10} KiB, or nested deeper "
+                f"than {DEEPEST} levels"
+            )
         if self.cut_off:
             said.append(f"reading ends after {self.cut_off}")
         return "; ".join(said)
@@ -60,7 +68,7 @@ def stream(path: str, damage: Optional[Damage] = None) -> Iterator[dict[str, Any
 def _entries(file: BinaryIO, damage: Damage) -> Iterator[dict[str, Any]]:
     is_stream = not stat.S_ISREG(os.fstat(file.fileno()).st_mode)
     number = total_bytes = skipped_bytes = skipped_lines = 0
-    is_continued = False                # the last piece was the start of a line that is too long
+    is_continued = False  # the last piece was the start of a line that is too long
     while not damage.cut_off:
         piece = file.readline(LONGEST_LINE + 1)
         if not piece:
@@ -93,7 +101,7 @@ def last_lines(path: str, most_bytes: int) -> tuple[list[bytes], bool]:
         size = os.fstat(file.fileno()).st_size
         start = max(size - most_bytes, 0)
         lines = os.pread(file.fileno(), size - start, start).split(b"\n")
-    return [line for line in lines[bool(start):] if line], not start
+    return [line for line in lines[bool(start) :] if line], not start
 
 
 def _finite(number: str) -> float:
@@ -143,6 +151,10 @@ def _is_time(text: str) -> bool:
 def _is_too_deep(entry: dict[str, Any]) -> bool:
     level: Any = [entry]
     for _ in range(DEEPEST):
-        level = [inner for outer in level for inner in (outer.values() if isinstance(outer, dict) else outer)
-                 if isinstance(inner, (dict, list))]
+        level = [
+            inner
+            for outer in level
+            for inner in (outer.values() if isinstance(outer, dict) else outer)
+            if isinstance(inner, (dict, list))
+        ]
     return bool(level)

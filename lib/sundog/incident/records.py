@@ -20,6 +20,7 @@ Records are ordered by the ledger's version, never by a clock.
 | `seen` | the newest `order` that the writer knew of the node that the entry is about |
 | `planned` | the cluster was stopped, or all its nodes were shutting down |
 """
+
 from typing import Any, Iterable, Iterator, Mapping
 
 from sundog.core.cause import codes
@@ -32,8 +33,20 @@ Order = tuple[Any, ...]
 MOST = 10_000
 #: Changes of the ledger, in the order that they have within one version.
 _NODE_CODES = ("NODE-DOWN", "NODE-REMOVED", "JOINED")
-_GROUP_CODES = ("STAYS", "GROUP-ILL", "GROUP-WELL", "WAITS-FOR-FENCE", "SUSPENDED-DOWN", "BLOCKED", "MOVE", "STOPPING",
-                "OFFLINE", "ASSIGNED", "TAKEOVER", "GROUP-ONLINE")
+_GROUP_CODES = (
+    "STAYS",
+    "GROUP-ILL",
+    "GROUP-WELL",
+    "WAITS-FOR-FENCE",
+    "SUSPENDED-DOWN",
+    "BLOCKED",
+    "MOVE",
+    "STOPPING",
+    "OFFLINE",
+    "ASSIGNED",
+    "TAKEOVER",
+    "GROUP-ONLINE",
+)
 _SAME_STATE = {"STAYS": "GROUP-ONLINE", "GROUP-WELL": "GROUP-ONLINE", "TAKEOVER": "ASSIGNED"}
 #: The group changes because another one does.
 CONSEQUENCES = (codes.FOLLOWS_PARTNER, codes.DISPLACED)
@@ -45,13 +58,18 @@ def is_valid(entry: Entry) -> bool:
     """Can the fields that incidents and timelines use be used? reader.py has checked those of any journal."""
     clock = entry.get("clock", ["", 0])
     steps = entry.get("steps", {})
-    return ("1970" <= entry["time"] < "5000"
-            and all(type(entry.get(name, 0)) is int for name in ("ledger", "generation", "epoch"))
-            and all(_is_seconds(entry.get(name, 0)) for name in _NUMBERS)
-            and all(isinstance(entry.get(name, ""), str) for name in ("by", "was", "cluster"))
-            and _is_pair(clock) and isinstance(clock[0], str) and _is_seconds(clock[1])
-            and isinstance(steps, dict) and all(_is_pair(one) and all(map(_is_seconds, one)) for one in steps.values())
-            and "seen_as" not in entry)
+    return (
+        "1970" <= entry["time"] < "5000"
+        and all(type(entry.get(name, 0)) is int for name in ("ledger", "generation", "epoch"))
+        and all(_is_seconds(entry.get(name, 0)) for name in _NUMBERS)
+        and all(isinstance(entry.get(name, ""), str) for name in ("by", "was", "cluster"))
+        and _is_pair(clock)
+        and isinstance(clock[0], str)
+        and _is_seconds(clock[1])
+        and isinstance(steps, dict)
+        and all(_is_pair(one) and all(map(_is_seconds, one)) for one in steps.values())
+        and "seen_as" not in entry
+    )
 
 
 def _is_seconds(value: Any) -> bool:
@@ -77,8 +95,16 @@ def key(record: Entry) -> Order:
 
 def rank(record: Entry) -> Order:
     """Of two entries with the same key, the lower rank is the record."""
-    return (bool(record.get("late")), not _is_exact(record), not record.get("leads"), record["time"],
-            record.get("by", ""), record.get("at") or 0, version(record), record.get("order", 0))
+    return (
+        bool(record.get("late")),
+        not _is_exact(record),
+        not record.get("leads"),
+        record["time"],
+        record.get("by", ""),
+        record.get("at") or 0,
+        version(record),
+        record.get("order", 0),
+    )
 
 
 def _is_exact(record: Entry) -> bool:
@@ -143,8 +169,11 @@ def _without_repeats(records: list[Entry]) -> list[dict[str, Any]]:
     latest: dict[tuple[str, str], dict[str, Any]] = {}
     for record in records:
         last = None if record.get("own") else latest.get(_subject(record))
-        if last is not None and not _is_exact(record) \
-                and ((version(record), _subject(record)) in exact or _is_same_state(last, record)):
+        if (
+            last is not None
+            and not _is_exact(record)
+            and ((version(record), _subject(record)) in exact or _is_same_state(last, record))
+        ):
             last.setdefault("seen_as", []).append(record["ledger"])
             continue
         kept.append(dict(record))
@@ -161,5 +190,6 @@ def _is_same_state(one: Entry, other: Entry) -> bool:
     def state(record: Entry) -> Order:
         code = _SAME_STATE.get(record["code"], record["code"])
         return code, record["node"], facts.cause(record).code if code == "OFFLINE" else ""
+
     epochs = {record["epoch"] for record in (one, other) if "epoch" in record}
     return state(one) == state(other) and len(epochs) < 2

@@ -7,6 +7,7 @@ Planned work is followed in the same way but apart from trouble, and becomes an 
 An incident is named after the ledger version of its first entry, with the node's name if that entry is the node's own.
 Instants (`at`) are on the scale of times.Stopwatch.
 """
+
 from heapq import merge
 from typing import Iterable, Optional
 
@@ -39,10 +40,23 @@ _LEFT_S = 600.0
 _REPORTED_AFTER_S = 55.0
 _NEVER = float("-inf")
 
-_STATES = {"ASSIGNED": STARTING, "TAKEOVER": STARTING, "MOVE": STOPPING, "STOPPING": STOPPING, "OFFLINE": DOWN,
-           "SUSPENDED-DOWN": DOWN,
-           "WAITS-FOR-FENCE": WAITS, "BLOCKED": BLOCKED, "GROUP-ILL": ILL, "GROUP-WELL": SERVES, "STAYS": SERVES,
-           "GROUP-ONLINE": SERVES, "RESOURCE-ILL": ILL, "RESTARTING": ILL, "RESOURCE-WELL": SERVES}
+_STATES = {
+    "ASSIGNED": STARTING,
+    "TAKEOVER": STARTING,
+    "MOVE": STOPPING,
+    "STOPPING": STOPPING,
+    "OFFLINE": DOWN,
+    "SUSPENDED-DOWN": DOWN,
+    "WAITS-FOR-FENCE": WAITS,
+    "BLOCKED": BLOCKED,
+    "GROUP-ILL": ILL,
+    "GROUP-WELL": SERVES,
+    "STAYS": SERVES,
+    "GROUP-ONLINE": SERVES,
+    "RESOURCE-ILL": ILL,
+    "RESTARTING": ILL,
+    "RESOURCE-WELL": SERVES,
+}
 
 
 def incidents(entries: Iterable[Entry], now: float, warnings: bool = False) -> list[Incident]:
@@ -80,8 +94,16 @@ class _Group:
 
     def told(self, now: float) -> Fared:
         away_s = self.away_s + (0.0 if self.over else max(now - self.away_at, 0.0))
-        return Fared(self.name, self.state, self.was, self.node, self.since, None if self.late else round(away_s, 1),
-                     self.why, self.code)
+        return Fared(
+            self.name,
+            self.state,
+            self.was,
+            self.node,
+            self.since,
+            None if self.late else round(away_s, 1),
+            self.why,
+            self.code,
+        )
 
     @property
     def over(self) -> bool:
@@ -98,7 +120,7 @@ class _Group:
         self.since = str(entry["time"])
         self.why = why
         self.code = str(entry["code"])
-        self.was = self.was or str(entry.get("was", ""))                # a group's first start may have come before
+        self.was = self.was or str(entry.get("was", ""))  # a group's first start may have come before
         self.late = self.late or bool(entry.get("late"))
 
 
@@ -122,8 +144,12 @@ class _Incident:
 
     def counts(self) -> bool:
         """Not the first start of a group, which waits until the nodes have come up."""
-        return bool(self.nodes or self.leaderless) or not self.ended or any(one.was for one in self.groups.values()) \
+        return (
+            bool(self.nodes or self.leaderless)
+            or not self.ended
+            or any(one.was for one in self.groups.values())
             or self.ended_at - self.began_at >= _REPORTED_AFTER_S
+        )
 
     def settle(self, at: float, entry: Entry) -> None:
         """End the incident with this entry if nothing is left, else have it open."""
@@ -132,31 +158,41 @@ class _Incident:
 
     def told(self, now: float) -> Incident:
         lasted_s = max(self.ended_at - self.began_at, 0.0)
-        return Incident(self.id, self.began, self.ended and end_time(self.began, lasted_s, self.ended),
-                        str(self.entries[-1]["time"]), self.asked, self.cause,
-                        tuple(one.told(now) for one in self.groups.values()), tuple(self.nodes.values()),
-                        self.leaderless, any(one.get("late") for one in self.entries), self.own, tuple(self.entries),
-                        by=str(self.entries[0]["node"]) if self.own else "",
-                        lasted_s=round(lasted_s, 3) if self.ended else None)
+        return Incident(
+            self.id,
+            self.began,
+            self.ended and end_time(self.began, lasted_s, self.ended),
+            str(self.entries[-1]["time"]),
+            self.asked,
+            self.cause,
+            tuple(one.told(now) for one in self.groups.values()),
+            tuple(self.nodes.values()),
+            self.leaderless,
+            any(one.get("late") for one in self.entries),
+            self.own,
+            tuple(self.entries),
+            by=str(self.entries[0]["node"]) if self.own else "",
+            lasted_s=round(lasted_s, 3) if self.ended else None,
+        )
 
 
 class _Story:
     def __init__(self) -> None:
         self.incidents: list[_Incident] = []
         self._place = 0
-        self._names: dict[str, int] = {}                # how often each id was given
-        self._trouble: Optional[_Incident] = None       # the latest that has changed the ledger
+        self._names: dict[str, int] = {}  # how often each id was given
+        self._trouble: Optional[_Incident] = None  # the latest that has changed the ledger
         self._planned: Optional[_Incident] = None
-        self._own: dict[str, _Incident] = {}            # node -> the latest that it has opened
-        self._of_group: dict[str, _Incident] = {}       # the latest of each group
-        self._served_at: dict[str, float] = {}          # when each group began to serve, the last time
-        self._lost: dict[str, tuple[_Incident, float]] = {}     # node -> its incident, and when it was last heard
-        self._expected_until: dict[str, float] = {}     # node -> until when its silence is planned
-        self._shut_down: set[str] = set()               # groups that have stopped without the ledger's knowledge
+        self._own: dict[str, _Incident] = {}  # node -> the latest that it has opened
+        self._of_group: dict[str, _Incident] = {}  # the latest of each group
+        self._served_at: dict[str, float] = {}  # when each group began to serve, the last time
+        self._lost: dict[str, tuple[_Incident, float]] = {}  # node -> its incident, and when it was last heard
+        self._expected_until: dict[str, float] = {}  # node -> until when its silence is planned
+        self._shut_down: set[str] = set()  # groups that have stopped without the ledger's knowledge
         self._last_words: dict[str, tuple[float, Entry]] = {}
-        self._leaderless: Optional[_Incident] = None    # only in a chronicle of an earlier release
-        self._no_quorum: Optional[tuple[float, float]] = None   # since when, and when noticed; no version has followed
-        self._unled = (_NEVER, _NEVER)                  # from when to when nobody led, the last time
+        self._leaderless: Optional[_Incident] = None  # only in a chronicle of an earlier release
+        self._no_quorum: Optional[tuple[float, float]] = None  # since when, and when noticed; no version has followed
+        self._unled = (_NEVER, _NEVER)  # from when to when nobody led, the last time
 
     def take(self, place: int, at: float, entry: Entry) -> None:
         code = str(entry["code"])
@@ -224,8 +260,9 @@ class _Story:
     def _end_loss(self, node: str, entry: Entry) -> None:
         if node in self._lost:
             incident, _ = self._lost.pop(node)
-            incident.nodes[node] = incident.nodes[node]._replace(back=str(entry["time"]),
-                                                                 removed=entry["code"] == "NODE-REMOVED")
+            incident.nodes[node] = incident.nodes[node]._replace(
+                back=str(entry["time"]), removed=entry["code"] == "NODE-REMOVED"
+            )
             incident.entries.append(entry)
 
     def _lose_leader(self, node: str, at: float, entry: Entry) -> None:
@@ -237,7 +274,7 @@ class _Story:
             self._add(self._leaderless, at, entry)
 
     def _find_leader(self, node: str, at: float, entry: Entry) -> None:
-        self._expected_until.pop(node, None)            # its coordinator runs again
+        self._expected_until.pop(node, None)  # its coordinator runs again
         if self._no_quorum is not None:
             self._unled = (self._no_quorum[0], at)
             self._no_quorum = None
@@ -255,7 +292,7 @@ class _Story:
         why = facts.reason(entry)
         if cause.code in codes.SHUTDOWNS and was:
             self._expected_until.setdefault(was, at + _LEFT_S)
-        if name in self._shut_down:                     # It was off, wherever the ledger had it.
+        if name in self._shut_down:  # It was off, wherever the ledger had it.
             was = ""
             entry = {key: value for key, value in entry.items() if key != "was"}
             if entry["code"] in ("OFFLINE", "ASSIGNED", "TAKEOVER", "GROUP-ONLINE"):
@@ -264,7 +301,7 @@ class _Story:
         incident = self._of_group.get(name)
         if incident is not None and name in incident.away:
             if entry["code"] in facts.CHECKS and incident.groups[name].state != ILL:
-                return                  # it is on its way, which says more than a check of its former owner
+                return  # it is on its way, which says more than a check of its former owner
             if state not in (SERVES, OFF) and not planned:
                 self._blame(incident, why)
         elif _is_interrupted(state, was, str(entry["node"])):
@@ -280,7 +317,7 @@ class _Story:
         if cause.code in CONSEQUENCES and cause.group in self._of_group:
             first = self._of_group[cause.group]
             return first.asked and (not first.ended or first is self._of_group.get(name))
-        if cause.code == codes.FAILBACK:                # It ends whatever took the group from its node.
+        if cause.code == codes.FAILBACK:  # It ends whatever took the group from its node.
             return name not in self._of_group or self._of_group[name].asked
         return cause.code in codes.PLANNED
 
@@ -321,7 +358,7 @@ class _Story:
             if last is None or last.ended or not last.asked or at - last.active_at > TOGETHER_S:
                 last = self._planned = self._open(at, entry, True, cause)
                 if self._trouble is not None and self._trouble.ended:
-                    self._trouble = None                # what follows an operator's action is another matter
+                    self._trouble = None  # what follows an operator's action is another matter
             return last
         with_node = self._lost[node][0] if node in self._lost else None
         for known in (with_node, self._leaderless):
@@ -330,7 +367,7 @@ class _Story:
                 return known
         local = self._own.get(node)
         if local is not None and local.own and local.ended and entry["code"] == "NODE-DOWN":
-            local = None                                # a restart that helped does not explain the loss of its node
+            local = None  # a restart that helped does not explain the loss of its node
         for known in (self._trouble, local):
             if known is not None and at - known.active_at <= TOGETHER_S:
                 return known

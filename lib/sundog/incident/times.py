@@ -1,4 +1,5 @@
 """The times of entries: as UTC text, and on one scale that is right for durations when clocks differ or are set."""
+
 from datetime import datetime, timezone
 from typing import Any, Mapping, NamedTuple, Optional
 
@@ -7,6 +8,7 @@ Entry = Mapping[str, Any]
 
 class Reading(NamedTuple):
     """What the cluster's monotonic clock shows (cluster_clock.py). Readings with different ids cannot be compared."""
+
     id: str
     seconds: float
 
@@ -31,7 +33,7 @@ class Stopwatch:
     """
 
     def __init__(self) -> None:
-        self._offsets: dict[str, float] = {}            # clock -> what turns its readings into our scale
+        self._offsets: dict[str, float] = {}  # clock -> what turns its readings into our scale
         self._last_at: Optional[float] = None
         self._last_wall = 0.0
 

@@ -1,4 +1,5 @@
 """What an operator is told of an incident: the answer first, then the cause, and what to do. Pure."""
+
 from datetime import datetime
 from typing import Any, Callable, Iterator, Mapping, Optional
 
@@ -28,9 +29,16 @@ from sundog.incident.times import seconds
 MOVED, AWAY, WELL, HOST_LOST, NO_HOST, WARNING = KINDS = ("moved", "down", "well", "host-lost", "no-host", "warning")
 _NAMED = 4
 _LINES = 40
-_HOW = {STARTING: "starts on {node}", STOPPING: "stops on {node}", DOWN: "is down",
-        NOWHERE: "is down: no host can run it", WAITS: "is down until {node} is known to be off",
-        BLOCKED: "does not stop on {node}", ILL: "is ill on {node}", OFF: "is off, as was asked"}
+_HOW = {
+    STARTING: "starts on {node}",
+    STOPPING: "stops on {node}",
+    DOWN: "is down",
+    NOWHERE: "is down: no host can run it",
+    WAITS: "is down until {node} is known to be off",
+    BLOCKED: "does not stop on {node}",
+    ILL: "is ill on {node}",
+    OFF: "is off, as was asked",
+}
 #: The group has left a node, or is leaving it, because it has failed there.
 _FAILURES = (codes.FAILED, codes.FAILOVER, codes.FINAL_STOP, codes.FINAL_RESET)
 _WORST_FIRST = (NOWHERE, DOWN, WAITS, BLOCKED, ILL, STARTING, STOPPING, SERVES, OFF)
@@ -57,9 +65,18 @@ def news(incident: Incident) -> tuple[Any, ...]:
     if incident.finding:
         return (bool(incident.ended),)
     # Whether a group that is away is being stopped, started or placed is no news by itself.
-    return (sorted((one.group, one.state if one.state in (SERVES, OFF, NOWHERE, WAITS, BLOCKED, ILL) else DOWN,
-                    one.node if one.state == SERVES else "") for one in incident.groups),
-            sorted((one.node, bool(one.back)) for one in incident.nodes), incident.leaderless)
+    return (
+        sorted(
+            (
+                one.group,
+                one.state if one.state in (SERVES, OFF, NOWHERE, WAITS, BLOCKED, ILL) else DOWN,
+                one.node if one.state == SERVES else "",
+            )
+            for one in incident.groups
+        ),
+        sorted((one.node, bool(one.back)) for one in incident.nodes),
+        incident.leaderless,
+    )
 
 
 def severity(incident: Incident) -> str:
@@ -128,11 +145,16 @@ def text(incident: Incident) -> str:
 
 def told(plain: Mapping[str, Any], worded: Callable[[str], str]) -> str:
     """The same of what `as_json` gives. `worded` translates, and gets each phrase alone, as a catalogue has them."""
-    lines = [worded(f"{plain['leaderless']} hears no leader: what ran there has stopped. Before that:")] \
-        if plain["leaderless"] else []
-    lines += [f"{worded(f'{one.group} {_fared(one)}')}, {worded(_away(one))}"
-              + (f": {worded(one.why)}" if one.why and one.state != SERVES else "")
-              for one in (Fared(**group) for group in plain["groups"])]
+    lines = (
+        [worded(f"{plain['leaderless']} hears no leader: what ran there has stopped. Before that:")]
+        if plain["leaderless"]
+        else []
+    )
+    lines += [
+        f"{worded(f'{one.group} {_fared(one)}')}, {worded(_away(one))}"
+        + (f": {worded(one.why)}" if one.why and one.state != SERVES else "")
+        for one in (Fared(**group) for group in plain["groups"])
+    ]
     lines += [worded(_absence(Lost(**one), plain["asked"])) for one in plain["nodes"]]
     lines += ["", f"{worded('Cause')}: {worded(plain['cause'])}"]
     lines += [f"{worded('To do')}: {worded(one)}" for one in plain["todo"]]
@@ -158,8 +180,11 @@ def _todo(incident: Incident) -> Iterator[str]:
         yield _remedy(str(incident.entries[0]["code"])).replace("test NAME", f"test {name}")
     if incident.leaderless:
         yield _remedy("NO-LEADER")
-    failures = [(str(entry["group"]), failure) for entry in incident.entries
-                if not incident.finding and (failure := _failure(entry))]
+    failures = [
+        (str(entry["group"]), failure)
+        for entry in incident.entries
+        if not incident.finding and (failure := _failure(entry))
+    ]
     unhealthy = {group: failure for group, failure in failures if failure.code == codes.UNHEALTHY}
     for one in incident.groups:
         if one.state == NOWHERE:
@@ -184,8 +209,10 @@ def _ailing(one: Fared, failure: Optional[Cause]) -> Iterator[str]:
 def _look(group: str, failure: Cause) -> str:
     """Where more is to be learned of a failure. What a monitor has found is in no log of SMF."""
     if failure.monitor:
-        return (f"ask the monitor again: 'sundog monitor test {group}.{failure.monitor} --node {failure.node}'; "
-                f"see its earlier answers: 'sundog monitor answers {group}.{failure.monitor}'")
+        return (
+            f"ask the monitor again: 'sundog monitor test {group}.{failure.monitor} --node {failure.node}'; "
+            f"see its earlier answers: 'sundog monitor answers {group}.{failure.monitor}'"
+        )
     instances = fmris.of_resource("*", group, failure.resource or "*", fmris.EITHER)
     return f"on {failure.node}, read the log that this names: 'svcs -L \"{instances}\"'"
 
@@ -196,14 +223,24 @@ def _remedy(code: str) -> str:
 
 def as_json(incident: Incident) -> dict[str, Any]:
     """What --json and a webhook tell."""
-    return {"id": incident.id, "began": incident.began, "ended": incident.ended or None, "changed": incident.changed,
-            "asked": incident.asked, "headline": headline(incident), "severity": severity(incident),
-            "kinds": sorted(kinds(incident)), "cause": incident.cause, "leaderless": incident.leaderless,
-            "groups": [one._asdict() for one in incident.groups],
-            "nodes": [{**one._asdict(), "back": one.back or None} for one in incident.nodes], "todo": todo(incident),
-            "finding": incident.finding._asdict() if incident.finding else None,
-            "lasted_s": None if incident.late else incident.lasted_s,
-            "entries": [{name: value for name, value in one.items() if name != "seen_as"} for one in incident.entries]}
+    return {
+        "id": incident.id,
+        "began": incident.began,
+        "ended": incident.ended or None,
+        "changed": incident.changed,
+        "asked": incident.asked,
+        "headline": headline(incident),
+        "severity": severity(incident),
+        "kinds": sorted(kinds(incident)),
+        "cause": incident.cause,
+        "leaderless": incident.leaderless,
+        "groups": [one._asdict() for one in incident.groups],
+        "nodes": [{**one._asdict(), "back": one.back or None} for one in incident.nodes],
+        "todo": todo(incident),
+        "finding": incident.finding._asdict() if incident.finding else None,
+        "lasted_s": None if incident.late else incident.lasted_s,
+        "entries": [{name: value for name, value in one.items() if name != "seen_as"} for one in incident.entries],
+    }
 
 
 def clock(instant: str) -> str:

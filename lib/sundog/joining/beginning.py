@@ -1,4 +1,5 @@
 """Begin a cluster on this host: make its key, and a cluster.yaml of what was found. All is written, or nothing."""
+
 import base64
 import secrets
 
@@ -21,6 +22,7 @@ def begin(draft: Draft, places: Places) -> tuple[Reading, bool]:
     key, new = _key(draft)
     if draft.vote_disk:
         from sundog.link.partition.initdisk import must_be_usable
+
         must_be_usable(draft.vote_disk, draft.cluster, (draft.node,), base64.b64decode(key.split()[0]))
     laying = Laying(draft.key_file, key, text, {}, places.etc)
     laying.settle()

@@ -1,4 +1,5 @@
 """The code that lets one host into a cluster: six words, 60 random bits and 6 that tell a typing error."""
+
 import hashlib
 import re
 import secrets
@@ -10,7 +11,7 @@ from sundog.joining.words import WORDS
 COUNT = 6
 _WORD_BITS = 11
 _CHECK_BITS = 6
-_KNOWN_BY = 4                           # letters
+_KNOWN_BY = 4  # letters
 
 
 class BadCode(ConfigProblem):
@@ -41,8 +42,10 @@ def read(text: str) -> str:
         whole = whole << _WORD_BITS | found
     number = whole >> _CHECK_BITS
     if whole & (1 << _CHECK_BITS) - 1 != _check(number):
-        raise BadCode("these words are no code: one of them is another, or two have changed places",
-                      "compare them with what 'sundog invite' shows")
+        raise BadCode(
+            "these words are no code: one of them is another, or two have changed places",
+            "compare them with what 'sundog invite' shows",
+        )
     return coded(number)
 
 

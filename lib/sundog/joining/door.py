@@ -2,6 +2,7 @@
 
 A code is not given up for wrong tries, or any neighbour could end an invitation.
 """
+
 import errno
 import socket
 import threading
@@ -15,7 +16,7 @@ from sundog.joining.line import SHORT, Line, LineLost
 from sundog.link.tcp.certificate import Certificate
 
 VERSION = 1
-_PROVEN_WITHIN_S = 30.0                 # a slow processor has 600,000 rounds to go
+_PROVEN_WITHIN_S = 30.0  # a slow processor has 600,000 rounds to go
 _WRONG_COSTS_S = 1.0
 # connections that have proven nothing: all, and those of one address
 _MOST = 64
@@ -51,12 +52,16 @@ class Door:
                 if error.errno == errno.EADDRINUSE:
                     self.close()
                     self._listening = []
-                    raise PortInUse(f"port {port} of {address} is in use on this host",
-                                    "does another 'sundog invite' run here? else choose one with --port") from None
+                    raise PortInUse(
+                        f"port {port} of {address} is in use on this host",
+                        "does another 'sundog invite' run here? else choose one with --port",
+                    ) from None
                 trouble = f"{address}: {error.strerror}"
         if not self._listening:
-            raise SundogError(f"this host cannot be reached by another: {trouble}",
-                              "'ipadm show-addr' lists its addresses; are they those in cluster.yaml?")
+            raise SundogError(
+                f"this host cannot be reached by another: {trouble}",
+                "'ipadm show-addr' lists its addresses; are they those in cluster.yaml?",
+            )
         for one in self._listening:
             _begin(self._accept, one)
         return [one.getsockname()[:2] for one in self._listening]
@@ -64,7 +69,7 @@ class Door:
     def close(self) -> None:
         for one in self._listening:
             try:
-                one.shutdown(socket.SHUT_RDWR)          # wakes the thread that waits in accept(3C)
+                one.shutdown(socket.SHUT_RDWR)  # wakes the thread that waits in accept(3C)
             except OSError:
                 pass
             one.close()
@@ -77,7 +82,7 @@ class Door:
                 if error.errno in (errno.EMFILE, errno.ENFILE, errno.ECONNABORTED, errno.ENOBUFS):
                     time.sleep(_WRONG_COSTS_S)
                     continue
-                return                                  # closed
+                return  # closed
             with self._lock:
                 full = sum(self._unproven.values()) >= _MOST or self._unproven[address] >= _MOST_OF_ONE
                 self._unproven[address] += not full
@@ -99,7 +104,7 @@ class Door:
             if proven:
                 self.welcome(line, address)
         except (OSError, LineLost):
-            pass                                        # a port scanner, or one who has thought better of it
+            pass  # a port scanner, or one who has thought better of it
         finally:
             end.close()
 
@@ -116,8 +121,11 @@ class Door:
             return True
         time.sleep(_WRONG_COSTS_S)
         self.tell(f"{address} has tried a wrong code")
-        line.say(ok=False, error="the code is not the one that is shown there now",
-                 remedy="an earlier one counts no more: type what 'sundog invite' shows")
+        line.say(
+            ok=False,
+            error="the code is not the one that is shown there now",
+            remedy="an earlier one counts no more: type what 'sundog invite' shows",
+        )
         return False
 
 

@@ -1,4 +1,5 @@
 """What a host that joins says to one that invites. Nothing is written before a person agrees."""
+
 import time
 from dataclasses import dataclass, replace
 from typing import Any, Callable
@@ -13,7 +14,7 @@ from sundog.joining.line import Line, LineLost, told
 from sundog.joining.places import Places
 from sundog.resource import parameters
 
-_ANSWERS_WITHIN_S = 300.0               # the other host reads the configuration, which may be large
+_ANSWERS_WITHIN_S = 300.0  # the other host reads the configuration, which may be large
 _OTHERS_WITHIN_S = 1200.0
 _APPLIES_WITHIN_S = 900.0
 
@@ -25,14 +26,16 @@ class NotJoined(SundogError):
 @dataclass(frozen=True)
 class Offer:
     """What this host would join, and as what."""
+
     cluster: str
     nodes: tuple[str, ...]
     node: str
     addresses: tuple[str, ...]
 
 
-def enter(line: Line, guest: Guest, places: Places, agrees: Callable[[Offer], bool],
-          tell: Callable[[str], None]) -> Cluster:
+def enter(
+    line: Line, guest: Guest, places: Places, agrees: Callable[[Offer], bool], tell: Callable[[str], None]
+) -> Cluster:
     """Join over a line that is proven; the cluster with this host. `tell`: why it takes its time.
 
     Raises NotJoined, LineLost, SundogError.
@@ -66,8 +69,10 @@ def enter(line: Line, guest: Guest, places: Places, agrees: Callable[[Offer], bo
         _agreed(line.hear(_APPLIES_WITHIN_S))
     except LineLost as error:
         laying.drop()
-        raise LineLost(f"{error.what}; nothing was written here, and the cluster may have this host's name already",
-                       "join again: that is no hindrance") from None
+        raise LineLost(
+            f"{error.what}; nothing was written here, and the cluster may have this host's name already",
+            "join again: that is no hindrance",
+        ) from None
     except BaseException:
         laying.drop()
         raise

@@ -1,4 +1,5 @@
 """What a host that joins needs before its coordinator starts: the secrets, and the pools that a restore holds back."""
+
 from typing import Any
 
 from sundog.errors import SundogError

@@ -1,4 +1,5 @@
 """Who wants to join, and whether it can: pure. A host says its own; the host that invites judges it."""
+
 import ipaddress
 from dataclasses import dataclass
 from typing import Any, Collection, Mapping, Optional, Sequence
@@ -19,14 +20,19 @@ class NotAdmitted(SundogError):
 @dataclass(frozen=True)
 class Guest:
     name: str
-    addresses: tuple[str, ...]          # without prefix
+    addresses: tuple[str, ...]  # without prefix
     hostid: str
-    clock: float                        # seconds since 1970, when it was said
-    controller: str = ""                # the address of its BMC
+    clock: float  # seconds since 1970, when it was said
+    controller: str = ""  # the address of its BMC
 
     def plain(self) -> dict[str, Any]:
-        return {"name": self.name, "addresses": list(self.addresses), "hostid": self.hostid, "clock": self.clock,
-                "controller": self.controller}
+        return {
+            "name": self.name,
+            "addresses": list(self.addresses),
+            "hostid": self.hostid,
+            "clock": self.clock,
+            "controller": self.controller,
+        }
 
 
 def guest_of(plain: Any) -> Guest:
@@ -35,18 +41,20 @@ def guest_of(plain: Any) -> Guest:
         addresses = tuple(Address.parse(one).identity for one in plain["addresses"][:64])
         controller = Address.parse(plain["controller"]) if plain.get("controller") else ""
         hostid = f"{int(plain['hostid'], 16):08x}"
-        return Guest(str(Name.parse(plain["name"])), addresses, hostid, float(plain["clock"]),
-                     str(controller))
+        return Guest(str(Name.parse(plain["name"])), addresses, hostid, float(plain["clock"]), str(controller))
     except BadValue as error:
         raise NotAdmitted(error.what, error.remedy) from None
     except (TypeError, ValueError, KeyError, AttributeError, OverflowError):
-        raise NotAdmitted("the host does not say its name, addresses, hostid and time",
-                          "install the same version of Sundog on both hosts") from None
+        raise NotAdmitted(
+            "the host does not say its name, addresses, hostid and time",
+            "install the same version of Sundog on both hosts",
+        ) from None
 
 
 @dataclass(frozen=True)
 class Living:
     """What is known of the nodes that there are: who is up, and the hostids."""
+
     up: Collection[str]
     hostids: Mapping[str, str]
 
@@ -59,8 +67,10 @@ def must_agree(guest: Guest, now: float) -> None:
     """Raises NotAdmitted where the clocks differ."""
     ahead = guest.clock - now
     if not abs(ahead) <= APART_S:
-        raise NotAdmitted(f"the clock of {guest.name} is {_long(abs(ahead))} {'ahead of' if ahead > 0 else 'behind'} "
-                          "this cluster's", "have both hosts set theirs by NTP: svcadm enable network/ntp")
+        raise NotAdmitted(
+            f"the clock of {guest.name} is {_long(abs(ahead))} {'ahead of' if ahead > 0 else 'behind'} this cluster's",
+            "have both hosts set theirs by NTP: svcadm enable network/ntp",
+        )
 
 
 def seats(guest: Guest, cluster: Cluster, living: Living) -> tuple[str, ...]:
@@ -71,9 +81,10 @@ def seats(guest: Guest, cluster: Cluster, living: Living) -> tuple[str, ...]:
     same = next((name for name in cluster.nodes if name.casefold() == guest.name.casefold()), None)
     known = same == guest.name and same not in living.up and not lacking_addresses(guest, cluster)
     if same is not None and not known:
-        raise NotAdmitted(f"there is a node {same} in cluster {cluster.name}, at "
-                          f"{', '.join(cluster.nodes[same].addresses)}",
-                          "give this host a name of its own; to take that node's place, use 'sundog node replace'")
+        raise NotAdmitted(
+            f"there is a node {same} in cluster {cluster.name}, at {', '.join(cluster.nodes[same].addresses)}",
+            "give this host a name of its own; to take that node's place, use 'sundog node replace'",
+        )
     _hostid(guest, living)
     return () if known else _places(guest, cluster)
 
@@ -93,8 +104,10 @@ def _long(seconds: float) -> str:
 def _hostid(guest: Guest, living: Living) -> None:
     twin = next((name for name, hostid in living.hostids.items() if hostid == guest.hostid and name != guest.name), "")
     if twin:
-        raise NotAdmitted(f"{guest.name} has the hostid of {twin}, {guest.hostid}: ZFS could not tell them apart",
-                          "is one a copy of the other? give one of them another hostid")
+        raise NotAdmitted(
+            f"{guest.name} has the hostid of {twin}, {guest.hostid}: ZFS could not tell them apart",
+            "is one a copy of the other? give one of them another hostid",
+        )
 
 
 def _places(guest: Guest, cluster: Cluster) -> tuple[str, ...]:
@@ -104,15 +117,21 @@ def _places(guest: Guest, cluster: Cluster) -> tuple[str, ...]:
         own = next((one for one in guest.addresses if ipaddress.ip_address(one) in network), None)
         if own is not None:
             found.append(own)
-    if links and not any(ipaddress.ip_address(one) in ipaddress.ip_network(network)
-                         for one in found for network in links):
-        raise NotAdmitted(f"{guest.name} ({', '.join(guest.addresses) or 'no address'}) is in no network that the "
-                          f"cluster has a link on: {', '.join(links)}", "give it an address there: ipadm create-addr")
+    if links and not any(
+        ipaddress.ip_address(one) in ipaddress.ip_network(network) for one in found for network in links
+    ):
+        raise NotAdmitted(
+            f"{guest.name} ({', '.join(guest.addresses) or 'no address'}) is in no network that the "
+            f"cluster has a link on: {', '.join(links)}",
+            "give it an address there: ipadm create-addr",
+        )
     for one in found:
         owner = _owner(one, cluster)
         if owner:
-            raise NotAdmitted(f"address {one} of {guest.name} is taken: it is {owner}",
-                              "give this host an address of its own: ipadm create-addr")
+            raise NotAdmitted(
+                f"address {one} of {guest.name} is taken: it is {owner}",
+                "give this host an address of its own: ipadm create-addr",
+            )
     return tuple(found)
 
 

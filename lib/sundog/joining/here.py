@@ -1,4 +1,5 @@
 """What this host has that a cluster is made of: its name, its addresses and their networks, shared disks, its BMC."""
+
 import glob
 import ipaddress
 import os
@@ -15,7 +16,7 @@ from sundog.solaris.run import CommandNotRun, Run
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 RAW_DISKS = "/dev/rdsk"
-VOTE_BYTES = 4096 + 8 * 65536           # of a vote partition for eight hosts
+VOTE_BYTES = 4096 + 8 * 65536  # of a vote partition for eight hosts
 _DISKS_WITHIN_S = 10.0
 _BMC_WITHIN_S = 10.0
 _MOST_CANDIDATES = 8
@@ -26,10 +27,11 @@ _NO_SLICES = ("2", "8", "9")
 
 class Seat(NamedTuple):
     """An address of this host that other hosts reach."""
+
     interface: str
     address: str
     network: str
-    lasting: bool                       # not by DHCP
+    lasting: bool  # not by DHCP
 
 
 def own_name() -> str:
@@ -38,8 +40,10 @@ def own_name() -> str:
     try:
         return str(Name.parse(name))
     except BadValue as error:
-        raise SundogError(f"this host cannot be a node by its name: {error.what}",
-                          "give it another one: svccfg -s system/identity:node, or hostname(1)") from None
+        raise SundogError(
+            f"this host cannot be a node by its name: {error.what}",
+            "give it another one: svccfg -s system/identity:node, or hostname(1)",
+        ) from None
 
 
 def seats(run: Run) -> list[Seat]:
@@ -56,10 +60,13 @@ def seats(run: Run) -> list[Seat]:
         if face.ip.is_loopback or face.ip.is_link_local or face.network.num_addresses == 1:
             continue
         if one.state == "duplicate":
-            raise SundogError(f"address {one.address} of {one.interface} is taken: another machine in its network has "
-                              "it as well", f"give this host another one; 'arp {one.address}' may tell whose it is")
-        if one.state == "ok" and not any(ipaddress.ip_network(seat.network).overlaps(face.network)
-                                         for seat in found.values()):
+            raise SundogError(
+                f"address {one.address} of {one.interface} is taken: another machine in its network has it as well",
+                f"give this host another one; 'arp {one.address}' may tell whose it is",
+            )
+        if one.state == "ok" and not any(
+            ipaddress.ip_network(seat.network).overlaps(face.network) for seat in found.values()
+        ):
             found.setdefault(one.interface, Seat(one.interface, str(face.ip), str(face.network), one.kind == "static"))
     return sorted(found.values(), key=lambda seat: seat.interface)
 
@@ -67,9 +74,15 @@ def seats(run: Run) -> list[Seat]:
 def addresses(run: Run) -> tuple[str, ...]:
     """All by which other hosts may reach this one."""
     first = [seat.address for seat in seats(run)]
-    rest = [one.address for one in ipadm.addresses(run) if one.state == "ok" and one.kind in ("static", "dhcp")
-            and "/" in one.cidr and not ipaddress.ip_address(one.address).is_loopback
-            and not ipaddress.ip_address(one.address).is_link_local]
+    rest = [
+        one.address
+        for one in ipadm.addresses(run)
+        if one.state == "ok"
+        and one.kind in ("static", "dhcp")
+        and "/" in one.cidr
+        and not ipaddress.ip_address(one.address).is_loopback
+        and not ipaddress.ip_address(one.address).is_link_local
+    ]
     return tuple(dict.fromkeys(first + rest))
 
 
@@ -99,7 +112,7 @@ def _blank(slices: list[str]) -> list[str]:
         try:
             what = label.found(path)
         except OSError:
-            continue                                    # there is no such slice
+            continue  # there is no such slice
         if what is None and _has_room(path):
             blank.append(path)
         elif what is not None and what.kind == "zfs":
@@ -122,7 +135,7 @@ def gave_up(run: Run) -> bool:
     try:
         return any(seen.state == "maintenance" for seen in smf.states(run, COORDINATOR).values())
     except SundogError:
-        return False                                    # SMF does not answer: who starts it will hear why
+        return False  # SMF does not answer: who starts it will hear why
 
 
 def controller(run: Run) -> str:

@@ -1,4 +1,5 @@
 """The way of a host that joins to the line of one that invites: its proof first, then the host's."""
+
 import socket
 
 from sundog.errors import SundogError
@@ -22,14 +23,18 @@ def knock(host: str, port: int, code: str) -> Line:
     except socket.gaierror as error:
         raise NotLetIn(f"{host}: {error.strerror}", "type the address that 'sundog invite' shows there") from None
     except OSError as error:
-        raise NotLetIn(f"{host} port {port}: {error.strerror or 'no answer'}", "is 'sundog invite' still waiting "
-                       f"there? a firewall in between must let TCP port {port} through") from None
+        raise NotLetIn(
+            f"{host} port {port}: {error.strerror or 'no answer'}",
+            f"is 'sundog invite' still waiting there? a firewall in between must let TCP port {port} through",
+        ) from None
     try:
         line = Line(guests_context().wrap_socket(plain, server_hostname=None))
     except OSError as error:
         plain.close()
-        raise NotLetIn(f"{host} port {port}: it does not answer as 'sundog invite' does ({error.strerror or error})",
-                       "is it the right host and port?") from None
+        raise NotLetIn(
+            f"{host} port {port}: it does not answer as 'sundog invite' does ({error.strerror or error})",
+            "is it the right host and port?",
+        ) from None
     try:
         _prove(line, host, code)
     except BaseException:
@@ -42,8 +47,10 @@ def _prove(line: Line, host: str, code: str) -> None:
     certificate = line.sock.getpeercert(binary_form=True)
     asked = line.hear(_ANSWERS_WITHIN_S, SHORT)
     if asked.get("sundog") != VERSION or certificate is None:
-        raise NotLetIn(f"{host} has another version of Sundog, which lets hosts join in another way",
-                       "install the same version on both hosts")
+        raise NotLetIn(
+            f"{host} has another version of Sundog, which lets hosts join in another way",
+            "install the same version on both hosts",
+        )
     salt = unhexed(asked.get("salt"))
     nonce = proof.fresh()
     key = proof.stretched(code, salt)
@@ -53,5 +60,7 @@ def _prove(line: Line, host: str, code: str) -> None:
     if answer.get("ok") is not True:
         raise NotLetIn(f"{host} does not let this host in: {told(answer, 'error')}", told(answer, "remedy"))
     if not proof.holds(unhexed(answer.get("proof")), key, proof.HOST, *seen):
-        raise NotLetIn(f"what answers as {host} has not got the code: it is another host, or somebody is in between",
-                       "nothing was sent to it, or written here; look at the address and the way to it")
+        raise NotLetIn(
+            f"what answers as {host} has not got the code: it is another host, or somebody is in between",
+            "nothing was sent to it, or written here; look at the address and the way to it",
+        )

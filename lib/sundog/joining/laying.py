@@ -2,6 +2,7 @@
 
 A key that is there is never written over.
 """
+
 import contextlib
 import os
 from typing import Mapping
@@ -24,8 +25,9 @@ class Laying:
                 write(beside(path), text, PRIVATE)
         except OSError as error:
             self.drop()
-            raise SundogError(f"{error.filename}: {error.strerror}",
-                              f"run it as root; is {directory} writable?") from None
+            raise SundogError(
+                f"{error.filename}: {error.strerror}", f"run it as root; is {directory} writable?"
+            ) from None
 
     def settle(self) -> None:
         """Put all in place, cluster.yaml last. Raises SundogError."""
@@ -38,8 +40,10 @@ class Laying:
                 put_in_place(path)
         except OSError as error:
             self.drop()
-            raise SundogError(f"{error.filename2 or error.filename}: {error.strerror}", "see what is there, and who "
-                              "writes it; then begin again") from None
+            raise SundogError(
+                f"{error.filename2 or error.filename}: {error.strerror}",
+                "see what is there, and who writes it; then begin again",
+            ) from None
 
     def drop(self) -> None:
         """Forget what is not in place."""
@@ -57,6 +61,7 @@ def _has(path: str, key: bytes) -> bool:
     except OSError as error:
         raise SundogError(f"{path}: {error.strerror}", "run it as root") from None
     if there.strip() != key.strip():
-        raise SundogError(f"this host has a key of another cluster: {path}",
-                          f"if that is over, put it aside: mv {path} {path}.old")
+        raise SundogError(
+            f"this host has a key of another cluster: {path}", f"if that is over, put it aside: mv {path} {path}.old"
+        )
     return True

@@ -2,6 +2,7 @@
 
 The certificate proves nothing by itself: see proof.py.
 """
+
 import json
 import select
 import socket
@@ -13,9 +14,9 @@ from sundog.config.limits import MAX_MESSAGE_BYTES
 from sundog.errors import SundogError
 from sundog.text import printable, shorten_message
 
-PORT = 3123                             # TCP; open only while 'sundog invite' runs
-SHORT = 4096                            # bytes of a line from somebody who has proven nothing
-LONG = MAX_MESSAGE_BYTES                # of one that may hold a configuration
+PORT = 3123  # TCP; open only while 'sundog invite' runs
+SHORT = 4096  # bytes of a line from somebody who has proven nothing
+LONG = MAX_MESSAGE_BYTES  # of one that may hold a configuration
 _SENT_WITHIN_S = 30.0
 
 Words = dict[str, Any]

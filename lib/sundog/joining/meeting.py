@@ -1,4 +1,5 @@
 """Hosts that join by one code do so together: each waits until all have come as far, and all go on, or none."""
+
 import threading
 import time
 from typing import Callable, Optional

@@ -1,4 +1,5 @@
 """Where a host keeps what makes it a node, and what speaks against making it one of another cluster."""
+
 import os
 from dataclasses import dataclass
 from typing import Any, Optional, Protocol
@@ -42,18 +43,23 @@ class Places:
         if os.path.isdir(self.etc) and not os.access(self.etc, os.W_OK):
             raise SundogError(f"{self.etc} cannot be written", "run it as root")
         if os.path.exists(self.file):
-            raise InCluster(f"this host is in {self._cluster()} already: {self.file}",
-                            f"'sundog invite' takes others in. If this host has left that cluster for good: {END}; "
-                            f"then remove what is in {self.etc} and {self.var}")
+            raise InCluster(
+                f"this host is in {self._cluster()} already: {self.file}",
+                f"'sundog invite' takes others in. If this host has left that cluster for good: {END}; "
+                f"then remove what is in {self.etc} and {self.var}",
+            )
         told = coordinator.running()
         if told is not None:
             raise InCluster(f"this host is in cluster {told['cluster']}: its coordinator runs", "sundog status")
         votes = os.path.join(self.var, "ledger")
         if os.path.exists(votes) and os.path.getsize(votes):
-            raise InCluster(f"this host was in a cluster, and has its votes still: {votes}",
-                            f"if it is not to go back there, remove what is in {self.var}")
+            raise InCluster(
+                f"this host was in a cluster, and has its votes still: {votes}",
+                f"if it is not to go back there, remove what is in {self.var}",
+            )
 
     def _cluster(self) -> str:
         from sundog.resource import parameters
+
         cluster = examine_file(self.file, parameters()).cluster
         return f"cluster {cluster.name}" if cluster else "a cluster"

@@ -2,12 +2,13 @@
 
 Who stands in between has another certificate, and learns from a proof only what 600,000 rounds a guess tell of 60 bits.
 """
+
 import hashlib
 import hmac
 import secrets
 
-ROUNDS = 600_000                        # OWASP's figure for PBKDF2-HMAC-SHA256
-SIZE = 32                               # bytes of a salt, a nonce, a proof
+ROUNDS = 600_000  # OWASP's figure for PBKDF2-HMAC-SHA256
+SIZE = 32  # bytes of a salt, a nonce, a proof
 # of one length
 GUEST = b"guest"
 HOST = b"host!"

@@ -2,6 +2,7 @@
 
 Nothing changes before all guests have the files beside their places and say so.
 """
+
 import threading
 import time
 from typing import Callable
@@ -15,8 +16,8 @@ from sundog.joining.meeting import Meeting
 from sundog.link.key import load_key
 
 _SAYS_WITHIN_S = 60.0
-_READS_WITHIN_S = 300.0                 # a configuration, which may be large
-_CONFIRMS_WITHIN_S = 600.0              # a person is asked there, or others have to come
+_READS_WITHIN_S = 300.0  # a configuration, which may be large
+_CONFIRMS_WITHIN_S = 600.0  # a person is asked there, or others have to come
 _LOOK_S = 0.1
 
 
@@ -42,8 +43,9 @@ class Reception:
 
     def welcome(self, line: Line, address: str) -> None:
         if not self._talking.acquire(blocking=False):
-            line.say(ok=False, error="another host is joining by this code",
-                     remedy="'sundog invite' shows one for each")
+            line.say(
+                ok=False, error="another host is joining by this code", remedy="'sundog invite' shows one for each"
+            )
             return
         try:
             if not self.over.is_set():
@@ -52,8 +54,9 @@ class Reception:
             self.tell(f"{address} has the code, and has not joined: {error}")
         except SundogError as error:
             self.tell(f"{address} is refused: {error}")
-            line.say(ok=False, error=error.what + (f" (it said: {error.said})" if error.said else ""),
-                     remedy=error.remedy)
+            line.say(
+                ok=False, error=error.what + (f" (it said: {error.said})" if error.said else ""), remedy=error.remedy
+            )
         finally:
             self._talking.release()
 
@@ -71,8 +74,13 @@ class Reception:
             old, new = self.home.with_guests([*self._coming, guest])
             self._coming.append(guest)
         try:
-            line.say(ok=True, cluster=new.name, nodes=[name for name in new.nodes if name != guest.name],
-                     node=guest.name, addresses=list(new.nodes[guest.name].addresses))
+            line.say(
+                ok=True,
+                cluster=new.name,
+                nodes=[name for name in new.nodes if name != guest.name],
+                node=guest.name,
+                addresses=list(new.nodes[guest.name].addresses),
+            )
             if line.hear(_CONFIRMS_WITHIN_S, SHORT).get("joins") is not True:
                 raise LineLost(f"{guest.name} has thought better of it")
             self._let_in(line, guest, load_key_text(old.key_file))
@@ -88,8 +96,13 @@ class Reception:
         self._agreed.wait(_CONFIRMS_WITHIN_S, line.must_stand)
         new = self._new
         try:
-            line.say(key_file=new.key_file, key=key, source=new.source, files=dict(new.files),
-                     **extras.gather(self.home.places))
+            line.say(
+                key_file=new.key_file,
+                key=key,
+                source=new.source,
+                files=dict(new.files),
+                **extras.gather(self.home.places),
+            )
             if line.hear(_READS_WITHIN_S, SHORT).get("ok") is not True:
                 raise LineLost(f"{guest.name} cannot keep the files")
         except LineLost:
@@ -99,8 +112,9 @@ class Reception:
         try:
             line.say(ok=True, text=self._said)
         except LineLost:
-            raise LineLost(f"it went away before it heard that {self._said}",
-                           "let it join again, by the same code") from None
+            raise LineLost(
+                f"it went away before it heard that {self._said}", "let it join again, by the same code"
+            ) from None
         with self._lock:
             self.joined.append(guest)
             if len(self.joined) == self.hosts:

@@ -1,4 +1,5 @@
 """The cluster of a host that invites a reinstalled host to take the place of a node."""
+
 from typing import Callable, Optional, Sequence
 
 from sundog.config.model import Cluster
@@ -12,8 +13,9 @@ from sundog.solaris.host import Host
 class ReplacingHome(Home):
     """Admits only the host `node`. `revoke` replaces the node in the cluster, and returns the new version."""
 
-    def __init__(self, coordinator: Coordinator, places: Places, host: Host, node: str,
-                 revoke: Callable[[], int]) -> None:
+    def __init__(
+        self, coordinator: Coordinator, places: Places, host: Host, node: str, revoke: Callable[[], int]
+    ) -> None:
         super().__init__(coordinator, places, host)
         self.node = node
         self._revoke = revoke
@@ -25,12 +27,16 @@ class ReplacingHome(Home):
             raise NotAdmitted(f"{self.node} has been removed from the cluster meanwhile", "'sundog invite' adds it")
         for guest in guests:
             if guest.name != self.node:
-                raise NotAdmitted(f"this code is for {self.node}, and the host is called {guest.name}",
-                                  f"give the host the name {self.node}; 'sundog invite' adds a host of another name")
+                raise NotAdmitted(
+                    f"this code is for {self.node}, and the host is called {guest.name}",
+                    f"give the host the name {self.node}; 'sundog invite' adds a host of another name",
+                )
             lacking = lacking_addresses(guest, cluster)
             if lacking:
-                raise NotAdmitted(f"the host lacks the address {', '.join(lacking)} of node {self.node}",
-                                  f"create it with 'ipadm create-addr', or apply other addresses for {self.node} first")
+                raise NotAdmitted(
+                    f"the host lacks the address {', '.join(lacking)} of node {self.node}",
+                    f"create it with 'ipadm create-addr', or apply other addresses for {self.node} first",
+                )
         return super().with_guests(guests)
 
     def apply(self, old: Cluster, new: Cluster) -> str:

@@ -2,6 +2,7 @@
 
 Sundog's own choice of common English words: each is known by its first four letters, and few are one letter apart.
 """
+
 _TEXT = """
 about above absent absorb accord acid acorn acoustic acre act actor actual acute address adjust admit adopt adult
 advance advice affair afford afraid agent agile ago agree ahead aim air airport alarm album alcove alert algae alien

@@ -5,6 +5,7 @@ files that map English to the language. In a key, {why} and {age} stand for a ph
 for any text, {names} for a list, and every other {name} for one word. What a catalogue lacks stays English.
 console/static/base/language.js does the same in the browser.
 """
+
 import os
 import re
 import sys
@@ -37,6 +38,7 @@ def catalogue(code: str) -> Mapping[str, str]:
     """English -> the language; empty for English."""
     import json
     from pathlib import Path
+
     found: dict[str, str] = {}
     for path in sorted(Path(__file__).with_name(code).glob("*.json")):
         found.update(json.loads(path.read_text(encoding="utf-8")))
@@ -65,8 +67,9 @@ def _clause(text: str, code: str) -> str:
     for literal, key in _templates(code):
         found = _pattern(key).fullmatch(text) if literal in text else None
         if found:
-            return catalogue(code)[key].format_map({
-                name: _clause(value, code) if name in _PHRASES else value for name, value in found.groupdict().items()})
+            return catalogue(code)[key].format_map(
+                {name: _clause(value, code) if name in _PHRASES else value for name, value in found.groupdict().items()}
+            )
     return text
 
 
@@ -78,6 +81,9 @@ def _templates(code: str) -> list[tuple[str, str]]:
 
 
 def _pattern(key: str) -> Pattern[str]:
-    return re.compile("".join(
-        f"(?P<{part}>{_MATCHES.get(part, '[^ ]+?')})" if index % 2 else re.escape(part)
-        for index, part in enumerate(re.split(_PLACE, key))))
+    return re.compile(
+        "".join(
+            f"(?P<{part}>{_MATCHES.get(part, '[^ ]+?')})" if index % 2 else re.escape(part)
+            for index, part in enumerate(re.split(_PLACE, key))
+        )
+    )

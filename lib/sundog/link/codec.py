@@ -5,6 +5,7 @@ What does not fit the annotation exactly is a FrameError: nothing is converted o
 alone, those that a later format has added (core/ledger/formats.py), while they hold their defaults. A sentence that
 is rendered from a stored cause travels empty, and is rendered again by the reader.
 """
+
 import collections.abc
 import json
 import math
@@ -32,8 +33,8 @@ LARGEST = 8 << 20
 ROOM = 1050
 #: A longer text is compressed harder: the ledger of 500 groups has to fit into a slot of a vote disk.
 _LONG = 32 << 10
-_REMEMBERED = 4                         # ledgers
-_ENTRIES = 2048                         # of groups, remembered: from one ledger to the next nearly all stay the same
+_REMEMBERED = 4  # ledgers
+_ENTRIES = 2048  # of groups, remembered: from one ledger to the next nearly all stay the same
 _PLAIN = b"j"
 _PACKED = b"z"
 _WITH_CAUSES = (GroupEntry, Failure, frames.GroupReport)
@@ -96,26 +97,25 @@ def unpack_body(packed: bytes) -> frames.Body:
     beat = _BEAT.fullmatch(packed)
     if beat is not None:
         kind, seq, sent_at, rest = beat.groups()
-        return _BODIES[kind.decode()](int(seq), float(sent_at), *_rest(kind, rest))     # type: ignore[no-any-return]
+        return _BODIES[kind.decode()](int(seq), float(sent_at), *_rest(kind, rest))  # type: ignore[no-any-return]
     tagged = _parse(packed)
     if not (isinstance(tagged, list) and len(tagged) == 2 and isinstance(tagged[0], str)):
         raise garbage("the body has no class name")
     kind = _BODIES.get(tagged[0])
     if kind is None:
         raise garbage(f"unknown body {tagged[0][:40]!r}")
-    return decoder(kind)(tagged[1])     # type: ignore[no-any-return]
+    return decoder(kind)(tagged[1])  # type: ignore[no-any-return]
 
 
 #: A heartbeat and its answer: from one beat to the next most of them differ in nothing but these two numbers.
-_BEAT = re.compile(rb'j\["(Heartbeat|Grant)",\[(0|[1-9]\d{0,17}),((?:0|[1-9]\d{0,17})\.\d{1,17}),(.*)\]\]',
-                   re.DOTALL)
+_BEAT = re.compile(rb'j\["(Heartbeat|Grant)",\[(0|[1-9]\d{0,17}),((?:0|[1-9]\d{0,17})\.\d{1,17}),(.*)\]\]', re.DOTALL)
 
 
 @lru_cache(maxsize=256)
 def _rest(kind: bytes, text: bytes) -> Sequence[Any]:
     """What follows the number and the time in such a body. Raises FrameError, each time anew."""
     parts, least = _parts(_BODIES[kind.decode()])
-    return _fixed(parts[2:], least - 2)(_parse(_PLAIN + b"[" + text + b"]"))     # type: ignore[no-any-return]
+    return _fixed(parts[2:], least - 2)(_parse(_PLAIN + b"[" + text + b"]"))  # type: ignore[no-any-return]
 
 
 _BARE = frozenset((str, int, float, bool, type(None)))
@@ -155,8 +155,9 @@ def _remembering(form: Callable[[Any], Any]) -> Callable[[Any], Any]:
         found = next((pair for pair in recent if pair[0] is value), None)
         if found is None:
             found = (value, form(value))
-            recent = (found, *recent[:_REMEMBERED - 1])
+            recent = (found, *recent[: _REMEMBERED - 1])
         return found[1]
+
     return plain
 
 
@@ -172,6 +173,7 @@ def _once_for_each(key_of: Callable[[Any], Any], convert: Callable[[Any], Any]) 
                 known.clear()
             found = known[key] = (value, convert(value))
         return found[1]
+
     return converted
 
 
@@ -195,6 +197,7 @@ def _grown(read: Callable[[Any], tuple[Any, ...]], defaults: Mapping[str, Any]) 
                 break
             kept -= 1
         return _listed(values[:kept])
+
     return plain
 
 
@@ -264,6 +267,7 @@ def _exactly(kind: type) -> Decode:
         if type(plain) is not kind:
             raise garbage(f"{kind.__name__} expected, got {type(plain).__name__}")
         return plain
+
     return decode
 
 
@@ -290,6 +294,7 @@ def _sequence(item: Decode) -> Decode:
         if type(plain) is not list:
             raise garbage("list expected")
         return tuple(map(item, plain))
+
     return decode
 
 
@@ -301,6 +306,7 @@ def _fixed(items: tuple[Decode, ...], least: Optional[int] = None) -> Decode:
         if type(plain) is not list or not fewest <= len(plain) <= len(items):
             raise garbage(f"list of {len(items)} expected")
         return tuple([item(one) for item, one in zip(items, plain)])
+
     return decode
 
 
@@ -309,6 +315,7 @@ def _mapping(item: Decode) -> Decode:
         if type(plain) is not dict:
             raise garbage("mapping expected")
         return {key: item(one) for key, one in plain.items()}
+
     return decode
 
 
@@ -331,4 +338,5 @@ def _dataclass(kind: Any) -> Decode:
         if type(plain) is not list or not least <= len(plain) <= len(parts):
             raise garbage(f"{kind.__name__} expected")
         return kind(*[part(one) for part, one in zip(parts, plain)])
+
     return (lambda plain: decode(plain).with_sentence()) if kind in _WITH_CAUSES else decode

@@ -3,6 +3,7 @@
 kazoo by itself gives each server the whole timeout of a session, seconds, in an order by chance, and gives up for good
 when a login was refused. A session keeps nothing here that is lost with it. Blocking; kazoo is imported when needed.
 """
+
 import contextlib
 import logging
 import random
@@ -51,6 +52,7 @@ class Session:
     def __init__(self, holder: ZooKeeperHolder, server: str, within_s: float, patience_s: float) -> None:
         from kazoo.client import KazooClient
         from kazoo.handlers.threading import SequentialThreadingHandler
+
         self.server = server
         self.patience_s = patience_s
         self.until = time.monotonic() + patience_s
@@ -60,8 +62,13 @@ class Session:
         self._tls = tls_of(holder)
         handler = SequentialThreadingHandler()
         handler.create_connection = self._dial
-        self.client: Any = KazooClient(server, timeout=max(_SESSION_S, 2 * within_s), handler=handler,
-                                       auth_data=login_of(holder), connection_retry={"max_tries": -1, "max_delay": 1.0})
+        self.client: Any = KazooClient(
+            server,
+            timeout=max(_SESSION_S, 2 * within_s),
+            handler=handler,
+            auth_data=login_of(holder),
+            connection_retry={"max_tries": -1, "max_delay": 1.0},
+        )
         self.client.add_listener(self._listen)
         self.client.start_async()
 
@@ -86,6 +93,7 @@ class Session:
 
     def _end(self) -> None:
         from kazoo.exceptions import KazooException
+
         with contextlib.suppress(KazooException, OSError):
             self.client.stop()
             self.client.close()
@@ -99,8 +107,8 @@ class Ensemble:
         self.holder = holder
         self.within_s = within_s
         self.session: Optional[Session] = None
-        self._turn = random.randrange(len(holder.servers))          # not all nodes ask the same server
-        self._in_vain = 0                                           # servers since one has answered
+        self._turn = random.randrange(len(holder.servers))  # not all nodes ask the same server
+        self._in_vain = 0  # servers since one has answered
         # after a round of refusals; the last of them
         self._rests_until = 0.0
         self._said = ""
@@ -110,6 +118,7 @@ class Ensemble:
         AuthFailedError."""
         from kazoo.exceptions import AuthFailedError
         from kazoo.handlers.threading import KazooTimeoutError
+
         while True:
             if self.session is None:
                 time.sleep(max(0.0, min(end, self._rests_until) - time.monotonic()))

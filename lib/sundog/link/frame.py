@@ -5,6 +5,7 @@ daemon) and, as `echo`, the receiver's as far as the sender knows it. A frame wh
 may be a replay from an earlier run and is only good for an answer (see gate.py). A frame without a body is such an
 answer: a hello.
 """
+
 import hashlib
 import hmac
 import struct
@@ -26,10 +27,10 @@ class Frame(NamedTuple):
     sender: str
     boot_id: str
     incarnation: int
-    session: bytes                      # 8 bytes
-    echo: bytes                         # 8 bytes, NO_SESSION when not known
+    session: bytes  # 8 bytes
+    echo: bytes  # 8 bytes, NO_SESSION when not known
     seq: int
-    packed: bytes = b""                 # its body by pack_body, or a part of one (parts.py); empty: hello
+    packed: bytes = b""  # its body by pack_body, or a part of one (parts.py); empty: hello
 
     @property
     def body(self) -> Optional[Body]:
@@ -57,15 +58,16 @@ def seal(frame: Frame, cluster: bytes, key: bytes) -> bytes:
     """The datagram for `frame`."""
     sender = frame.sender.encode()
     boot_id = frame.boot_id.encode()
-    head = _HEAD.pack(MAGIC, VERSION, cluster, frame.incarnation, frame.session, frame.echo, frame.seq,
-                      len(sender), len(boot_id))
+    head = _HEAD.pack(
+        MAGIC, VERSION, cluster, frame.incarnation, frame.session, frame.echo, frame.seq, len(sender), len(boot_id)
+    )
     text = head + sender + boot_id + frame.packed
     return text + mac(key, text)
 
 
 def named_cluster(datagram: bytes) -> bytes:
     """The cluster that a datagram claims to be of; `unseal` checks it."""
-    return datagram[len(MAGIC) + 1:len(MAGIC) + 9]
+    return datagram[len(MAGIC) + 1 : len(MAGIC) + 9]
 
 
 def unseal(datagram: bytes, cluster: bytes, key: bytes) -> Frame:
@@ -84,8 +86,8 @@ def unseal(datagram: bytes, cluster: bytes, key: bytes) -> Frame:
     if body_at > len(text):
         raise garbage("frame shorter than its header says")
     try:
-        sender = text[_HEAD.size:_HEAD.size + name_size].decode()
-        boot_id = text[_HEAD.size + name_size:body_at].decode()
+        sender = text[_HEAD.size : _HEAD.size + name_size].decode()
+        boot_id = text[_HEAD.size + name_size : body_at].decode()
     except UnicodeDecodeError:
         raise garbage("name is not UTF-8") from None
     return Frame(sender, boot_id, incarnation, session, echo, seq, text[body_at:])

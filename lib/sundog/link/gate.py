@@ -5,6 +5,7 @@ frame echoes our own session, so that nothing recorded before we started can be 
 sequence number counts once per link.
 Two hosts that use the same name have two runs side by side: both are heard, so that the core can refuse one of them.
 """
+
 from dataclasses import dataclass, field
 from typing import Any, Optional
 
@@ -28,7 +29,7 @@ class Run:
     incarnation: int
     session: bytes
     heard_at: float
-    sources: dict[str, Any] = field(default_factory=dict)           # link -> address it was heard from
+    sources: dict[str, Any] = field(default_factory=dict)  # link -> address it was heard from
     top: int = 0
     seen: dict[int, tuple[str, ...]] = field(default_factory=dict)  # sequence number -> links it came over
     parts: Parts = field(default_factory=Parts)
@@ -95,9 +96,11 @@ class Gate:
 
     def _forget(self, now: float, sender: str, newest: Run) -> None:
         """Drop the runs that `newest` has replaced: same boot, or the same address, or silent for long."""
+
         def stays(run: Run) -> bool:
             moved = any(newest.sources.get(link) == address for link, address in run.sources.items())
             return run is newest or not (moved or run.boot_id == newest.boot_id or now - run.heard_at > _FORGET_S)
+
         self.runs[sender] = [run for run in self.runs[sender] if stays(run)][-_MOST_RUNS:]
 
     def known(self, name: str, boot_id: Optional[str] = None) -> list[Run]:

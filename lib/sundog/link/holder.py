@@ -1,4 +1,5 @@
 """What every passive holder offers, and how it fails. Blocking: each is called from a thread of its own."""
+
 from typing import Optional
 
 from sundog.core.ledger.frames import Block

@@ -1,4 +1,5 @@
 """Secrets, each in a file that only its owner can read: the cluster's key (32 random bytes, base64), and passwords."""
+
 import base64
 import binascii
 import contextlib
@@ -15,6 +16,7 @@ _LARGEST = 4096
 
 class Key(bytes):
     """The cluster's key. While it is being changed `also` has the other one, which is accepted and not used."""
+
     also: tuple[bytes, ...] = ()
 
 

@@ -3,6 +3,7 @@ serial lines. What is sent goes out on every link that both ends share.
 
 Counts what it drops, by reason: key, stale, garbage, unknown.
 """
+
 import asyncio
 import errno
 import os
@@ -26,13 +27,13 @@ from sundog.link.serial import SerialLine
 _RETRY_BIND_S = 1.0
 _MOST_AT_ONCE = 64
 _BUFFER = 1 << 18
-SO_EXCLBIND = 0x1015                    # of Solaris and illumos; Python has no name for it
+SO_EXCLBIND = 0x1015  # of Solaris and illumos; Python has no name for it
 #: So many datagrams are known again when their copies come over other links: what 32 nodes send in a beat, twice.
 _COPIES = 256
-_LAST_WORDS = b"w"                      # no packed body and no part begins so
-_MOST_TOLD = 16                         # addresses, which can be forged
+_LAST_WORDS = b"w"  # no packed body and no part begins so
+_MOST_TOLD = 16  # addresses, which can be forged
 
-Deliver = Callable[..., None]           # of Heard, in order; no fewer than one
+Deliver = Callable[..., None]  # of Heard, in order; no fewer than one
 Tell = Callable[[str, str, str], None]  # code, severity, text
 
 
@@ -50,8 +51,16 @@ class Lan:
     lines.
     """
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, cluster: Cluster, name: str, boot: tuple[str, int], key: bytes,
-                 deliver: Deliver, tell: Tell) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        cluster: Cluster,
+        name: str,
+        boot: tuple[str, int],
+        key: bytes,
+        deliver: Deliver,
+        tell: Tell,
+    ) -> None:
         self.loop = loop
         self.cluster = cluster
         self.name = name
@@ -73,16 +82,19 @@ class Lan:
         self._packer = BodyPacker()
         self._pace = Pace(cluster.timing.beat_s)
         self._polling: Optional[asyncio.TimerHandle] = None
-        self._strangers: set[str] = set()               # addresses that were told of
-        self._copies: dict[bytes, Frame] = {}           # authentic datagrams that came lately
+        self._strangers: set[str] = set()  # addresses that were told of
+        self._copies: dict[bytes, Frame] = {}  # authentic datagrams that came lately
         self._lines: dict[str, SerialLine] = {}
         self._peers: dict[str, dict[str, Any]] = {}
         self._find()
 
     def _find(self) -> None:
         """The serial lines and the peers of the configuration; those that stay are kept."""
-        named = {link.name: link for link in self.cluster.links.values()
-                 if isinstance(link, SerialLink) and self.name in link.devices}
+        named = {
+            link.name: link
+            for link in self.cluster.links.values()
+            if isinstance(link, SerialLink) and self.name in link.devices
+        }
         for gone in self._lines.keys() - named.keys():
             self._lines.pop(gone).close()
         for name, link in named.items():
@@ -125,8 +137,10 @@ class Lan:
     def _line(self, link: SerialLink, device: str) -> SerialLine:
         def deliver(datagram: bytes) -> None:
             self._deliver(self._receive(link.name, device, datagram))
-        return SerialLine(self.loop, link.name, device, link.speed, deliver, lambda: self.greet(link.name), self.tell,
-                          self.unsent)
+
+        return SerialLine(
+            self.loop, link.name, device, link.speed, deliver, lambda: self.greet(link.name), self.tell, self.unsent
+        )
 
     def _paths(self, peer: NodeSpec) -> Iterator[tuple[str, Any]]:
         """Each link to `peer`, and where to send on it: an address, or the device of a line."""
@@ -277,16 +291,26 @@ class Lan:
         if address in self._strangers or len(self._strangers) >= _MOST_TOLD:
             return
         if reason == "unknown":
-            node = next((peer for peer, ways in self._peers.items()
-                         if link in ways and address in (ways[link], ways[link][0])), None)
+            node = next(
+                (peer for peer, ways in self._peers.items() if link in ways and address in (ways[link], ways[link][0])),
+                None,
+            )
             if node is not None and not self.ids.by_ledger:
                 self._strangers.add(address)
-                self.tell("WRONG-CLUSTER", "error", f"link {link}: {node} sends frames of another cluster, or has "
-                          "another timing.timeout: give both the same cluster.yaml, and restart the coordinator there")
+                self.tell(
+                    "WRONG-CLUSTER",
+                    "error",
+                    f"link {link}: {node} sends frames of another cluster, or has "
+                    "another timing.timeout: give both the same cluster.yaml, and restart the coordinator there",
+                )
         else:
             self._strangers.add(address)
-            self.tell("WRONG-KEY", "warning", f"link {link}: {address} sends frames of cluster {self.cluster.name} "
-                      "with another key: give both hosts one key file, or the other cluster another name")
+            self.tell(
+                "WRONG-KEY",
+                "warning",
+                f"link {link}: {address} sends frames of cluster {self.cluster.name} "
+                "with another key: give both hosts one key file, or the other cluster another name",
+            )
 
     def _unseal(self, datagram: bytes) -> Frame:
         """The frame in it. The same bytes over another link are as authentic as they were over the first."""

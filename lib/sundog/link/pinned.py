@@ -1,4 +1,5 @@
 """TLS to a device or server that is known by its own certificate, or by its issuer's, in a file of PEM."""
+
 import contextlib
 import ssl
 

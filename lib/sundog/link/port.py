@@ -1,4 +1,5 @@
 """A serial port, opened raw by termio(4I): 8N1 without flow control or carrier, this process's alone."""
+
 import contextlib
 import errno
 import fcntl
@@ -37,7 +38,7 @@ def closed(fd: int) -> None:
     try:
         termios.tcflush(fd, termios.TCIOFLUSH)
     except termios.error:
-        pass                            # the device is gone
+        pass  # the device is gone
     os.close(fd)
 
 

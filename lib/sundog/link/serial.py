@@ -7,6 +7,7 @@ further up.
 The line is slow: of messages that wait only the newest of a kind is sent, short ones before the rest of a long one. A
 message is all datagrams of one body (parts.py): newer ones do not take the place of some of them.
 """
+
 import asyncio
 import os
 import struct
@@ -23,7 +24,7 @@ PIECE = 400
 LARGEST = 32_000
 _ESCAPE = 0x7D
 _FLIP = 0x20
-_HEAD = struct.Struct(">HBB")           # datagram number, index, count
+_HEAD = struct.Struct(">HBB")  # datagram number, index, count
 _CRC = struct.Struct(">I")
 _LONGEST_PACKET = 2 * (_HEAD.size + PIECE + _CRC.size)
 _AGAIN_S = 1.0
@@ -55,7 +56,7 @@ def plain(packet: bytes) -> Optional[bytes]:
 
 def pieces(number: int, datagram: bytes) -> list[bytes]:
     """The datagram as stuffed packets, in order."""
-    cut = [datagram[at:at + PIECE] for at in range(0, len(datagram), PIECE)] or [b""]
+    cut = [datagram[at : at + PIECE] for at in range(0, len(datagram), PIECE)] or [b""]
     packets = []
     for index, part in enumerate(cut):
         text = _HEAD.pack(number & 0xFFFF, index, len(cut)) + part
@@ -88,7 +89,7 @@ class Receiver:
         self._rest += data
         *packets, self._rest = self._rest.split(b"\x7e")
         if len(self._rest) > _LONGEST_PACKET:
-            self._rest.clear()          # noise without an end: what comes before the next flag is not read
+            self._rest.clear()  # noise without an end: what comes before the next flag is not read
             self.damaged += 1
         for packet in packets:
             if packet:
@@ -99,12 +100,15 @@ class Receiver:
 
     def _packet(self, packet: bytes) -> Optional[bytes]:
         text = plain(packet) if len(packet) <= _LONGEST_PACKET else None
-        if text is None or len(text) < _HEAD.size + _CRC.size \
-                or _CRC.unpack(text[-_CRC.size:])[0] != zlib.crc32(text[:-_CRC.size]):
+        if (
+            text is None
+            or len(text) < _HEAD.size + _CRC.size
+            or _CRC.unpack(text[-_CRC.size :])[0] != zlib.crc32(text[: -_CRC.size])
+        ):
             self.damaged += 1
             return None
         number, index, count = _HEAD.unpack_from(text)
-        part = text[_HEAD.size:-_CRC.size]
+        part = text[_HEAD.size : -_CRC.size]
         if count == 1:
             return part
         partial = self._partial.get(number)
@@ -124,7 +128,7 @@ class Outbox:
 
     def __init__(self) -> None:
         self._waiting: dict[str, tuple[bytes, ...]] = {}
-        self._long: list[bytes] = []                    # the pieces that are left of the long one under way
+        self._long: list[bytes] = []  # the pieces that are left of the long one under way
         self._number = 0
 
     def put(self, kind: str, *datagrams: bytes) -> bool:
@@ -162,9 +166,17 @@ class SerialLine:
     be sent is counted in `unsent`.
     """
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, name: str, device: str, speed: int,
-                 deliver: Callable[[bytes], None], opened: Callable[[], None], tell: Tell,
-                 unsent: "Counter[str]") -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        name: str,
+        device: str,
+        speed: int,
+        deliver: Callable[[bytes], None],
+        opened: Callable[[], None],
+        tell: Tell,
+        unsent: "Counter[str]",
+    ) -> None:
         self.loop = loop
         self.name = name
         self.device = device
@@ -174,7 +186,7 @@ class SerialLine:
         self.tell = tell
         self.unsent = unsent
         self.receiver = Receiver()
-        self._port: Optional[int] = None                # a descriptor
+        self._port: Optional[int] = None  # a descriptor
         self._outbox = Outbox()
         self._writing = b""
         self._retry: Optional[asyncio.TimerHandle] = None
@@ -216,9 +228,12 @@ class SerialLine:
         self._shut()
         if why != self._trouble:
             self._trouble = why
-            self.tell("LINK-NO-DEVICE", "error",
-                      f"link {self.name}: cannot use {self.device}: {why}; 'ls -lL {self.device}' shows whether it is "
-                      f"there and whose it is, 'fuser {self.device}' who else uses it")
+            self.tell(
+                "LINK-NO-DEVICE",
+                "error",
+                f"link {self.name}: cannot use {self.device}: {why}; 'ls -lL {self.device}' shows whether it is "
+                f"there and whose it is, 'fuser {self.device}' who else uses it",
+            )
         self._retry = self.loop.call_later(_AGAIN_S, self.open)
 
     def send(self, kind: str, *datagrams: bytes) -> bool:
@@ -244,7 +259,7 @@ class SerialLine:
                 self.loop.remove_writer(fd)
                 return
             try:
-                self._writing = self._writing[os.write(fd, self._writing):]
+                self._writing = self._writing[os.write(fd, self._writing) :]
             except BlockingIOError:
                 self.loop.add_writer(fd, self._writable)
                 return

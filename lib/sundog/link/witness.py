@@ -2,6 +2,7 @@
 
 Blocking, with a deadline for each exchange: runs in a thread of its own.
 """
+
 import hmac
 import socket
 import time
@@ -29,8 +30,9 @@ class Witness(Passive):
     is written to one with its own is sealed with a key that it has not got: it can keep blocks, and make none.
     """
 
-    def __init__(self, address: str, port: int, cluster: str, name: str, key: bytes, within_s: float,
-                 holder: str = "") -> None:
+    def __init__(
+        self, address: str, port: int, cluster: str, name: str, key: bytes, within_s: float, holder: str = ""
+    ) -> None:
         self.address = address
         self.port = port
         self.cluster = cluster
@@ -38,12 +40,12 @@ class Witness(Passive):
         self.key = key
         self.within_s = within_s
         self.holder = holder
-        self._sealing = b""                             # of the blocks; b"": they are not sealed
+        self._sealing = b""  # of the blocks; b"": they are not sealed
         self.where = f"witness {address} port {port}"
         self._sock: Optional[socket.socket] = None
         self._out: Seal
         self._in: Seal
-        self._reached = 0                               # the highest number that this life is known to have had
+        self._reached = 0  # the highest number that this life is known to have had
         self._pause_s = 0.0
         self._again_at = float("-inf")
         self._trouble: SundogError = HolderFailed(self.where)
@@ -59,9 +61,11 @@ class Witness(Passive):
         life = self.life
         self._exchange(None, witness_messages.CLEAR)
         if self.life == life:
-            raise HolderRefused(f"{self.where} has kept its old votes: it is in use, or runs an earlier version",
-                                f"if no cluster uses it, stop the witness, remove the folder of {self.cluster} in its "
-                                "directory, and start it again")
+            raise HolderRefused(
+                f"{self.where} has kept its old votes: it is in use, or runs an earlier version",
+                f"if no cluster uses it, stop the witness, remove the folder of {self.cluster} in its "
+                "directory, and start it again",
+            )
 
     def _exchange(self, block: Optional[Block], flag: int) -> tuple[Block, ...]:
         now = time.monotonic()
@@ -96,9 +100,11 @@ class Witness(Passive):
 
     def _take(self, kept: witness_messages.Kept) -> tuple[Block, ...]:
         if kept.life == self.life and kept.number < self._reached:
-            raise HolderRefused(f"{self.where} has gone back: it has write {kept.number}, and had {self._reached}",
-                                f"an older copy of its files was put back: stop the witness, remove the folder of "
-                                f"{self.cluster} in its directory, start it: it comes back with a new life")
+            raise HolderRefused(
+                f"{self.where} has gone back: it has write {kept.number}, and had {self._reached}",
+                f"an older copy of its files was put back: stop the witness, remove the folder of "
+                f"{self.cluster} in its directory, start it: it comes back with a new life",
+            )
         self.life = kept.life
         self._reached = kept.number
         return tuple(self._block(name, raw) for name, raw in kept.blocks.items())
@@ -109,14 +115,18 @@ class Witness(Passive):
     def _block(self, name: str, raw: bytes) -> Block:
         text = raw[_MAC:] if self._sealing else raw
         if not hmac.compare_digest(self._sealed(text), raw):
-            raise HolderRefused(f"{self.where}: the block of {name} was not made with the cluster's key",
-                                f"if the witness was given another key: stop it, remove the folder of {self.cluster} "
-                                "in its directory, start it: it comes back with a new life")
+            raise HolderRefused(
+                f"{self.where}: the block of {name} was not made with the cluster's key",
+                f"if the witness was given another key: stop it, remove the folder of {self.cluster} "
+                "in its directory, start it: it comes back with a new life",
+            )
         try:
             block: Block = unpack(Block, text)
         except FrameError as error:
-            raise HolderRefused(f"{self.where}: the block of {name} is of another version of Sundog ({error})",
-                                "run the same version on every node") from None
+            raise HolderRefused(
+                f"{self.where}: the block of {name} is of another version of Sundog ({error})",
+                "run the same version on every node",
+            ) from None
         if block.writer != name:
             raise HolderRefused(f"{self.where}: the block of {name} says it is {block.writer}'s")
         return block
@@ -136,9 +146,11 @@ class Witness(Passive):
             self._send(proof.framed(proof.answer(key, said, challenged, self.name)), end)
         except NotProven as error:
             self._send(proof.refusal(f"node {self.name}: {error}"), end)
-            raise HolderRefused(f"{self.where}: {error}",
-                                f"put the same key file on every node, and what 'sundog key witness {self.holder} "
-                                f"FILE' writes on the witness, under clusters.{self.cluster}") from None
+            raise HolderRefused(
+                f"{self.where}: {error}",
+                f"put the same key file on every node, and what 'sundog key witness {self.holder} "
+                f"FILE' writes on the witness, under clusters.{self.cluster}",
+            ) from None
         self._out, self._in = proof.seals(key, said, challenged, self.name)
         self._pause_s = 0.0
 

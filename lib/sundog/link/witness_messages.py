@@ -4,13 +4,14 @@ A request: the highest number that this witness is known to have reached, and a 
 store's life and number, and the newest block of every writer. To the witness a block is bytes: nodes of two versions
 share a witness that knows neither.
 """
+
 import struct
 from dataclasses import dataclass
 from typing import Mapping, Optional
 
 from sundog.link.tcp.proof import NotProven
 
-LIFE = 16                               # characters
+LIFE = 16  # characters
 #: Added to the number of a request without a block: clear the store if it is at exactly that number. An earlier witness
 #: takes such a request for a read.
 CLEAR = 1 << 63
@@ -22,6 +23,7 @@ _BLOCK = struct.Struct(">BI")
 @dataclass(frozen=True)
 class Kept:
     """What a witness has: `number` grows with every write, over all writers."""
+
     life: str
     number: int
     blocks: Mapping[str, bytes]
@@ -36,7 +38,7 @@ def requested(text: bytes) -> tuple[int, Optional[bytes]]:
     if len(text) < _REQUEST.size:
         raise NotProven("a request that is too short")
     reached, writes = _REQUEST.unpack_from(text)
-    return reached, text[_REQUEST.size:] if writes else None
+    return reached, text[_REQUEST.size :] if writes else None
 
 
 def answer(kept: Kept) -> bytes:
@@ -55,7 +57,7 @@ def answered(text: bytes) -> Kept:
         for _ in range(count):
             size, length = _BLOCK.unpack_from(text, at)
             at += _BLOCK.size
-            blocks[text[at:at + size].decode()] = text[at + size:at + size + length]
+            blocks[text[at : at + size].decode()] = text[at + size : at + size + length]
             at += size + length
         name = life.decode("ascii")
     except (struct.error, UnicodeDecodeError):

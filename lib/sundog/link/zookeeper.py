@@ -7,6 +7,7 @@ A set whose outcome is not known (ConnectionLoss, an expired session, no answer 
 land later all the same, its version lets it land only on what it was meant for.
 Blocking, with a deadline for each exchange. kazoo is imported when it is needed.
 """
+
 import hmac
 import json
 import time
@@ -22,7 +23,7 @@ from sundog.link.ensemble import Ensemble, login_of, tls_of
 from sundog.link.holder import HolderFailed, HolderRefused, Passive
 from sundog.link.key import accepted
 
-LARGEST = 1000 * 1000                   # ZooKeeper's jute.maxbuffer is 1 MiB
+LARGEST = 1000 * 1000  # ZooKeeper's jute.maxbuffer is 1 MiB
 FORMAT = 1
 _MAC = 32
 
@@ -30,6 +31,7 @@ _MAC = 32
 @dataclass(frozen=True)
 class Slots:
     """What the znode holds."""
+
     blocks: tuple[Block, ...] = ()
 
 
@@ -42,8 +44,10 @@ def require_kazoo() -> None:
     try:
         import kazoo.client  # noqa: F401
     except ImportError:
-        raise ConfigProblem("ledger: zookeeper needs the Python package kazoo, which is not installed",
-                            "python3 -m pip install kazoo, for the Python that runs sundogd") from None
+        raise ConfigProblem(
+            "ledger: zookeeper needs the Python package kazoo, which is not installed",
+            "python3 -m pip install kazoo, for the Python that runs sundogd",
+        ) from None
 
 
 def require_client(holder: ZooKeeperHolder) -> None:
@@ -69,14 +73,15 @@ class ZooKeeper(Passive):
         self.where = f"ZooKeeper {', '.join(holder.servers)}"
         self._ensemble = Ensemble(holder, within_s)
         self._blocks_at = holder.path + "/blocks"
-        self._client: Any = None                        # of the session that was used last
-        self._known = False                             # is the path ours, by that session?
-        self._version: Optional[int] = None             # of the znode as `_blocks` has it
+        self._client: Any = None  # of the session that was used last
+        self._known = False  # is the path ours, by that session?
+        self._version: Optional[int] = None  # of the znode as `_blocks` has it
         self._blocks: dict[str, Block] = {}
 
     def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
         from kazoo.exceptions import BadVersionError, KazooException, NoAuthError, NoNodeError
         from kazoo.handlers.threading import KazooTimeoutError
+
         end = time.monotonic() + self.within_s
         try:
             self._connect(end)
@@ -108,6 +113,7 @@ class ZooKeeper(Passive):
         """
         from kazoo.exceptions import KazooException
         from kazoo.handlers.threading import KazooTimeoutError
+
         assert self._version is not None
         end = time.monotonic() + self.within_s
         try:
@@ -133,6 +139,7 @@ class ZooKeeper(Passive):
     def _must_be_ours(self, end: float) -> None:
         """The path is this cluster's, or is made so. Raises HolderRefused."""
         from kazoo.exceptions import NodeExistsError, NoNodeError
+
         mark = json.dumps({"cluster": self.cluster, "format": FORMAT}).encode()
         acl = self._acl()
         try:
@@ -157,11 +164,14 @@ class ZooKeeper(Passive):
             self.anew = False
 
     def _gone(self) -> HolderRefused:
-        return PathGone(f"{self.where}: {self.holder.path} is gone, and the cluster's ledger with it",
-                        "put it back; or go on from the nodes' copy of the ledger: sundog quorum force")
+        return PathGone(
+            f"{self.where}: {self.holder.path} is gone, and the cluster's ledger with it",
+            "put it back; or go on from the nodes' copy of the ledger: sundog quorum force",
+        )
 
     def _acl(self) -> Any:
         from kazoo.security import CREATOR_ALL_ACL, OPEN_ACL_UNSAFE
+
         return CREATOR_ALL_ACL if self.holder.user else OPEN_ACL_UNSAFE
 
     def _judge(self, found: bytes) -> None:
@@ -170,14 +180,18 @@ class ZooKeeper(Passive):
             plain = json.loads(found)
             cluster, form = str(plain["cluster"]), int(plain["format"])
         except (ValueError, KeyError, TypeError):
-            raise HolderRefused(f"{self.where}: {path} is something that is not Sundog's",
-                                "name another path under zookeeper") from None
+            raise HolderRefused(
+                f"{self.where}: {path} is something that is not Sundog's", "name another path under zookeeper"
+            ) from None
         if cluster != self.cluster:
-            raise HolderRefused(f"{self.where}: {path} belongs to the Sundog cluster {cluster}",
-                                "give every cluster a path of its own under zookeeper")
+            raise HolderRefused(
+                f"{self.where}: {path} belongs to the Sundog cluster {cluster}",
+                "give every cluster a path of its own under zookeeper",
+            )
         if form != FORMAT:
-            raise HolderRefused(f"{self.where}: {path} was written by another version of Sundog",
-                                "run the same version on every node")
+            raise HolderRefused(
+                f"{self.where}: {path} was written by another version of Sundog", "run the same version on every node"
+            )
 
     # ---- the znode
 
@@ -194,29 +208,37 @@ class ZooKeeper(Passive):
         stat = self._ask(self._client.set_async(self._blocks_at, self._sealed(blocks), self._version), end)
         if f"{stat.czxid:016x}" != self.life:
             self._version = None
-            raise HolderRefused(f"{self.where}: {self._blocks_at} was removed and made anew",
-                                "it has another life now; see 'sundog log'")
+            raise HolderRefused(
+                f"{self.where}: {self._blocks_at} was removed and made anew",
+                "it has another life now; see 'sundog log'",
+            )
         self._blocks = blocks
         self._version = stat.version
 
     def _sealed(self, blocks: dict[str, Block]) -> bytes:
         text = pack(Slots(tuple(blocks.values())))
         if len(text) + _MAC > LARGEST:
-            raise HolderFailed(f"{self.where}: {len(text)} bytes are more than a znode holds",
-                               "make the configuration smaller: fewer groups in one cluster")
+            raise HolderFailed(
+                f"{self.where}: {len(text)} bytes are more than a znode holds",
+                "make the configuration smaller: fewer groups in one cluster",
+            )
         return self._mac(text, self.key) + text
 
     def _opened(self, raw: bytes) -> Slots:
         mac = raw[:_MAC]
         text = raw[_MAC:]
         if not any(hmac.compare_digest(self._mac(text, one), mac) for one in accepted(self.key)):
-            raise HolderRefused(f"{self.where}: {self._blocks_at} was written with another key",
-                                "put the same key file on every node; see who else may write there")
+            raise HolderRefused(
+                f"{self.where}: {self._blocks_at} was written with another key",
+                "put the same key file on every node; see who else may write there",
+            )
         try:
             slots: Slots = unpack(Slots, text)
         except FrameError as error:
-            raise HolderRefused(f"{self.where}: {self._blocks_at} is of another version of Sundog ({error})",
-                                "run the same version on every node") from None
+            raise HolderRefused(
+                f"{self.where}: {self._blocks_at} is of another version of Sundog ({error})",
+                "run the same version on every node",
+            ) from None
         return slots
 
     def _mac(self, text: bytes, key: bytes) -> bytes:
@@ -227,13 +249,18 @@ class ZooKeeper(Passive):
 
     def _failed(self, error: BaseException) -> HolderFailed:
         said = str(error) or type(error).__name__
-        remedy = "do user and password_file fit the path's ACL?" if type(error).__name__ in (
-            "NoAuthError", "AuthFailedError") else "do a majority of its servers run? echo srvr | nc SERVER 2181"
+        remedy = (
+            "do user and password_file fit the path's ACL?"
+            if type(error).__name__ in ("NoAuthError", "AuthFailedError")
+            else "do a majority of its servers run? echo srvr | nc SERVER 2181"
+        )
         return HolderFailed(f"{self.where}: {said}", remedy)
 
 
 def trimmed(blocks: dict[str, Block]) -> dict[str, Block]:
     """The same for every candidate: of the ledgers only the one that the next ballot carries on (vote/paxos.py)."""
     newest = paxos.newest(blocks.values())
-    return {name: block if newest is None or block is newest else replace(block, ledger=None)
-            for name, block in blocks.items()}
+    return {
+        name: block if newest is None or block is newest else replace(block, ledger=None)
+        for name, block in blocks.items()
+    }

@@ -17,6 +17,7 @@ and these functions:
 
 NEWER_KEYS names what a node of an earlier version would refuse: "key", or "key: value".
 """
+
 from typing import Any, Optional
 
 from sundog.config.model import Monitor
@@ -32,8 +33,16 @@ from sundog.monitor.parts.words import Secret
 PATIENT = 6
 
 
-def ask(type_name: str, params: Any, within_s: float, again: bool = False, zone: str = "",
-        reserve: Optional[Reserve] = None, overdue: bool = False, verified: bool = False) -> State:
+def ask(
+    type_name: str,
+    params: Any,
+    within_s: float,
+    again: bool = False,
+    zone: str = "",
+    reserve: Optional[Reserve] = None,
+    overdue: bool = False,
+    verified: bool = False,
+) -> State:
     """Ask once; `again`: after it could not be told several times. Blocks for `within_s`, or PATIENT times that.
 
     `zone`: ask from inside it. `reserve`: where a database's connection stays open until the next look.
@@ -64,7 +73,7 @@ def ask(type_name: str, params: Any, within_s: float, again: bool = False, zone:
         if error.tells:
             call.warn(str(error))
         return State(Condition.UNKNOWN, error.what, warning=call.warning)
-    except SundogError as error:        # a password file that is absent, or open to others
+    except SundogError as error:  # a password file that is absent, or open to others
         call.warn(str(error))
         return State(Condition.UNKNOWN, error.what, warning=call.warning)
     return State(Condition.ONLINE, said, warning=call.warning)

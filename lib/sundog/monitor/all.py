@@ -1,4 +1,5 @@
 """all: several monitors as one, which is good while all of them are. It asks nothing itself (parts/combined.py)."""
+
 from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Name

@@ -1,4 +1,5 @@
 """any: several monitors as one, which is good while any of them is. It asks nothing itself (parts/combined.py)."""
+
 from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Name

@@ -1,4 +1,5 @@
 """command: what does a command of your own say? By its status: 0 good, 1 to 125 bad, else it could not tell."""
+
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Command

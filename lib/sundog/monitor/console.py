@@ -1,4 +1,5 @@
 """console: does a zone's console answer with its login prompt? The zone must schedule ttymon(8) for that."""
+
 import contextlib
 import os
 import re
@@ -35,6 +36,7 @@ class Params(NamedTuple):
 def ask(p: Params, call: Call) -> str:
     import pexpect
     from pexpect.fdpexpect import fdspawn
+
     try:
         terminal, pid = _start_zlogin(call.zone)
     except OSError as error:
@@ -69,6 +71,7 @@ def _start_zlogin(zone: str) -> tuple[int, int]:
 
 def _prompt(p: Params, call: Call, console: Any) -> str:
     import pexpect
+
     where = f"the console of {call.zone}"
     heard = b""
     console.send(KNOCK)
@@ -79,7 +82,7 @@ def _prompt(p: Params, call: Call, console: Any) -> str:
             heard += console.read_nonblocking(4096, min(AGAIN_S, call.left_s(where, alive)))
         except pexpect.TIMEOUT:
             if not alive:
-                console.send(KNOCK)     # zlogin discards what was typed before its terminal is raw
+                console.send(KNOCK)  # zlogin discards what was typed before its terminal is raw
         if p.prompt.encode() in heard:
             return f"{where} shows its login prompt"
         if SULOGIN in heard:

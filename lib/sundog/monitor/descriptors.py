@@ -1,4 +1,5 @@
 """descriptors: has a process too many open files? Counted in /proc: pfiles(1) and plimit(1) would stop it."""
+
 import os
 from typing import Annotated, NamedTuple, Optional
 
@@ -25,7 +26,7 @@ def ask(p: Params, call: Call) -> str:
         try:
             counts.append((len(os.listdir(f"/proc/{pid}/fd")), pid))
         except OSError:
-            continue                    # it has ended meanwhile
+            continue  # it has ended meanwhile
     if not counts:
         raise NotTold(f"no process {p.name or 'at all'} can be examined")
     most, pid = max(counts)

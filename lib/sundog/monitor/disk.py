@@ -1,4 +1,5 @@
 """disk: can a raw device be read, and a directory be written, and how long does it take?"""
+
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Duration, RawPartition
@@ -22,8 +23,11 @@ def is_per_host(p: Params) -> bool:
 
 
 def ask(p: Params, call: Call) -> str:
-    return "; ".join(probe(call, path, p.slow) for probe, path in ((diskio.read, p.read), (diskio.write, p.write))
-                     if path is not None)
+    return "; ".join(
+        probe(call, path, p.slow)
+        for probe, path in ((diskio.read, p.read), (diskio.write, p.write))
+        if path is not None
+    )
 
 
 def objection(p: Params, zone: str) -> str:

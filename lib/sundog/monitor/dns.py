@@ -1,4 +1,5 @@
 """dns: does a name server know a name? Ask for one of its own: what others know can be away with the internet."""
+
 import os
 from typing import Annotated, Iterator, NamedTuple, Optional
 
@@ -55,8 +56,10 @@ def ask(p: Params, call: Call) -> str:
     if refers:
         raise Missing(f"it does not have {p.name}, and refers to another server", _REMEDY)
     if not found:
-        call.warn(f"its answer has no IPv4 address of {p.name}; ask for a name that has one, or set expect to its "
-                  "IPv6 address")
+        call.warn(
+            f"its answer has no IPv4 address of {p.name}; ask for a name that has one, or set expect to its "
+            "IPv6 address"
+        )
     return f"{p.name} has {', '.join(found[:5]) or 'no address'}"
 
 
@@ -75,17 +78,21 @@ def whole_answer(p: Params, call: Call, query: bytes) -> bytes:
         trouble = "no whole one comes"
     except (NotServed, NotTold) as error:
         trouble = error.what
-    raise NotTold(f"its answer is truncated, and by TCP {trouble}",
-                  "let it answer by TCP, or ask for a name with fewer addresses", tells=True)
+    raise NotTold(
+        f"its answer is truncated, and by TCP {trouble}",
+        "let it answer by TCP, or ask for a name with fewer addresses",
+        tells=True,
+    )
 
 
 def addresses(reply: bytes, at: int) -> Iterator[str]:
     """Those of the answer's records, which begin `at`."""
     import ipaddress
+
     for _ in range(int.from_bytes(reply[6:8], "big")):
         at = after_name(reply, at)
         kind, length = numbers(reply, at)
-        data = reply[at + 10:at + 10 + length]
+        data = reply[at + 10 : at + 10 + length]
         if (kind, len(data)) in ((_A, 4), (_AAAA, 16)):
             yield str(ipaddress.ip_address(data))
         at += 10 + length
@@ -107,7 +114,7 @@ def is_referral(reply: bytes, at: int) -> bool:
 def numbers(reply: bytes, at: int) -> tuple[int, int]:
     """A record's type, and how long its data is. Raises IndexError."""
     reply[at + 9]
-    return int.from_bytes(reply[at:at + 2], "big"), int.from_bytes(reply[at + 8:at + 10], "big")
+    return int.from_bytes(reply[at : at + 2], "big"), int.from_bytes(reply[at + 8 : at + 10], "big")
 
 
 def after_name(reply: bytes, at: int) -> int:

@@ -1,4 +1,5 @@
 """faults: has the fault manager, fmd(8), diagnosed something that nobody has repaired?"""
+
 import re
 from typing import Annotated, NamedTuple, Optional
 
@@ -38,7 +39,7 @@ def ask(p: Params, call: Call) -> str:
     if not faults:
         return "no faults"
     said = "fmadm faulty lists " + ", ".join(f"{code} ({severity})" for code, severity in faults.items())
-    if p.bad is not None and set(faults.values()) & set(Severity.allowed[Severity.allowed.index(p.bad):]):
+    if p.bad is not None and set(faults.values()) & set(Severity.allowed[Severity.allowed.index(p.bad) :]):
         raise NotServed(said)
     call.warn(said)
     return said

@@ -1,4 +1,5 @@
 """ftp: does a file server greet, let a user in, and enter a directory? No data connection is opened."""
+
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
@@ -10,8 +11,16 @@ from sundog.monitor.parts.words import Certificate, Host, Port, Secret, Tls
 
 TITLE = "file server (FTP)"
 EXAMPLE = "{type: ftp, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/ftp-password}"
-FTP = Speech("FTP", (21, 990), greeting=(b"220",), no=(b"1", b"4", b"5"), busy=(b"1", b"4"),
-             starttls=("AUTH TLS", b"234"), bye="QUIT", ends=of_codes)
+FTP = Speech(
+    "FTP",
+    (21, 990),
+    greeting=(b"220",),
+    no=(b"1", b"4", b"5"),
+    busy=(b"1", b"4"),
+    starttls=("AUTH TLS", b"234"),
+    bye="QUIT",
+    ends=of_codes,
+)
 
 
 class Params(NamedTuple):
@@ -31,7 +40,7 @@ def objection(p: Params, zone: str) -> str:
 def ask(p: Params, call: Call) -> str:
     with greeted(call, FTP, p) as talk:
         if p.user is None:
-            asked(talk, FTP, "NOOP", b"2", b"5")                # some want a login before anything
+            asked(talk, FTP, "NOOP", b"2", b"5")  # some want a login before anything
         elif login(talk, FTP, f"USER {p.user}", b"331", b"230").startswith(b"331"):
             login(talk, FTP, f"PASS {password_of(p.password_file) if p.password_file else ''}", b"2")
         entered = b"2" if p.directory is None else asked(talk, FTP, f"CWD {p.directory}", b"2", b"5")

@@ -1,4 +1,5 @@
 """http: is a page served, with the status and the text that it should have? Redirections are not followed."""
+
 from contextlib import suppress
 from typing import Annotated, NamedTuple, Optional
 
@@ -40,6 +41,7 @@ def ask(p: Params, call: Call) -> str:
 def host_headers(p: Params) -> list[str]:
     """Return the Host header as a browser sends it, and then `name` alone if that differs. "": as in the URL."""
     from urllib.parse import urlsplit
+
     if p.name is None:
         return [""]
     url = urlsplit(p.url)
@@ -56,10 +58,16 @@ def judge_page(p: Params, call: Call, page: Page, host_header: str) -> str:
     if status in MISDIRECTED and expects_success:
         raise NotTold(f"it answers {said}", "correct url (http or https) and name", tells=True)
     # nginx and Apache answer 403 for an empty document root, and some applications for a wrong password.
-    if status == 403 and expects_success and (
-            p.user is None or (call.verified and refuses_logins_with_401(call, p, p.url, host_header))):
-        raise Missing(f"it answers {said}", "check that the page exists and that this host may read it; if it needs "
-                      "a login, set user and password_file")
+    if (
+        status == 403
+        and expects_success
+        and (p.user is None or (call.verified and refuses_logins_with_401(call, p, p.url, host_header)))
+    ):
+        raise Missing(
+            f"it answers {said}",
+            "check that the page exists and that this host may read it; if it needs "
+            "a login, set user and password_file",
+        )
     if status in REFUSALS and expects_success:
         raise NotTold(f"it answers {said}", "correct user and password_file, or write which status is good", tells=True)
     if status != int(p.status or status) or p.status is None and status >= 400:
@@ -67,8 +75,11 @@ def judge_page(p: Params, call: Call, page: Page, host_header: str) -> str:
     # As it came, too: a page in UTF-8 may declare something else.
     if p.expect is not None and not p.expect.fits(page.body) and not p.expect.fits(page.in_utf8()):
         if page.encoding:
-            raise NotTold(f"the page has the Content-Encoding {shown(page.encoding)}, which cannot be unpacked",
-                          "serve it plain or by gzip, or leave out expect", tells=True)
+            raise NotTold(
+                f"the page has the Content-Encoding {shown(page.encoding)}, which cannot be unpacked",
+                "serve it plain or by gzip, or leave out expect",
+                tells=True,
+            )
         if page.is_cut:
             raise NotTold(f"'{p.expect}' is not in the first {MOST_BYTES >> 10} KiB of the page", tells=True)
         raise NotServed(f"it answers {said}, and the page is without '{p.expect}'")

@@ -1,4 +1,5 @@
 """imap: does a mailbox server greet, and let a user in? No mailbox is opened."""
+
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
@@ -16,9 +17,17 @@ def ends(line: bytes, is_first: bool) -> bool:
     return line.startswith((b"* OK", b"* PREAUTH", b"* BYE", b"a ")) or not line.startswith((b"* ", b"+"))
 
 
-IMAP = Speech("IMAP", (143, 993), greeting=(b"* OK", b"* PREAUTH"), no=(b"* BYE",),
-              busy=(b"a NO [UNAVAILABLE]", b"* BYE [UNAVAILABLE]"), asides=(b"* OK",),
-              starttls=("a STARTTLS", b"a OK"), bye="a LOGOUT", ends=ends)
+IMAP = Speech(
+    "IMAP",
+    (143, 993),
+    greeting=(b"* OK", b"* PREAUTH"),
+    no=(b"* BYE",),
+    busy=(b"a NO [UNAVAILABLE]", b"* BYE [UNAVAILABLE]"),
+    asides=(b"* OK",),
+    starttls=("a STARTTLS", b"a OK"),
+    bye="a LOGOUT",
+    ends=ends,
+)
 
 
 class Params(NamedTuple):

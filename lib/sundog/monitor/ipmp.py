@@ -1,4 +1,5 @@
 """ipmp: has an IPMP group a working interface, and do all of them work?"""
+
 import re
 from typing import Annotated, NamedTuple
 

@@ -1,4 +1,5 @@
 """ldap: does a directory let a user in, and find an entry? (RFC 4511)"""
+
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
@@ -21,11 +22,20 @@ _EXTENDED_DONE = 0x78
 _START_TLS = b"1.3.6.1.4.1.1466.20037"
 #: Result codes: what may pass; what a login or the configuration is to blame for.
 _BUSY = {3: "no time", 11: "too much", 51: "busy"}
-_OURS = {32: "no such entry", 34: "no name of an entry", 48: "no login without a password",
-         49: "wrong user or password", 50: "no right to read it", 8: "a stronger login is wanted",
-         13: "TLS is wanted", 53: "unwilling",
-         1: "a login is wanted first, perhaps", 7: "no login of this kind",
-         10: "another server has it", 19: "the user is locked, perhaps"}
+_OURS = {
+    32: "no such entry",
+    34: "no name of an entry",
+    48: "no login without a password",
+    49: "wrong user or password",
+    50: "no right to read it",
+    8: "a stronger login is wanted",
+    13: "TLS is wanted",
+    53: "unwilling",
+    1: "a login is wanted first, perhaps",
+    7: "no login of this kind",
+    10: "another server has it",
+    19: "the user is locked, perhaps",
+}
 #: The server does not hold the entry. As the result of a bind these mean a wrong user.
 _MISSING = (32, 10)
 _WANTS_TLS = (8, 13)
@@ -48,13 +58,34 @@ def ask(p: Params, call: Call) -> str:
         if p.tls:
             talk.encrypt(p.certificate)
         password = password_of(p.password_file).encode() if p.password_file else b""
-        told(talk, 1, ber.value(_BIND, ber.value(ber.INTEGER, b"\3"), ber.value(ber.TEXT, (p.user or "").encode()),
-                                ber.value(0x80, password)), _BOUND)
+        told(
+            talk,
+            1,
+            ber.value(
+                _BIND,
+                ber.value(ber.INTEGER, b"\3"),
+                ber.value(ber.TEXT, (p.user or "").encode()),
+                ber.value(0x80, password),
+            ),
+            _BOUND,
+        )
         nothing = ber.value(ber.INTEGER, b"\0")
-        told(talk, 2, ber.value(
-            _SEARCH, ber.value(ber.TEXT, (p.entry or "").encode()), ber.value(ber.ENUMERATED, b"\0"),
-            ber.value(ber.ENUMERATED, b"\0"), nothing, nothing, ber.value(0x01, b"\0"), ber.value(0x87, b"objectClass"),
-            ber.value(ber.SEQUENCE, ber.value(ber.TEXT, b"1.1"))), _FOUND)
+        told(
+            talk,
+            2,
+            ber.value(
+                _SEARCH,
+                ber.value(ber.TEXT, (p.entry or "").encode()),
+                ber.value(ber.ENUMERATED, b"\0"),
+                ber.value(ber.ENUMERATED, b"\0"),
+                nothing,
+                nothing,
+                ber.value(0x01, b"\0"),
+                ber.value(0x87, b"objectClass"),
+                ber.value(ber.SEQUENCE, ber.value(ber.TEXT, b"1.1")),
+            ),
+            _FOUND,
+        )
         talk.send(message(3, ber.value(_UNBIND)))
     return f"it has {shown(p.entry)}" if p.entry else "it answers"
 
@@ -63,8 +94,11 @@ def request_tls(talk: Talk) -> None:
     """Send StartTLS (RFC 4511, 4.14). A server that refuses it may serve all the same."""
     code, said = result_of(talk, 4, ber.value(_EXTENDED, ber.value(0x80, _START_TLS)), _EXTENDED_DONE)
     if code:
-        raise NotTold(f"it refuses StartTLS with error {code}" + (f": {shown(said)}" if said else ""),
-                      "give the server a certificate, or leave out tls", tells=code not in _BUSY)
+        raise NotTold(
+            f"it refuses StartTLS with error {code}" + (f": {shown(said)}" if said else ""),
+            "give the server a certificate, or leave out tls",
+            tells=code not in _BUSY,
+        )
 
 
 def message(number: int, operation: bytes) -> bytes:

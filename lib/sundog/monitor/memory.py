@@ -1,4 +1,5 @@
 """memory: how much physical memory is in use? What the ZFS cache can give back counts as free."""
+
 import mmap
 from typing import Annotated, NamedTuple, Optional
 
@@ -19,7 +20,8 @@ class Params(NamedTuple):
 
 def ask(p: Params, call: Call) -> str:
     total, free, lotsfree, cache, cache_floor = kstats(
-        call, f"{PAGES}:physmem", f"{PAGES}:freemem", f"{PAGES}:lotsfree", f"{ARC}:size", f"{ARC}:c_min")
+        call, f"{PAGES}:physmem", f"{PAGES}:freemem", f"{PAGES}:lotsfree", f"{ARC}:size", f"{ARC}:c_min"
+    )
     if free < lotsfree:
         call.warn("free memory is below lotsfree, so the host is paging: prstat -s rss")
     used = percent(total - free - max(cache - cache_floor, 0) // mmap.PAGESIZE, total)

@@ -1,4 +1,5 @@
 """mysql: does the database (MySQL, MariaDB) let a user in, read, and write one row of a table of its own?"""
+
 from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Duration, Field, quoted
@@ -32,8 +33,29 @@ CAUSES = {
     Cause.NO_TABLE: (1146,),
     Cause.NO_DATABASE: (1049,),
     # Files of a table that are lost, unreadable or corrupt; an internal error; a lost connection.
-    Cause.FAILURE: (126, 127, 144, 145, 1016, 1017, 1024, 1030, 1033, 1034, 1035, 1194, 1195, 1712, 1812, 1877, 1932,
-                    1815, 2006, 2013)}
+    Cause.FAILURE: (
+        126,
+        127,
+        144,
+        145,
+        1016,
+        1017,
+        1024,
+        1030,
+        1033,
+        1034,
+        1035,
+        1194,
+        1195,
+        1712,
+        1812,
+        1877,
+        1932,
+        1815,
+        2006,
+        2013,
+    ),
+}
 
 
 class Params(NamedTuple):
@@ -82,7 +104,7 @@ class Encrypts:
 
 class MySQL(Direct):
     CREATE = "create table if not exists sundog_monitor (id int primary key, at datetime)"
-    _columns: list[str]                                         # of the last statement's rows
+    _columns: list[str]  # of the last statement's rows
     _tries_tls = True
 
     def login(self, call: Call, password: str) -> None:
@@ -97,12 +119,20 @@ class MySQL(Direct):
     def connect(self, talk: Talk, password: str) -> Any:
         from pymysql import Connection
         from pymysql.constants import CLIENT
+
         greeting = talk.until(lambda said: len(said) >= 5)
-        if greeting[4] not in (0x0A, 0xFF):                     # its protocol, or an error
+        if greeting[4] not in (0x0A, 0xFF):  # its protocol, or an error
             raise foreign(greeting, "MySQL")
         # The password goes as bytes, since the driver would encode a text as Latin-1.
-        connection = Connection(user=self.p.user, password=password.encode(), host=self.p.host, ssl_disabled=True,
-                                database=self.p.database, defer_connect=True, autocommit=True)
+        connection = Connection(
+            user=self.p.user,
+            password=password.encode(),
+            host=self.p.host,
+            ssl_disabled=True,
+            database=self.p.database,
+            defer_connect=True,
+            autocommit=True,
+        )
         if self._tries_tls:
             connection.ssl = True
             connection.ctx = Encrypts(self.p)
@@ -115,9 +145,11 @@ class MySQL(Direct):
         within_s = limit_s(call)
         locks_s = max(1, int(within_s))
         # Versioned comments: MariaDB 10.1 and later runs only the first, MySQL 5.7.8 and later only the second.
-        limits = (f"set innodb_lock_wait_timeout = {locks_s}, lock_wait_timeout = {locks_s} "
-                  f"/*M!100101 , max_statement_time = {within_s:.3f} */ "
-                  f"/*!50708 , max_execution_time = {int(within_s * 1000)} */")
+        limits = (
+            f"set innodb_lock_wait_timeout = {locks_s}, lock_wait_timeout = {locks_s} "
+            f"/*M!100101 , max_statement_time = {within_s:.3f} */ "
+            f"/*!50708 , max_execution_time = {int(within_s * 1000)} */"
+        )
         with connection.cursor() as cursor:
             cursor.execute(limits)
             cursor.execute(statement)
@@ -152,8 +184,11 @@ class MySQL(Direct):
     def meaning(self, error: Exception) -> SundogError:
         if len(error.args) != 2 or not isinstance(error.args[0], int):
             # Without TLS, caching_sha2_password needs `cryptography`, which the package cannot carry.
-            return NotTold(f"its login is not understood: {quoted(str(error))}", "turn on TLS in the server, or give "
-                           "the monitor a user with mysql_native_password", tells=True)
+            return NotTold(
+                f"its login is not understood: {quoted(str(error))}",
+                "turn on TLS in the server, or give the monitor a user with mysql_native_password",
+                tells=True,
+            )
         number, message = error.args
         cause = next((cause for cause, numbers in CAUSES.items() if number in numbers), Cause.SETUP)
         return Refused(cause, number, str(message))

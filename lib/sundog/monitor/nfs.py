@@ -2,6 +2,7 @@
 
 The monitor is its own NFS client: a mount of the host's own share can hang in the kernel, and a socket cannot.
 """
+
 from contextlib import suppress
 from typing import Annotated, Callable, NamedTuple, Optional
 
@@ -48,22 +49,34 @@ _EXISTS = 17
 _NOT_DIRECTORY = 20
 _FAILS = {5: "I/O error", 6: "no such device", 19: "no such device", 70: "stale file handle", 10006: "server fault"}
 _PASSES = {10008: "it is busy", 10013: "it is in its grace period", 10018: "it is out of resources"}
-_REFUSES = {1: "not permitted", 2: "no such share", 13: "permission denied", 20: "not a directory", 28: "no space left",
-            30: "read-only", 69: "over quota", 10016: "sec=sys is not allowed", 10021: "NFS 4.0 is switched off"}
+_REFUSES = {
+    1: "not permitted",
+    2: "no such share",
+    13: "permission denied",
+    20: "not a directory",
+    28: "no space left",
+    30: "read-only",
+    69: "over quota",
+    10016: "sec=sys is not allowed",
+    10021: "NFS 4.0 is switched off",
+}
 
 
 class Version(Word):
     """What clients speak."""
+
     allowed = ("3", "4")
 
 
 class LockManager(Word):
     """Whether NFSv3 is served with lockd and statd."""
+
     allowed = ("required", "unused")
 
 
 class Uid(Field):
     """A user as NFS names it."""
+
     kind = "a user's number"
     example = "1001"
 
@@ -80,8 +93,9 @@ class Params(NamedTuple):
     share: Annotated[Optional[AbsPath], "a shared directory to list", "only null calls"] = None
     level: Annotated[FileLevel, "`write`: create and remove `.sundog-monitor` in the share"] = FileLevel("read")
     uid: Annotated[Uid, "as which user"] = Uid("0")
-    lock_manager: Annotated[Optional[LockManager], "version 3 without lockd or statd: `required` is bad, `unused` good",
-                            "a warning"] = None
+    lock_manager: Annotated[
+        Optional[LockManager], "version 3 without lockd or statd: `required` is bad, `unused` good", "a warning"
+    ] = None
 
 
 def objection(p: Params, zone: str) -> str:
@@ -126,7 +140,7 @@ def registered_port(p: Params, call: Call, name: str) -> int:
     if not address:
         return 0
     try:
-        high, low = address.split(b".")[-2:]    # a universal address ends with the two bytes of the port
+        high, low = address.split(b".")[-2:]  # a universal address ends with the two bytes of the port
         return int(high) * 256 + int(low)
     except ValueError:
         raise foreign(address, "rpcbind") from None
@@ -141,11 +155,12 @@ def use_version3(p: Params, call: Call, share: str, mountd: int) -> str:
             result = _ABSENT
         check(result, f"{share} cannot be mounted")
         handle = opaque(mounted.opaque())
-        with suppress(SundogError):     # this only clears the entry that showmount lists
+        with suppress(SundogError):  # this only clears the entry that showmount lists
             called(talk, "mountd", *_DAEMONS["mountd"], _UNMOUNT, opaque(share.encode()), 0)
 
     def status(procedure: int, arguments: bytes) -> int:
         return operate(p, call, procedure, handle + arguments).word()
+
     check(status(_READDIR3, _FROM_START + packed(_LISTED_BYTES)), f"{share} cannot be read")
     only_mode = packed(1, 0o700, 0, 0, 0, 0, 0)
     return write(p, call, lambda: status(_MKDIR3, _WRITTEN + only_mode), lambda: status(_RMDIR3, _WRITTEN))
@@ -160,7 +175,7 @@ def is_exported(talk: Talk, share: str) -> bool:
             if exports.opaque().rstrip(b"/") == wanted:
                 return True
             while exports.word():
-                exports.opaque()        # a client that may mount it
+                exports.opaque()  # a client that may mount it
     except SundogError:
         return True
     return False
@@ -171,12 +186,19 @@ def use_version4(p: Params, call: Call, share: str) -> str:
 
     def status(operation: bytes) -> int:
         return operate(p, call, _COMPOUND, opaque(b"") + packed(0, len(path) + 1) + b"".join(path) + operation).word()
+
     only_type = packed(1, 2)
     only_mode = packed(2, 0, 2) + opaque(packed(0o700))
-    check(status(packed(_READDIR4) + _FROM_START + packed(_LISTED_BYTES, _LISTED_BYTES) + only_type),
-          f"{share} cannot be read")
-    return write(p, call, lambda: status(packed(_CREATE4, _DIRECTORY4) + _WRITTEN + only_mode),
-                 lambda: status(packed(_REMOVE4) + _WRITTEN))
+    check(
+        status(packed(_READDIR4) + _FROM_START + packed(_LISTED_BYTES, _LISTED_BYTES) + only_type),
+        f"{share} cannot be read",
+    )
+    return write(
+        p,
+        call,
+        lambda: status(packed(_CREATE4, _DIRECTORY4) + _WRITTEN + only_mode),
+        lambda: status(packed(_REMOVE4) + _WRITTEN),
+    )
 
 
 def operate(p: Params, call: Call, procedure: int, arguments: bytes) -> Reply:
@@ -191,7 +213,7 @@ def write(p: Params, call: Call, create: Callable[[], int], remove: Callable[[],
         status = create()
         if status in (0, _EXISTS):
             status = remove()
-        if status in (0, _ABSENT):      # another monitor may have removed it
+        if status in (0, _ABSENT):  # another monitor may have removed it
             return f"it reads and writes {p.share}"
         if status not in _REFUSES:
             check(status, f"{p.share} cannot be written")

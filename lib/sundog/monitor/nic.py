@@ -1,4 +1,5 @@
 """nic: is a data link up, and each port of an aggregation?"""
+
 from typing import Annotated, NamedTuple
 
 from sundog.monitor.parts.host import SystemName, finished, output, stdout_of

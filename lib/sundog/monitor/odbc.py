@@ -1,4 +1,5 @@
 """odbc: does a database with an ODBC driver (Db2, Sybase) let a user in, read, and write one row of its own table?"""
+
 import re
 from contextlib import suppress
 from typing import Annotated, Any, Iterator, NamedTuple, Optional
@@ -17,14 +18,15 @@ NEEDS = ("pyodbc",)
 CAUSES = {
     Cause.FULL: r"too many (clients|connections)|connection slots|SQL(1040|1226)N|not enough 'user connections'",
     Cause.PASSING: r"^(HYT0|HY008|40|57014|57033|55P03)|starting up|shutting down|not yet accepting|recovery mode"
-                   r"|not been recovered|lock wait timeout|max_statement_time",
+    r"|not been recovered|lock wait timeout|max_statement_time",
     Cause.NO_RIGHT: r"^4250[12]|(permission|command) denied",
     Cause.READ_ONLY: r"^25006|read.only|SQL1773N",
     Cause.NO_TABLE: r"^(42S02|42P01|42704|S0002)|\(208\)",
     Cause.NO_DATABASE: r'^3D000|database "[^"]*" does not exist|unknown database|SQL30061N',
-    Cause.SETUP: r"SQL1031N",           # Db2's client has no catalogue of databases, yet the state is 58031
+    Cause.SETUP: r"SQL1031N",  # Db2's client has no catalogue of databases, yet the state is 58031
     Cause.FAILURE: r"^(08S01|58|XX)|connection refused|closed the connection|can't connect to|server is unavailable"
-                   r"|SQL(1032|1224|30081)N|socket failed to connect"}
+    r"|SQL(1032|1224|30081)N|socket failed to connect",
+}
 
 
 class Dialect(NamedTuple):
@@ -39,19 +41,24 @@ DIALECTS = {
     ("adaptive server", "ase", "sql server"): Dialect("sysobjects", "select top 1 1 from {}", "set lock wait {s}"),
     ("microsoft sql",): Dialect("sysobjects", "select top 1 1 from {}", "set lock_timeout {ms}"),
     ("postgresql",): Dialect("pg_class", "select 1 from {} limit 1", "set statement_timeout = {ms}"),
-    ("mysql", "mariadb"): Dialect("information_schema.schemata", "select 1 from {} limit 1",
-                                  "set lock_wait_timeout = {s}, innodb_lock_wait_timeout = {s}"),
-    ("",): Dialect("information_schema.tables", "select 1 from {} fetch first 1 rows only")}
+    ("mysql", "mariadb"): Dialect(
+        "information_schema.schemata",
+        "select 1 from {} limit 1",
+        "set lock_wait_timeout = {s}, innodb_lock_wait_timeout = {s}",
+    ),
+    ("",): Dialect("information_schema.tables", "select 1 from {} fetch first 1 rows only"),
+}
 
 
 class Source(Field):
     """A name in odbc.ini, or a connection string."""
+
     kind = "an ODBC data source"
     example = "shop or 'Driver=Db2;Hostname=@HOST@;Port=@PORT@;Database=shop'"
 
     @classmethod
     def told(cls, text: str) -> str:
-        return "the source"             # it may hold a password
+        return "the source"  # it may hold a password
 
     @classmethod
     def objection(cls, text: str) -> str:
@@ -61,6 +68,7 @@ class Source(Field):
 
 class Variable(Field):
     """A variable of the driver's environment."""
+
     kind = "a variable with its value"
     example = "DB2INSTANCE=db2inst1"
 
@@ -128,7 +136,8 @@ class Driver:
 
     def __init__(self, p: Params) -> None:
         import pyodbc
-        pyodbc.pooling = False          # a pooled connection is no new login
+
+        pyodbc.pooling = False  # a pooled connection is no new login
         self._p = p
         self._pyodbc = pyodbc
 
@@ -143,7 +152,7 @@ class Driver:
 
     def execute(self, connection: Any, statement: str, within_s: float) -> Rows:
         whole_s = max(1, int(within_s))
-        with suppress(self._pyodbc.Error):                      # not every driver has this limit
+        with suppress(self._pyodbc.Error):  # not every driver has this limit
             connection.timeout = whole_s
         cursor = connection.cursor()
         limits = dialect_of(self.product(connection)).limits
@@ -157,8 +166,10 @@ class Driver:
     @staticmethod
     def explain(error: Exception) -> tuple[Cause, str, str]:
         state, message = map(str, error.args if len(error.args) == 2 else ("", repr(error)))
-        cause = next((cause for cause, pattern in CAUSES.items()
-                      if re.search(pattern, f"{state} {message}", re.IGNORECASE)), Cause.SETUP)
+        cause = next(
+            (cause for cause, pattern in CAUSES.items() if re.search(pattern, f"{state} {message}", re.IGNORECASE)),
+            Cause.SETUP,
+        )
         return cause, state[:5], re.sub(r"^(\[[^]]*\] ?)+| \(SQL\w+\)", "", message)
 
 

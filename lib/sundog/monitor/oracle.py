@@ -1,4 +1,5 @@
 """oracle: does the database let a user in through its listener, read, and write one row of a table of its own?"""
+
 import re
 from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
@@ -23,7 +24,8 @@ CAUSES = {
     Cause.READ_ONLY: (372, 16000),
     Cause.NO_TABLE: (942,),
     # A listener forgets the service of an instance that has ended (12505, 12514).
-    Cause.FAILURE: (376, 1034, 1092, 1114, 1115, 1578, 3113, 3114, 3135, 12505, 12514, 12541, 27101)}
+    Cause.FAILURE: (376, 1034, 1092, 1114, 1115, 1578, 3113, 3114, 3135, 12505, 12514, 12541, 27101),
+}
 #: The driver's own errors: out of time; the server has hung up; nobody listens.
 DRIVER_CAUSES = {"DPY-4024": Cause.PASSING, "DPY-4011": Cause.FAILURE, "Connection refused": Cause.FAILURE}
 #: On a standby, a lag that was computed from data more than five minutes old means that no redo arrives.
@@ -37,6 +39,7 @@ MOST_ROWS = 100
 
 class Service(Field):
     """As `lsnrctl services` lists it."""
+
     kind = "the name of a database service"
     example = "shop or shop.example.com"
 
@@ -47,6 +50,7 @@ class Service(Field):
 
 class Role(Word):
     """An administrative privilege to log in with."""
+
     allowed = ("sysdba", "sysdg")
 
 
@@ -80,11 +84,14 @@ class Oracle(Isolated):
         self.run(call, f"select 1 from {table} where rownum = 1")
 
     def write(self, call: Call) -> None:
-        self.run(call, "merge into sundog_monitor using dual on (id = 1) when matched then update set written = "
-                       "sysdate when not matched then insert (id, written) values (1, sysdate)")
+        self.run(
+            call,
+            "merge into sundog_monitor using dual on (id = 1) when matched then update set written = "
+            "sysdate when not matched then insert (id, written) values (1, sysdate)",
+        )
 
     def replicas(self, call: Call) -> Iterator[Replica]:
-        yield from (Replica("", lag_s) for lag_s, in self.run(call, OWN_LAG))
+        yield from (Replica("", lag_s) for (lag_s,) in self.run(call, OWN_LAG))
         yield from (Replica(quoted(str(name)), lag_s) for name, lag_s in self.run(call, STANDBYS))
 
 
@@ -93,6 +100,7 @@ class Driver:
 
     def __init__(self, p: Params) -> None:
         import oracledb
+
         self._p = p
         self._oracledb = oracledb
 
@@ -100,14 +108,24 @@ class Driver:
         mode = getattr(self._oracledb, f"AUTH_MODE_{(self._p.role or 'default').upper()}")
         # Urgent TCP data would not pass the relay. The monitor limits the time of a login itself.
         try:
-            connection = self._oracledb.connect(user=str(self._p.user), password=password, host=host, port=port,
-                                                mode=mode, service_name=str(self._p.service), disable_oob=True,
-                                                tcp_connect_timeout=86400)
+            connection = self._oracledb.connect(
+                user=str(self._p.user),
+                password=password,
+                host=host,
+                port=port,
+                mode=mode,
+                service_name=str(self._p.service),
+                disable_oob=True,
+                tcp_connect_timeout=86400,
+            )
         except self._oracledb.Error as error:
             # A healthy server hangs up on a client that sqlnet.ora forbids; a lost instance gets an ORA number.
             if "DPY-4011" in str(error) and "ORA-" not in str(error):
-                raise NotTold("it hangs up during the login (DPY-4011)", "let this host in without TLS and native "
-                              "network encryption (sqlnet.ora), or use type odbc", tells=True) from None
+                raise NotTold(
+                    "it hangs up during the login (DPY-4011)",
+                    "let this host in without TLS and native network encryption (sqlnet.ora), or use type odbc",
+                    tells=True,
+                ) from None
             raise
         connection.autocommit = True
         return connection
@@ -122,7 +140,7 @@ class Driver:
         return "Oracle"
 
     def execute(self, connection: Any, statement: str, within_s: float) -> Rows:
-        connection.call_timeout = int(within_s * 1000)          # also ends a wait for a lock
+        connection.call_timeout = int(within_s * 1000)  # also ends a wait for a lock
         with connection.cursor() as cursor:
             cursor.execute(statement)
             return list(cursor.fetchmany(MOST_ROWS)) if cursor.description else []

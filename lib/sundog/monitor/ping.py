@@ -1,4 +1,5 @@
 """ping: do enough of some addresses answer? All are asked at the same time."""
+
 from concurrent.futures import ThreadPoolExecutor
 from typing import Annotated, NamedTuple
 

@@ -1,4 +1,5 @@
 """pool: is a ZFS pool healthy, have its disks errors, how full is it, and when will it be full?"""
+
 import re
 import time
 from typing import Annotated, NamedTuple, Optional

@@ -1,4 +1,5 @@
 """pop3: does a mailbox server greet, and let a user in? A login locks the mailbox: give the monitor its own."""
+
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
@@ -9,8 +10,15 @@ from sundog.monitor.parts.words import Certificate, Host, Port, Secret, Tls
 
 TITLE = "mailbox server (POP3)"
 EXAMPLE = "{type: pop3, host: 10.0.0.100, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}"
-POP3 = Speech("POP3", (110, 995), greeting=(b"+OK",), no=(b"-ERR",), busy=(b"-ERR [IN-USE]", b"-ERR [SYS/TEMP]"),
-              starttls=("STLS", b"+OK"), bye="QUIT")
+POP3 = Speech(
+    "POP3",
+    (110, 995),
+    greeting=(b"+OK",),
+    no=(b"-ERR",),
+    busy=(b"-ERR [IN-USE]", b"-ERR [SYS/TEMP]"),
+    starttls=("STLS", b"+OK"),
+    bye="QUIT",
+)
 
 
 class Params(NamedTuple):

@@ -1,4 +1,5 @@
 """postgresql: does the database let a user in, read, and write one row of a table of its own?"""
+
 import re
 from typing import Annotated, Any, Iterable, Iterator, NamedTuple, Optional
 
@@ -33,14 +34,16 @@ CAUSES = {
     Cause.NO_TABLE: ("42P01",),
     Cause.NO_DATABASE: ("3D",),
     # PgBouncer refuses a user with 08P01. A full disk (53100) would be full on the next host too.
-    Cause.SETUP: ("28", "42", "25", "53100", "0A", "22", "08P01", "55", "23", "P0")}
+    Cause.SETUP: ("28", "42", "25", "53100", "0A", "22", "08P01", "55", "23", "P0"),
+}
 #: PgBouncer gives all its errors the state 08P01, and does not translate their texts.
 POOLER_CAUSES = {
     Cause.FULL: r"no more connections allowed|too many|query_wait_timeout",
     Cause.PASSING: r"query.timeout|shutting down|starting up",
     Cause.NO_DATABASE: r'database "[^"]*" does not exist',
     Cause.SETUP: r"password|authentication|does not exist|pg_hba",
-    Cause.FAILURE: r"cannot connect to server|server login has been failing|server down|server conn"}
+    Cause.FAILURE: r"cannot connect to server|server login has been failing|server down|server conn",
+}
 #: A standby that has replayed all it received has no lag, however old the last transaction is.
 REPLICAS = """select '', case when not exists (select from pg_stat_wal_receiver) then null
     when pg_last_wal_receive_lsn() <= pg_last_wal_replay_lsn() then 0
@@ -95,6 +98,7 @@ class PostgreSQL(Direct):
 
     def connect(self, talk: Talk, password: str) -> Any:
         from sundog.monitor.parts.sql import pg_connection
+
         if self.p.certificate is not None and self.p.socket is None:
             pg_connection.start_tls(talk, self.p.certificate)
         return pg_connection.log_in(talk, self.p.user, password, self.p.database)
@@ -103,8 +107,13 @@ class PostgreSQL(Direct):
         limit_ms = int(limit_s(call) * 1000)
         # One message is one transaction, which a pooler allows in every mode. Settings are local, as a pooler would
         # pass a session's on. The commit waits for the disk, not for a standby.
-        return connection.run(f"set local statement_timeout = {limit_ms}; set local lock_timeout = {limit_ms}; "
-                              f"set local synchronous_commit = local; {statement}") or []
+        return (
+            connection.run(
+                f"set local statement_timeout = {limit_ms}; set local lock_timeout = {limit_ms}; "
+                f"set local synchronous_commit = local; {statement}"
+            )
+            or []
+        )
 
     def read(self, call: Call) -> None:
         self.run(call, f"select 1 from {self.p.table or 'pg_class'} limit 1")
@@ -118,14 +127,19 @@ class PostgreSQL(Direct):
         for setting, senders in self.run(call, SYNCHRONOUS):
             connected, required = synchronous_standbys(setting, senders)
             if connected < required:
-                call.warn(f"clients' commits wait: {connected} of {required} synchronous standbys are connected; start "
-                          "a standby, or clear synchronous_standby_names")
+                call.warn(
+                    f"clients' commits wait: {connected} of {required} synchronous standbys are connected; start "
+                    "a standby, or clear synchronous_standby_names"
+                )
 
     def meaning(self, error: Exception) -> SundogError:
         fields = error.args[0] if error.args else None
         if not isinstance(fields, dict) or "C" not in fields:
-            return NotTold(f"the PostgreSQL driver fails: {quoted(str(error))}", "try the same login with psql, or use "
-                           "type odbc", tells=True)
+            return NotTold(
+                f"the PostgreSQL driver fails: {quoted(str(error))}",
+                "try the same login with psql, or use type odbc",
+                tells=True,
+            )
         state = fields["C"][:5]
         message = fields.get("M", "")
         causes = [cause for cause, pattern in POOLER_CAUSES.items() if state == "08P01" and re.search(pattern, message)]

@@ -1,4 +1,5 @@
 """process: do as many processes of a name run as should? In one zone, or of the host itself: never in all together."""
+
 from typing import Annotated, NamedTuple
 
 from sundog.monitor.parts.host import Program, pids
@@ -19,6 +20,9 @@ class Params(NamedTuple):
 def ask(p: Params, call: Call) -> str:
     count = len(pids(call, p.name))
     if not int(p.least) <= count <= int(p.most):
-        raise NotServed(f"{count} processes {p.name} run, not {p.least} to {p.most}" if int(p.most) < 100000 else
-                        f"{count} processes {p.name} run, not {p.least}")
+        raise NotServed(
+            f"{count} processes {p.name} run, not {p.least} to {p.most}"
+            if int(p.most) < 100000
+            else f"{count} processes {p.name} run, not {p.least}"
+        )
     return f"{count} run"

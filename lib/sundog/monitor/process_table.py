@@ -1,4 +1,5 @@
 """process-table: how near is the number of processes to the host's limit, or to a zone's max-processes?"""
+
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.monitor.parts.host import Percent, kstats, percent, rated, tightest

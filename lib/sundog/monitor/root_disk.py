@@ -1,4 +1,5 @@
 """root-disk: can the root file system be written, has it room, and can each disk of the root pool be read?"""
+
 import os
 import re
 from typing import Annotated, NamedTuple, Optional

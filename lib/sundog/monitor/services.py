@@ -1,4 +1,5 @@
 """services: are all that are enabled online, of the host or of a zone? As svcs -x tells. Sundog's own do not count."""
+
 import re
 from typing import Annotated, NamedTuple, Optional
 

@@ -1,4 +1,5 @@
 """smb: does the server of Windows shares let a user in, and can a share be read and written?"""
+
 import os
 from typing import Annotated, Any, NamedTuple, Optional, Sequence
 
@@ -71,8 +72,11 @@ def first_negotiation(p: Params, call: Call) -> str:
     except HungUpOnSmb2 as error:
         if call.verified and not speaks_smb1(p, call):
             raise
-        raise NotTold(f"{error.what}, as a server does that speaks only SMB 1",
-                      "allow SMB 2 there, or use a monitor of type tcp", tells=True) from None
+        raise NotTold(
+            f"{error.what}, as a server does that speaks only SMB 1",
+            "allow SMB 2 there, or use a monitor of type tcp",
+            tells=True,
+        ) from None
 
 
 def speaks_smb1(p: Params, call: Call) -> bool:
@@ -100,15 +104,16 @@ def pysmb_session() -> Any:
     try:
         from sundog.monitor.parts.smb_session import Session
     except ImportError:
-        raise NotTold("a login needs the Python package smbprotocol or pysmb", "python3 -m pip install smbprotocol",
-                      tells=True) from None
+        raise NotTold(
+            "a login needs the Python package smbprotocol or pysmb", "python3 -m pip install smbprotocol", tells=True
+        ) from None
     return Session
 
 
 def allows_pysmb(p: Params, call: Call) -> bool:
     try:
         return bool(negotiate(p, call, [_PYSMB_DIALECT]))
-    except NotServed:                   # some servers hang up on a dialect that they do not allow
+    except NotServed:  # some servers hang up on a dialect that they do not allow
         return False
 
 

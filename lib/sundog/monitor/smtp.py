@@ -1,4 +1,5 @@
 """smtp: does a mail server greet, and take mail? None is sent."""
+
 from contextlib import suppress
 from typing import Annotated, NamedTuple, Optional
 
@@ -9,8 +10,17 @@ from sundog.monitor.parts.words import Certificate, Host, Port, Tls
 
 TITLE = "mail server (SMTP)"
 EXAMPLE = "{type: smtp, host: 10.0.0.100, tls: starttls}"
-SMTP = Speech("SMTP", (25, 465), greeting=(b"220",), no=(b"4", b"5"), busy=(b"4",), starttls=("STARTTLS", b"220"),
-              bye="QUIT", ends=of_codes, hello="EHLO localhost")
+SMTP = Speech(
+    "SMTP",
+    (25, 465),
+    greeting=(b"220",),
+    no=(b"4", b"5"),
+    busy=(b"4",),
+    starttls=("STARTTLS", b"220"),
+    bye="QUIT",
+    ends=of_codes,
+    hello="EHLO localhost",
+)
 #: A client's name that it does not like: RFC 5321, 4.3.2.
 REFUSES = (b"501", b"504", b"55")
 
@@ -27,7 +37,7 @@ def ask(p: Params, call: Call) -> str:
         hello = asked(talk, SMTP, SMTP.hello, b"250", *REFUSES)
         sender = b"" if hello.startswith(REFUSES) else offer_sender(talk)
         bye(talk, SMTP)
-    if hello.startswith(REFUSES):       # some take no client of that name from another address than their loopback
+    if hello.startswith(REFUSES):  # some take no client of that name from another address than their loopback
         raise NotTold(f"it refuses this host: {shown(hello)}", "have it take 'EHLO localhost' from here", tells=True)
     if sender.startswith(b"2"):
         return f"it takes mail: {shown(hello)}"
@@ -41,7 +51,7 @@ def offer_sender(talk: Talk) -> bytes:
     """Begin a mail with the null sender, and call it off. Return the reply: only this shows a full queue."""
     try:
         reply = asked(talk, SMTP, "MAIL FROM:<>", b"")
-    except NotServed as error:          # some servers drop a client that has not logged in
+    except NotServed as error:  # some servers drop a client that has not logged in
         raise NotTold(f"it greets, but after MAIL FROM {error.what}", "see its log", tells=True) from None
     if reply.startswith(b"2"):
         with suppress(NotServed):

@@ -1,4 +1,5 @@
 """swap: how much virtual swap is reserved? At 100 % fork(2) and malloc(3C) fail, however much memory is free."""
+
 import re
 from typing import Annotated, NamedTuple, Optional
 

@@ -2,6 +2,7 @@
 
 Without `expect` a server that hangs is not noticed: the system takes connections in its place.
 """
+
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
@@ -34,6 +35,6 @@ def ask(p: Params, call: Call) -> str:
         except NotServed as error:
             raise NotServed(f"{error.what}, without '{p.expect}'") from None
         except NotTold as error:
-            if talk.rest():             # most servers keep the connection open after another answer
+            if talk.rest():  # most servers keep the connection open after another answer
                 error.what += f": it says {shown(talk.rest())}, without '{p.expect}'"
             raise

@@ -1,4 +1,5 @@
 """tomcat: does the manager's list of applications say that one is running?"""
+
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field

@@ -1,4 +1,5 @@
 """weblogic: what does a server's REST interface (12.2.1 and later) say of its state and health?"""
+
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field

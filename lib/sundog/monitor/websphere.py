@@ -1,4 +1,5 @@
 """websphere: does Liberty's health page say UP, or does a traditional server run its snoop servlet?"""
+
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field, Word
@@ -13,6 +14,7 @@ EXAMPLE = "{type: websphere, url: 'http://10.0.0.100:9080'}"
 
 class Edition(Word):
     """The two products of that name."""
+
     allowed = ("liberty", "traditional")
 
 

@@ -1,4 +1,5 @@
 """wildfly: does the management interface of WildFly or JBoss EAP say that server and deployment are running?"""
+
 from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
@@ -38,6 +39,7 @@ def ask(p: Params, call: Call) -> str:
 
 def deployment(p: Params, call: Call, name: str) -> str:
     from urllib.parse import quote
+
     path = f"/management/deployment/{quote(name, safe='')}?operation=attribute&name=status"
     remedy = "deploy it, or correct application"
     page = status_page(call, p, path, remedy, basic=False)

@@ -1,4 +1,5 @@
 """zombies: how many ended processes has their parent not waited for, and which parent has most?"""
+
 from collections import Counter
 from typing import Annotated, NamedTuple, Optional
 
@@ -27,5 +28,6 @@ def ask(p: Params, call: Call) -> str:
     if not parents:
         return "no zombies"
     parent, count = Counter(parents).most_common(1)[0]
-    return rated(call, f"{len(parents)} zombies, {count} of them children of process {parent}", len(parents),
-                 p.warn, p.bad)
+    return rated(
+        call, f"{len(parents)} zombies, {count} of them children of process {parent}", len(parents), p.warn, p.bad
+    )

@@ -2,6 +2,7 @@
 
 Where it is absent, or ends, the rounds of looks go on without it. Blocks: it has a thread of its own.
 """
+
 import os
 import time
 from typing import Callable
@@ -24,7 +25,7 @@ def listen(changed: Callable[[], None], command: str = ROUTE) -> None:
         try:
             hear(command, changed)
         except (OSError, SundogError):
-            pass                        # the host has no such command, or no process for it
+            pass  # the host has no such command, or no process for it
         time.sleep(AGAIN_S if time.monotonic() - began_at > _LASTED_S else AGAIN_LATER_S)
 
 

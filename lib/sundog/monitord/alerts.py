@@ -1,4 +1,5 @@
 """Keeps the process that sends alerts (sundog/alertd) running while alerts are configured."""
+
 import contextlib
 import os
 import signal
@@ -24,16 +25,20 @@ TELLER = (sys.executable, "-I", LAUNCH, "-m", "sundog.alertd.main", "--signs")
 class Alerts:
     """`look` is called each second, and holds up nothing."""
 
-    def __init__(self, config: str = CONFIG, argv: Sequence[str] = TELLER,
-                 start: Callable[[Sequence[str], Optional[int], int, int], int] = spawn) -> None:
+    def __init__(
+        self,
+        config: str = CONFIG,
+        argv: Sequence[str] = TELLER,
+        start: Callable[[Sequence[str], Optional[int], int, int], int] = spawn,
+    ) -> None:
         self._config = config
         self._argv = argv
         self._start = start
         self._pid: Optional[int] = None
-        self._signs = -1                # the pipe from the process's standard output
+        self._signs = -1  # the pipe from the process's standard output
         self._age = self._silence = self._pause = 0
         self._next_pause = AGAIN_AFTER
-        self._started_with: Optional[tuple[int, int]] = None    # the configuration; None: start whatever it is
+        self._started_with: Optional[tuple[int, int]] = None  # the configuration; None: start whatever it is
 
     def look(self) -> None:
         if self._pid is not None:
@@ -41,7 +46,7 @@ class Alerts:
         elif self._pause > 0:
             self._pause -= 1
         else:
-            with contextlib.suppress(OSError):                  # no configuration, or the process table is full
+            with contextlib.suppress(OSError):  # no configuration, or the process table is full
                 self._start_if_wanted()
 
     def _start_if_wanted(self) -> None:

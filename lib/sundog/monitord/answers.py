@@ -2,6 +2,7 @@
 
 So 200 resources cost a handful of commands. Threads share it; each waits only for the command that it asks for itself.
 """
+
 import threading
 import time
 from typing import Callable, Optional, Sequence
@@ -61,5 +62,6 @@ class Answers:
 
     def _forget_old(self, now: float) -> None:
         if len(self._last) > _MANY:
-            self._last = {key: one for key, one in self._last.items()
-                          if one.began_at > now - _KEPT_S or not one.over.is_set()}
+            self._last = {
+                key: one for key, one in self._last.items() if one.began_at > now - _KEPT_S or not one.over.is_set()
+            }

@@ -2,6 +2,7 @@
 
 Each connection has a thread, so that a coordinator that stands still holds up no look. Durations are seconds.
 """
+
 import queue
 import threading
 import time
@@ -56,7 +57,7 @@ class Teller:
     def __init__(self, path: str) -> None:
         self._path = path
         self._waiting: "queue.SimpleQueue[tuple[int, dict[str, Any]]]" = queue.SimpleQueue()
-        self._for = 0                   # which coordinator what is told now is meant for
+        self._for = 0  # which coordinator what is told now is meant for
         self._line: Optional[Connection] = None
         threading.Thread(target=self._work, daemon=True, name="teller").start()
 
@@ -84,7 +85,7 @@ class Teller:
                 self._line = Connection(self._path, ANSWER_WITHIN_S)
             self._line.say(finding)
             self._line.hear(ANSWER_WITHIN_S)
-            return True                 # one that it does not take now, it would not take again either
+            return True  # one that it does not take now, it would not take again either
         except OSError:
             if self._line is not None:
                 self._line.close()

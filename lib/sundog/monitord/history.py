@@ -3,6 +3,7 @@
 DAY counts UTC days since 1970. A record has the tenth of a second of that day, the answer, flags, and the duration as a
 half-precision float. Nothing is synced: history is advice, and must not cost the host its disk's time.
 """
+
 import contextlib
 import os
 import struct
@@ -27,7 +28,7 @@ STARVED = 2
 CUT_OFF = 4
 FIRST = 8
 EXCUSED = 16
-_ANSWERS = ("", GOOD, UNSURE, BAD)      # zeros that a crash has left are no answer
+_ANSWERS = ("", GOOD, UNSURE, BAD)  # zeros that a crash has left are no answer
 _RECORD = struct.Struct("<Ie")
 _LONGEST_S = 60000.0
 #: The verdict falls within so many answers that are not good; they are written at once.
@@ -36,6 +37,7 @@ _DECISIVE = 20
 
 class Sample(NamedTuple):
     """One answer. `at`: when it came."""
+
     at: float
     answer: str
     took_s: float
@@ -50,7 +52,7 @@ class History:
         self._folder = folder
         self._trouble = ""
         self._waiting: deque[tuple[str, Sample]] = deque(maxlen=MOST_WAITING)
-        self._troubled: dict[str, int] = {}     # answers in a row that were not good
+        self._troubled: dict[str, int] = {}  # answers in a row that were not good
         self._urgent = threading.Event()
 
     def add(self, name: str, sample: Sample) -> None:
@@ -58,7 +60,7 @@ class History:
         before = self._troubled.get(name, 0)
         count = self._troubled[name] = 0 if sample.answer == GOOD else before + 1
         if sample.flags & FIRST or (count != before and count <= _DECISIVE):
-            self._urgent.set()          # the host may be reset before the minute is over
+            self._urgent.set()  # the host may be reset before the minute is over
 
     def keep(self) -> None:
         prune_at = 0.0
@@ -77,13 +79,14 @@ class History:
             name, one = self._waiting.popleft()
             day, tenths = divmod(int(one.at * 10), DAY_S * 10)
             files.setdefault(os.path.join(self._folder, str(day), name), []).append(
-                _RECORD.pack(tenths << 12 | one.flags << 2 | _ANSWERS.index(one.answer), min(one.took_s, _LONGEST_S)))
+                _RECORD.pack(tenths << 12 | one.flags << 2 | _ANSWERS.index(one.answer), min(one.took_s, _LONGEST_S))
+            )
         trouble = ""
         for path, records in files.items():
             try:
                 os.makedirs(os.path.dirname(path), 0o700, exist_ok=True)
                 with open(path, "ab") as file:
-                    if file.tell() % _RECORD.size:      # a full disk has cut a record short
+                    if file.tell() % _RECORD.size:  # a full disk has cut a record short
                         file.truncate(file.tell() - file.tell() % _RECORD.size)
                     file.write(b"".join(records))
             except OSError as error:
@@ -120,7 +123,7 @@ def read(folder: str, name: str, since: float) -> Iterator[Sample]:
         if day >= since // DAY_S:
             with contextlib.suppress(FileNotFoundError), open(os.path.join(folder, str(day), name), "rb") as file:
                 raw = file.read()
-        for word, took_s in _RECORD.iter_unpack(raw[:len(raw) - len(raw) % _RECORD.size]):
+        for word, took_s in _RECORD.iter_unpack(raw[: len(raw) - len(raw) % _RECORD.size]):
             at = day * DAY_S + (word >> 12) / 10
             if word & 3 and at >= since and 0 <= took_s <= _LONGEST_S:
                 yield Sample(at, _ANSWERS[word & 3], took_s, word >> 2 & 0x3FF)

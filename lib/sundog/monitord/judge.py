@@ -4,6 +4,7 @@ A look finds it good, bad, or could not tell. *Bad* counts when a second look at
 counts when that has been so three times in a row and another way to look finds it bad: load is no failure. Nothing that
 a monitor saw which had no processor itself speaks against a resource. Durations are seconds.
 """
+
 from typing import NamedTuple
 
 from sundog.text import clean, shorten_message
@@ -33,6 +34,7 @@ class Look(NamedTuple):
 
     `settles_s`: so long after its start it may yet be about to come up.
     """
+
     answer: str
     said: str = ""
     cure: str = "restart"
@@ -46,6 +48,7 @@ class Judgement(NamedTuple):
 
     `bad`: so many have found it bad, and more are to confirm that.
     """
+
     state: str = UNSEEN
     said: str = ""
     cure: str = "restart"
@@ -92,6 +95,7 @@ def on_trial(look: Look, of_group: bool) -> Look:
 
 class Slowest(NamedTuple):
     """The slowest answer, and when it came. It counts for a day."""
+
     since: float = 0.0
     took_s: float = 0.0
 
@@ -104,5 +108,7 @@ def nearly_late(of_the_day: Slowest, within_s: float, key: str = "watch.within")
     """What an operator should know before looks begin to fail; "" is nothing."""
     if of_the_day.took_s < NEAR * within_s:
         return ""
-    return (f"a look at it has taken {of_the_day.took_s:.1f} s today, and may take {within_s:g} s: see what keeps it, "
-            f"or raise its {key}")
+    return (
+        f"a look at it has taken {of_the_day.took_s:.1f} s today, and may take {within_s:g} s: see what keeps it, "
+        f"or raise its {key}"
+    )

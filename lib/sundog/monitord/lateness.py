@@ -1,7 +1,8 @@
 """Has this process had a processor when it wanted one? Told by how late its own timers were. Pure; in seconds."""
+
 from collections import deque
 
-KEPT_S = 1300.0                         # longer than two looks may take
+KEPT_S = 1300.0  # longer than two looks may take
 #: So much in all, or this part of a look's time, makes what it saw no witness against a resource.
 STARVED_S = 0.5
 STARVED_PART = 0.05

@@ -1,4 +1,5 @@
 """One look at one resource, by the module of its type. Blocks as long as the type does: it has a thread of its own."""
+
 import contextlib
 import threading
 import time
@@ -25,6 +26,7 @@ class Looked(NamedTuple):
 
     `keep`: what its type does after a good look.
     """
+
     look: Look
     newest: float
     known: Optional[Mapping[str, str]]
@@ -45,7 +47,7 @@ class Keeping:
         turn = self._turns.setdefault((order.group, order.resource), threading.Lock())
         if turn.acquire(blocking=False):
             try:
-                with contextlib.suppress(SundogError, OSError):     # it is well all the same
+                with contextlib.suppress(SundogError, OSError):  # it is well all the same
                     looked.keep(self._host)
             finally:
                 turn.release()
@@ -89,8 +91,13 @@ def look(answers: Answers, order: Order, reserve: Optional[Reserve] = None) -> L
         state = ask(host, params)
         # A second look finds what no waiting cures, such as stopped processes: the time to come up is no excuse.
         settles_s = kind.settles_s(params) if hasattr(kind, "settles_s") and order.how != SECOND else 0.0
-        found = Look(MEANS[state.condition], state.detail or state.condition.value, state.cure, state.warning,
-                     settles_s=settles_s)
+        found = Look(
+            MEANS[state.condition],
+            state.detail or state.condition.value,
+            state.cure,
+            state.warning,
+            settles_s=settles_s,
+        )
         if found.answer == BAD and host.timed_out and order.how != SECOND:
             found = found._replace(answer=UNSURE)
         is_other = getattr(kind, "is_other", None)
@@ -113,8 +120,9 @@ def _answer(order: Order, reserve: Optional[Reserve]) -> Look:
     try:
         given = pairs([f"{name}={text}" for name, text in spec.params.items()])
         params = made(MONITORS.module(spec.type).Params, given)
-        found = ask(spec.type, params, spec.within_s, order.how == SECOND, spec.zone, reserve, order.overdue,
-                    order.verified)
+        found = ask(
+            spec.type, params, spec.within_s, order.how == SECOND, spec.zone, reserve, order.overdue, order.verified
+        )
     except SundogError as error:
         return Look(UNSURE, str(error))
     except Exception as error:  # noqa: BLE001 (as above)

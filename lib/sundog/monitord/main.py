@@ -3,6 +3,7 @@
 Two processes. One makes the looks, each in a thread; what a look does itself on a file system that hangs may keep that
 process from ever ending. The other, which SMF watches, is not concerned: it puts a new one in its place when it must.
 """
+
 import os
 import select
 import signal
@@ -16,7 +17,9 @@ OK = 0
 AGAIN = 1
 USAGE = 2
 USED = "usage: sundog-monitord [-h]\n"
-HELP = USED + """
+HELP = (
+    USED
+    + """
 Looks at every resource of the groups that are online on this host, and tells the coordinator which are ill.
 SMF runs it, without arguments and once on a host; the coordinator has enabled it at its first start.
 
@@ -31,6 +34,7 @@ exit status:
   0  this text was shown; else it does not end by itself
   2  called with arguments: nothing was touched
 """
+)
 #: The process that looks gives a sign each second. One that has given none for so many times that long is replaced.
 SILENT_S = 20.0
 SILENT_TIMES = 3
@@ -98,12 +102,14 @@ def look(sign: int) -> None:
     status = AGAIN
     try:
         from sundog.monitord.rounds import Rounds
+
         Rounds(sign).go_on()
         status = OK
     except BrokenPipeError:
-        status = OK                     # the first process is gone, and SMF starts another
+        status = OK  # the first process is gone, and SMF starts another
     except Exception as error:  # noqa: BLE001 (whatever it is, SMF's log is to have it)
         import traceback
+
         say("".join(traceback.format_exception(type(error), error, error.__traceback__)))
     finally:
         os._exit(status)

@@ -2,6 +2,7 @@
 
 Weeks of answers take seconds to read, and the coordinator has heartbeats to send.
 """
+
 import time
 from typing import Any, Mapping
 
@@ -28,8 +29,12 @@ def replayed(folder: str, name: str, since_s: float, settings: list[tuple[float,
             slowest_s = max(slowest_s, sample.took_s)
         for one in replays:
             one.take(sample)
-    return {"answers": count, "first": first, "slowest_s": round(slowest_s, 4),
-            "failures": [one.failures[-MOST_FAILURES:] for one in replays]}
+    return {
+        "answers": count,
+        "first": first,
+        "slowest_s": round(slowest_s, 4),
+        "failures": [one.failures[-MOST_FAILURES:] for one in replays],
+    }
 
 
 def tried(spec: Mapping[str, Any], verified: bool = False) -> Plain:
@@ -37,5 +42,6 @@ def tried(spec: Mapping[str, Any], verified: bool = False) -> Plain:
     from sundog.kinds import MONITORS
     from sundog.monitord.trial import ask_once
     from sundog.words import made, pairs
+
     params = made(MONITORS.module(spec["type"]).Params, pairs([f"{key}={one}" for key, one in spec["params"].items()]))
     return ask_once(spec["type"], params, spec["within_s"], spec.get("zone", ""), verified)

@@ -3,6 +3,7 @@
 A question is verified once it has had a good result. From then on a server that lacks the page, share or table has
 lost it. Before that the name may be mistyped. daemon/monitors/verified.py keeps the record.
 """
+
 import contextlib
 import hashlib
 import json
@@ -21,8 +22,11 @@ def question_key(group: str, monitor: Monitor) -> str:
     Defaults are left out, so that a release which adds a parameter computes the same key.
     """
     defaults = monitor.params._field_defaults
-    given = {name: text_of(value) for name, value in monitor.params._asdict().items()
-             if name not in defaults or value != defaults[name]}
+    given = {
+        name: text_of(value)
+        for name, value in monitor.params._asdict().items()
+        if name not in defaults or value != defaults[name]
+    }
     text = json.dumps([group, monitor.type, monitor.zone, given], sort_keys=True)
     return hashlib.sha256(text.encode()).hexdigest()[:16]
 

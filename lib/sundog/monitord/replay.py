@@ -3,6 +3,7 @@
 The record shows only what happened. Where a real restart ended a run of bad answers before the other settings would
 have acted, the outcome is UNDECIDED. An answer slower than the other limit is taken for silence.
 """
+
 from typing import Any, Iterable, NamedTuple, Optional
 
 from sundog.config.model import Monitor, Steps
@@ -78,8 +79,11 @@ def _bad_answers(count: int) -> str:
 
 def acting(monitor: Monitor, beside: Iterable[Monitor]) -> tuple[Monitor, bool]:
     """Whose recovery follows its failure, its own or a combination's; and whether that failure alone is enough."""
-    combinations = [(one, MONITORS.module(one.type).needed(one.params) >= len(one.members))
-                    for one in beside if monitor.name in one.members]
+    combinations = [
+        (one, MONITORS.module(one.type).needed(one.params) >= len(one.members))
+        for one in beside
+        if monitor.name in one.members
+    ]
     return max(combinations, key=lambda pair: pair[1], default=(monitor, True))
 
 
@@ -115,5 +119,7 @@ def points(samples: Iterable[Sample], step_s: int) -> list[dict[str, Any]]:
         at = int(one.at // step_s * step_s)
         took_s, worst, count = steps.get(at, (0.0, 0, 0))
         steps[at] = max(took_s, one.took_s), max(worst, _WORST_LAST.index(one.answer)), count + 1
-    return [{"time": at, "took_s": round(took_s, 4), "state": _WORST_LAST[worst], "count": count}
-            for at, (took_s, worst, count) in steps.items()]
+    return [
+        {"time": at, "took_s": round(took_s, 4), "state": _WORST_LAST[worst], "count": count}
+        for at, (took_s, worst, count) in steps.items()
+    ]

@@ -1,4 +1,5 @@
 """The process that looks: one thread keeps the time and judges, each look has its own, so has each conversation."""
+
 import os
 import queue
 import threading
@@ -45,8 +46,9 @@ def installed() -> str:
 class Rounds:
     """`sign`: where this process tells each second that it lives."""
 
-    def __init__(self, sign: int, control: str = CONTROL, route: str = addresses.ROUTE,
-                 folder: str = history.FOLDER) -> None:
+    def __init__(
+        self, sign: int, control: str = CONTROL, route: str = addresses.ROUTE, folder: str = history.FOLDER
+    ) -> None:
         spawner.enable()
         threading.stack_size(STACK_BYTES)
         self._sign = sign
@@ -61,7 +63,7 @@ class Rounds:
         self._history = history.History(say, folder)
         self._timings_at = 0.0
         self._alive_at = 0.0
-        self._checked: set[str] = set()                 # GROUP.NAME of the checks completed since then
+        self._checked: set[str] = set()  # GROUP.NAME of the checks completed since then
         self._installed = installed()
         self._is_old = False
         self._hurry_at = float("inf")
@@ -71,8 +73,11 @@ class Rounds:
 
     def go_on(self) -> None:
         """Until a coordinator of another version starts. Raises BrokenPipeError when nobody wants to know any more."""
-        for work in (self._history.keep, lambda: coordinator.listen(self._control, self._hear, say),
-                     lambda: addresses.listen(lambda: self._events.put(self._addresses_changed), self._route)):
+        for work in (
+            self._history.keep,
+            lambda: coordinator.listen(self._control, self._hear, say),
+            lambda: addresses.listen(lambda: self._events.put(self._addresses_changed), self._route),
+        ):
             threading.Thread(target=work, daemon=True).start()
         tick_at = time.monotonic()
         while not self._is_old:
@@ -131,6 +136,7 @@ class Rounds:
             self._reserves.follow(watched["groups"])
             self._watch.verified = set(watched.get("verified", ()))
             self._watch.follow(now, watched["groups"], first)
+
         self._events.put(take)
 
     def _addresses_changed(self, now: float) -> None:

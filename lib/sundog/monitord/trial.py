@@ -1,4 +1,5 @@
 """One answer of a monitor on request, as `sundog monitor test` shows it. Nothing follows from it."""
+
 import time
 from typing import Any, Mapping
 
@@ -15,8 +16,12 @@ STATES = {Condition.ONLINE: "good", Condition.FAILED: "bad", Condition.UNKNOWN: 
 def ask_once(type_name: str, params: Any, within_s: float, zone: str, verified: bool = False) -> Plain:
     began_at = time.monotonic()
     state = ask(type_name, params, within_s, zone=zone, verified=verified)
-    return {"state": STATES[state.condition], "said": cleaned(state.detail), "warning": cleaned(state.warning),
-            "took_s": round(time.monotonic() - began_at, 3)}
+    return {
+        "state": STATES[state.condition],
+        "said": cleaned(state.detail),
+        "warning": cleaned(state.warning),
+        "took_s": round(time.monotonic() - began_at, 3),
+    }
 
 
 def outcome(monitor: Monitor, answers: Mapping[str, Plain]) -> Plain:
@@ -24,5 +29,9 @@ def outcome(monitor: Monitor, answers: Mapping[str, Plain]) -> Plain:
     if not monitor.members:
         return answers[monitor.name]
     state, said = combined(monitor, {name: (one["state"], one["said"]) for name, one in answers.items()})
-    return {"state": state, "said": said, "took_s": max(one["took_s"] for one in answers.values()),
-            "warning": "; ".join(f"{name}: {one['warning']}" for name, one in answers.items() if one["warning"])}
+    return {
+        "state": state,
+        "said": said,
+        "took_s": max(one["took_s"] for one in answers.values()),
+        "warning": "; ".join(f"{name}: {one['warning']}" for name, one in answers.items() if one["warning"]),
+    }

@@ -4,6 +4,7 @@ with their time, looks to be made and findings to be told go out. Instants and d
 Looks are spread over time, those of one type made together: they ask the same commands, which then run once for all.
 A look that does not come back is not begun again until it does, so a device that hangs holds up its own resource alone.
 """
+
 import heapq
 from binascii import crc32
 from typing import Any, Iterable, Mapping, NamedTuple, Optional
@@ -57,6 +58,7 @@ class Spec(NamedTuple):
 
     Or a monitor, which needs the resource that it is for, and has `tries` and `start_wait_s`.
     """
+
     type: str
     params: Mapping[str, str]
     every_s: float
@@ -65,8 +67,8 @@ class Spec(NamedTuple):
     tries: int = 2
     start_wait_s: Optional[float] = None
     zone: str = ""
-    separator: str = fmris.COMMA        # in the name of its instance
-    question: str = ""                  # of a monitor: its key (questions.py); an earlier coordinator sends none
+    separator: str = fmris.COMMA  # in the name of its instance
+    question: str = ""  # of a monitor: its key (questions.py); an earlier coordinator sends none
 
     @property
     def asks(self) -> tuple[str, Mapping[str, str], str]:
@@ -88,6 +90,7 @@ class Order(NamedTuple):
 
     `identify`: what the resource is known by is to be asked anew; `known`: what that was.
     """
+
     group: str
     resource: str
     spec: Spec
@@ -112,30 +115,31 @@ class Item:
         self.slowest = Slowest(since)
         self.known: Optional[Mapping[str, str]] = None
         self.known_until = float("-inf")
-        self.took_s: Optional[float] = None     # its last look
-        self.served = False             # since it was started
-        self.on_trial = False           # a monitor that came in this run: it may itself be wrong until it finds good
+        self.took_s: Optional[float] = None  # its last look
+        self.served = False  # since it was started
+        self.on_trial = False  # a monitor that came in this run: it may itself be wrong until it finds good
         self.again = self.renewals = 0  # the number of its last start by SMF; items before it that never served
-        self.timeouts = 0               # long looks in a row that ran out of time
-        self.blind = ""                 # the warning of a lasting "could not tell"
+        self.timeouts = 0  # long looks in a row that ran out of time
+        self.blind = ""  # the warning of a lasting "could not tell"
         self.told: dict[str, Any] = {}
         self.wake_at = 0.0
-        self.early_at = float("inf")    # of a look between its turns, which counts only if it finds good
-        self.urgent_at = since          # an answer from before that is old
-        self.trouble_at = since         # when the first look began that found it other than good
-        self.bad_at = float("inf")      # since when no look has found it good, and one bad
-        self.good_at = float("-inf")    # when a look found it good last
+        self.early_at = float("inf")  # of a look between its turns, which counts only if it finds good
+        self.urgent_at = since  # an answer from before that is old
+        self.trouble_at = since  # when the first look began that found it other than good
+        self.bad_at = float("inf")  # since when no look has found it good, and one bad
+        self.good_at = float("-inf")  # when a look found it good last
         self.confirm_at = float("inf")  # when it is to be looked at whether that has passed
-        self.looked_at = self.sure_at = float("-inf")       # when the last look began; the last that settled it
+        self.looked_at = self.sure_at = float("-inf")  # when the last look began; the last that settled it
 
     def know(self, now: float, known: Mapping[str, str]) -> None:
         self.known, self.known_until = known, now + KNOWN_S * (1 + _phase(f"{self.group}/{self.resource}")) / 2
 
     def next_at(self, now: float) -> float:
-        phase_s = _phase(f"{self.group}/{self.resource}" if self.spec.asks_alone else self.spec.type) \
-            * self.spec.every_s
+        phase_s = (
+            _phase(f"{self.group}/{self.resource}" if self.spec.asks_alone else self.spec.type) * self.spec.every_s
+        )
         gap_s = (phase_s - now) % self.spec.every_s
-        return now + gap_s + (self.spec.every_s if gap_s < 0.01 * self.spec.every_s else 0.0)      # not the same again
+        return now + gap_s + (self.spec.every_s if gap_s < 0.01 * self.spec.every_s else 0.0)  # not the same again
 
 
 def _phase(mark: str) -> float:
@@ -144,6 +148,7 @@ def _phase(mark: str) -> float:
 
 class Watched(NamedTuple):
     """A group that is online here. `run` tells one time that it is from the next with the same epoch."""
+
     epoch: int
     run: int
     items: dict[str, Item]
@@ -154,15 +159,15 @@ class Watch:
 
     def __init__(self) -> None:
         self.groups: dict[str, Watched] = {}
-        self.verified: set[str] = set()                         # the questions that have been good in the cluster
+        self.verified: set[str] = set()  # the questions that have been good in the cluster
         self.orders: list[Order] = []
         self.says: list[dict[str, Any]] = []
-        self.samples: list[tuple[str, history.Sample]] = []     # answers of monitors, by GROUP.MONITOR
+        self.samples: list[tuple[str, history.Sample]] = []  # answers of monitors, by GROUP.MONITOR
         self._out: dict[tuple[str, str, bool], tuple[Item, Order]] = {}
-        self._late: set[tuple[str, str, bool]] = set()          # of these: whose time is over
+        self._late: set[tuple[str, str, bool]] = set()  # of these: whose time is over
         self._timers: list[tuple[float, int, Item]] = []
         self._count = 0
-        self._came_up: dict[tuple[str, str], float] = {}        # resource -> how long that took last, at most
+        self._came_up: dict[tuple[str, str], float] = {}  # resource -> how long that took last, at most
 
     # ---- the coordinator
 
@@ -176,15 +181,37 @@ class Watch:
             run = int(told.get("first_run", told.get("run", 0)))
             same = old is not None and old.epoch == epoch and (first or old.run == run)
             items = old.items if old is not None and same else {}
-            self.groups[name] = Watched(epoch, run, {
-                resource: self._item(now, name, resource, spec(one), items.get(resource), same, first,
-                                     int(told.get("again", {}).get(resource, 0)))
-                for resource, one in {**told["resources"], **told.get("monitors", {})}.items()})
+            self.groups[name] = Watched(
+                epoch,
+                run,
+                {
+                    resource: self._item(
+                        now,
+                        name,
+                        resource,
+                        spec(one),
+                        items.get(resource),
+                        same,
+                        first,
+                        int(told.get("again", {}).get(resource, 0)),
+                    )
+                    for resource, one in {**told["resources"], **told.get("monitors", {})}.items()
+                },
+            )
         if first:
             self._tell_anew(now)
 
-    def _item(self, now: float, group: str, resource: str, wanted: Spec, known: Optional[Item],
-              runs: bool, first: bool, again: int) -> Item:
+    def _item(
+        self,
+        now: float,
+        group: str,
+        resource: str,
+        wanted: Spec,
+        known: Optional[Item],
+        runs: bool,
+        first: bool,
+        again: int,
+    ) -> Item:
         anew = known is not None and known.again != again and not first
         renewals = known.renewals + 1 if anew and known is not None and not known.served else 0
         if known is not None and known.spec.asks == wanted.asks and (not anew or renewals > MOST_RENEWALS):
@@ -261,8 +288,18 @@ class Watch:
         item.looked_at = now
         # A monitor that was never good on this host may ask something that has no end.
         overdue = item.timeouts >= OVERDUE_AFTER and (item.group, item.resource) in self._came_up
-        order = Order(item.group, item.resource, item.spec, how, after, now, now >= item.known_until, item.known or {},
-                      overdue, item.served or item.spec.question in self.verified)
+        order = Order(
+            item.group,
+            item.resource,
+            item.spec,
+            how,
+            after,
+            now,
+            now >= item.known_until,
+            item.known or {},
+            overdue,
+            item.served or item.spec.question in self.verified,
+        )
         self._out[key] = item, order
         self.orders.append(order)
 
@@ -291,7 +328,7 @@ class Watch:
         if item.spec.is_monitor and self._lives(item):
             self._record(item, order, now, look)
         if late or not self._lives(item) or order.how == SECOND and item.good_at > order.at:
-            return                      # its time was over, or what it looked at is, or another look knows better
+            return  # its time was over, or what it looked at is, or another look knows better
         if known is not None:
             item.know(now, known)
         # A monitor's long last look shows best how slow its server can be.
@@ -304,18 +341,31 @@ class Watch:
         patient = order.how == SECOND
         limit_s = order.spec.within_s * (PATIENT if patient else 1)
         excused = not item.served and (item.on_trial or now < item.since + self._settles_s(item, look))
-        flags = {history.PATIENT: patient, history.STARVED: look.starved, history.FIRST: item.took_s is None,
-                 history.CUT_OFF: look.answer != GOOD and took_s >= limit_s, history.EXCUSED: excused}
+        flags = {
+            history.PATIENT: patient,
+            history.STARVED: look.starved,
+            history.FIRST: item.took_s is None,
+            history.CUT_OFF: look.answer != GOOD and took_s >= limit_s,
+            history.EXCUSED: excused,
+        }
         item.took_s = took_s
         if look.answer == GOOD or patient and not look.starved:
             item.timeouts = item.timeouts + 1 if flags[history.CUT_OFF] and not excused else 0
-        self.samples.append((f"{item.group}.{item.resource}", history.Sample(
-            now, look.answer, took_s, sum(flag for flag, holds in flags.items() if holds))))
+        self.samples.append(
+            (
+                f"{item.group}.{item.resource}",
+                history.Sample(now, look.answer, took_s, sum(flag for flag, holds in flags.items() if holds)),
+            )
+        )
 
     def timings(self) -> dict[str, str]:
         """As the operation of that name takes them."""
-        return {f"{item.group}.{item.resource}": f"{item.took_s:.4f} {item.slowest.took_s:.4f}"
-                for group in self.groups.values() for item in group.items.values() if item.took_s is not None}
+        return {
+            f"{item.group}.{item.resource}": f"{item.took_s:.4f} {item.slowest.took_s:.4f}"
+            for group in self.groups.values()
+            for item in group.items.values()
+            if item.took_s is not None
+        }
 
     def _judge(self, item: Item, order: Order, now: float, look: Look, newest: float) -> None:
         before = item.judgement
@@ -337,9 +387,13 @@ class Watch:
             item.judgement = item.judgement._replace(state=UNSURE, said=said)
         if look.answer != GOOD and before.state in (GOOD, UNSEEN) and not before.then:
             item.trouble_at = order.at
-        passes_at = now + PASSES_S if look.cure != RESTART else \
-            (now if item.spec.is_monitor else item.bad_at) + min(PASSES_S, item.spec.every_s) \
-            if item.spec.asks_alone else now
+        passes_at = (
+            now + PASSES_S
+            if look.cure != RESTART
+            else (now if item.spec.is_monitor else item.bad_at) + min(PASSES_S, item.spec.every_s)
+            if item.spec.asks_alone
+            else now
+        )
         if order.how == CONFIRM:
             item.confirm_at = float("inf")
         waits = item.judgement.then == CONFIRM and passes_at > now
@@ -386,9 +440,17 @@ class Watch:
         elif not item.blind and now >= max(item.trouble_at + BLIND_S, item.since + (item.spec.start_wait_s or 0.0)):
             item.blind = f"no look could tell for over {BLIND_S / 60:g} minutes whether it serves: {said}"
         warnings = [text for text in (judgement.warning or item.blind, late) if text]
-        told = {"op": "found", "group": item.group, "epoch": self.groups[item.group].epoch, "resource": item.resource,
-                "state": state, "said": cleaned(said), "cure": judgement.cure, "known": dict(item.known or {}),
-                "warning": cleaned("; ".join(warnings))}
+        told = {
+            "op": "found",
+            "group": item.group,
+            "epoch": self.groups[item.group].epoch,
+            "resource": item.resource,
+            "state": state,
+            "said": cleaned(said),
+            "cure": judgement.cure,
+            "known": dict(item.known or {}),
+            "warning": cleaned("; ".join(warnings)),
+        }
         if item.spec.question:
             told["question"] = item.spec.question
         if item.on_trial and not item.served:
@@ -422,7 +484,16 @@ class Watch:
 def spec(told: Mapping[str, Any]) -> Spec:
     """A resource or a monitor of a line of `watched`."""
     wait_s = told.get("start_wait_s")
-    separator = str(told.get("separator", fmris.DOT))       # a coordinator of 0.1 sends none, and uses the dot
-    return Spec(str(told["type"]), dict(told["params"]), float(told["every_s"]), float(told["within_s"]),
-                tuple(told["needs"]), int(told.get("tries", 2)), None if wait_s is None else float(wait_s),
-                str(told.get("zone", "")), separator, str(told.get("question", "")))
+    separator = str(told.get("separator", fmris.DOT))  # a coordinator of 0.1 sends none, and uses the dot
+    return Spec(
+        str(told["type"]),
+        dict(told["params"]),
+        float(told["every_s"]),
+        float(told["within_s"]),
+        tuple(told["needs"]),
+        int(told.get("tries", 2)),
+        None if wait_s is None else float(wait_s),
+        str(told.get("zone", "")),
+        separator,
+        str(told.get("question", "")),
+    )

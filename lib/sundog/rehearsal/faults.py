@@ -1,4 +1,5 @@
 """The faults that a configuration allows for, and the order in which they are tried."""
+
 from itertools import cycle
 from random import Random
 from typing import Iterator, NamedTuple, Sequence
@@ -14,6 +15,7 @@ RESOURCE = "resource"
 
 class Fault(NamedTuple):
     """`part`: a link, network, vote holder or ping target; the group, where a resource fails."""
+
     text: str
     kind: str
     node: str = ALL
@@ -22,24 +24,39 @@ class Fault(NamedTuple):
 
 def singles(cluster: Cluster) -> list[Fault]:
     """The gravest first, as the time may not suffice for all."""
-    shared = {**{name: f"network {name}" for name in networks_of(cluster)},
-              **{name: f"link {name}" for name in (*cluster.links, *cluster.beating)},
-              **{name: f"{holder.kind} {name}" for name, holder in cluster.holders.items()}}
+    shared = {
+        **{name: f"network {name}" for name in networks_of(cluster)},
+        **{name: f"link {name}" for name in (*cluster.links, *cluster.beating)},
+        **{name: f"{holder.kind} {name}" for name, holder in cluster.holders.items()},
+    }
     # An ensemble of three or more servers outlasts the loss of one.
-    redundant = [name for name, one in cluster.holders.items()
-                 if isinstance(one, ZooKeeperHolder) and len(one.servers) >= 3]
+    redundant = [
+        name for name, one in cluster.holders.items() if isinstance(one, ZooKeeperHolder) and len(one.servers) >= 3
+    ]
     return [
         *(Fault(f"{node} crashes", HOST, node) for node in cluster.nodes),
-        *(Fault(f"{node} and its controller lose power", HOST, node, POWER) for node, levels in cluster.fence.items()
-          if any(level.type in BUILT_IN for level in levels)),
+        *(
+            Fault(f"{node} and its controller lose power", HOST, node, POWER)
+            for node, levels in cluster.fence.items()
+            if any(level.type in BUILT_IN for level in levels)
+        ),
         *(Fault(f"{text} fails", PART, ALL, name) for name, text in shared.items() if name not in redundant),
-        *(Fault(f"ping target {target} fails", PART, ALL, target)
-          for target in (cluster.arbiter.targets if cluster.arbiter else ())),
-        *(Fault(f"{node} loses {shared[name]}", PART, node, name) for node in cluster.nodes
-          for name in (*links_of(cluster, node), *cluster.networks, *cluster.holders, *cluster.beating)),
+        *(
+            Fault(f"ping target {target} fails", PART, ALL, target)
+            for target in (cluster.arbiter.targets if cluster.arbiter else ())
+        ),
+        *(
+            Fault(f"{node} loses {shared[name]}", PART, node, name)
+            for node in cluster.nodes
+            for name in (*links_of(cluster, node), *cluster.networks, *cluster.holders, *cluster.beating)
+        ),
         *(Fault(f"the coordinator of {node} restarts", COORDINATOR, node) for node in cluster.nodes),
-        *(Fault(f"a resource of {name} fails", RESOURCE, part=name) for name, group in cluster.groups.items()
-          if group.resources)]
+        *(
+            Fault(f"a resource of {name} fails", RESOURCE, part=name)
+            for name, group in cluster.groups.items()
+            if group.resources
+        ),
+    ]
 
 
 def schedule(faults: Sequence[Fault], random: Random) -> Iterator[tuple[Fault, ...]]:

@@ -1,4 +1,5 @@
 """A simulated host around the real core: it carries out the core's effects, and knows when its groups served."""
+
 from typing import Any, Callable, Mapping, Optional
 
 from sundog.core.ledger import effects, events, incarnation
@@ -17,16 +18,17 @@ _DISK_S = 0.01
 class Host:
     """A host that is reset stays off. `serves(group, node, yes)` hears when clients gain or lose a group here."""
 
-    def __init__(self, site: Site, name: str, hosts: Mapping[str, "Host"],
-                 serves: Callable[[str, str, bool], None]) -> None:
+    def __init__(
+        self, site: Site, name: str, hosts: Mapping[str, "Host"], serves: Callable[[str, str, bool], None]
+    ) -> None:
         self.site = site
         self.name = name
         self._hosts = hosts
         self._serves = serves
         self.node: Optional[Node] = None
         self.online: set[str] = set()
-        self.starting: dict[str, float] = {}            # group -> when it will be online
-        self._orders: dict[str, object] = {}            # the last one for each active group
+        self.starting: dict[str, float] = {}  # group -> when it will be online
+        self._orders: dict[str, object] = {}  # the last one for each active group
         self._power = True
         self._incarnation = 0
         self._stored = effects.Stored(life=name)
@@ -35,9 +37,15 @@ class Host:
             effects.Send: lambda send: self._send(send.to, send.body),
             effects.Greet: lambda greet: self._send(greet.to, None),
             effects.WriteDisk: lambda write: self._later(_DISK_S * site.random.random(), self._exchange, write),
-            effects.Store: self._store, effects.SetDeadline: self._set_deadline, effects.Fence: self._fence,
-            effects.Activate: self._activate, effects.Deactivate: self._deactivate, effects.Restart: self._restart,
-            effects.Leave: lambda _: self.kill_coordinator(), effects.Forget: lambda _: self.kill_coordinator()}
+            effects.Store: self._store,
+            effects.SetDeadline: self._set_deadline,
+            effects.Fence: self._fence,
+            effects.Activate: self._activate,
+            effects.Deactivate: self._deactivate,
+            effects.Restart: self._restart,
+            effects.Leave: lambda _: self.kill_coordinator(),
+            effects.Forget: lambda _: self.kill_coordinator(),
+        }
 
     def start_coordinator(self) -> None:
         if self._power and self.node is None:
@@ -75,8 +83,12 @@ class Host:
         resource = self.site.random.choice(self.site.cluster.groups[group].resources)
         self._serves(group, self.name, False)
         if resource.watch.on:
-            self._method(group, resource.watch.every_s * self.site.random.random(), self.happen,
-                         events.ResourceIll(group, resource.name, "it has failed"))
+            self._method(
+                group,
+                resource.watch.every_s * self.site.random.random(),
+                self.happen,
+                events.ResourceIll(group, resource.name, "it has failed"),
+            )
 
     def happen(self, event: events.Event) -> None:
         node = self.node
@@ -84,7 +96,7 @@ class Host:
         if node is None:
             return
         for effect in node.step(now, event):
-            if type(effect) in self._carry:             # the others are for the journal and for operators
+            if type(effect) in self._carry:  # the others are for the journal and for operators
                 self._carry[type(effect)](effect)
         at = max(node.wake_at(now), now + _SHORTEST_TICK_S)
         if at < self._tick_at:
@@ -107,7 +119,7 @@ class Host:
         for link in self.site.between(self.name, to):
             heard = events.Heard(link, self.name, self.name, self._incarnation, body)
             self.site.later(_FRAME_S, self._hosts[to].happen, heard)
-            body = None                 # a copy on another link only shows that the link works
+            body = None  # a copy on another link only shows that the link works
 
     def _store(self, store: effects.Store) -> None:
         self._stored = store.stored
@@ -128,9 +140,15 @@ class Host:
             return
         self._later(site.cluster.timing.beat_s, self._ping)
         if sum(site.reaches(self.name, target) for target in arbiter.targets) >= arbiter.threshold:
-            answering = {name: thing for other in self._hosts.values() if other is not self for name in other.online
-                         for thing in site.cluster.groups[name].holds if thing.startswith("address ")
-                         and all(site.reaches(node, thing.split()[1]) for node in (self.name, other.name))}
+            answering = {
+                name: thing
+                for other in self._hosts.values()
+                if other is not self
+                for name in other.online
+                for thing in site.cluster.groups[name].holds
+                if thing.startswith("address ")
+                and all(site.reaches(node, thing.split()[1]) for node in (self.name, other.name))
+            }
             self.happen(events.Arbitrated(site.now, answering))
 
     def _set_deadline(self, deadline: effects.SetDeadline) -> None:
@@ -142,8 +160,13 @@ class Host:
         took_s, level = self.site.fencing(self.name, order.node)
         if level is not None or self.site.cluster.recovery.fencing != "required":
             self.site.changes(took_s)
-        done = events.FenceDone(order.node, order.boot_id, level is not None, "rehearsed",
-                                barred=level is not None and FENCES.trait(level.type, "BARS"))
+        done = events.FenceDone(
+            order.node,
+            order.boot_id,
+            level is not None,
+            "rehearsed",
+            barred=level is not None and FENCES.trait(level.type, "BARS"),
+        )
         if done.ok:
             self._later(took_s, self._hosts[order.node].power_off)
         self._later(took_s, self.happen, done)
@@ -153,8 +176,9 @@ class Host:
     def _activate(self, order: effects.Activate) -> None:
         took_s = self.site.draw(self.site.times[order.group].starts)
         self.starting[order.group] = self.site.now + took_s
-        self._method(order.group, took_s, self._up, order.group,
-                     events.Activated(order.group, order.permit.epoch, True))
+        self._method(
+            order.group, took_s, self._up, order.group, events.Activated(order.group, order.permit.epoch, True)
+        )
 
     def _deactivate(self, order: effects.Deactivate) -> None:
         self._down(order.group)
@@ -164,9 +188,14 @@ class Host:
         self._down(order.group)
         took_s = self._stop_s(order.group) + self.site.draw(self.site.times[order.group].starts)
         self.starting[order.group] = self.site.now + took_s
-        self._method(order.group, took_s, self._up, order.group,
-                     events.Restarted(order.group, order.epoch, order.resource, True),
-                     events.ResourceWell(order.group, order.resource))
+        self._method(
+            order.group,
+            took_s,
+            self._up,
+            order.group,
+            events.Restarted(order.group, order.epoch, order.resource, True),
+            events.ResourceWell(order.group, order.resource),
+        )
 
     def _stop_s(self, group: str) -> float:
         return self.site.draw(self.site.times[group].stops or self.site.times[group].starts)

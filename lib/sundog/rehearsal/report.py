@@ -1,4 +1,5 @@
 """Runs the trials of a rehearsal and sums them up."""
+
 import time
 from random import Random
 from typing import Any, Callable, Mapping, Optional, Sequence
@@ -19,7 +20,7 @@ class Tally:
     def __init__(self) -> None:
         self.faults = self.trials = 0
         self._outages: dict[str, list[tuple[float, Texts]]] = {}
-        self._lost: dict[Texts, set[str]] = {}          # faults -> the groups that stayed down
+        self._lost: dict[Texts, set[str]] = {}  # faults -> the groups that stayed down
         self._doubled: dict[Texts, set[str]] = {}
 
     def add(self, faults: Sequence[Fault], away_s: Mapping[str, Optional[float]], doubled: set[str]) -> None:
@@ -35,29 +36,49 @@ class Tally:
                 outages.append((seconds, texts))
 
     def plain(self, times: Mapping[str, Times]) -> Plain:
-        return {"faults": self.faults, "trials": self.trials, "assumed_s": ASSUMED_S,
-                "groups": [self._group(name, one) for name, one in times.items()],
-                "single_points": _causes(self._lost, 1), "pairs": _causes(self._lost, 2),
-                "two_owners": _causes(self._doubled, 1) + _causes(self._doubled, 2)}
+        return {
+            "faults": self.faults,
+            "trials": self.trials,
+            "assumed_s": ASSUMED_S,
+            "groups": [self._group(name, one) for name, one in times.items()],
+            "single_points": _causes(self._lost, 1),
+            "pairs": _causes(self._lost, 2),
+            "two_owners": _causes(self._doubled, 1) + _causes(self._doubled, 2),
+        }
 
     def _group(self, name: str, times: Times) -> Plain:
         outages = self._outages.get(name, [])
         alone = [seconds for seconds, texts in outages if len(texts) == 1]
         worst = max(outages, default=None)
-        return {"group": name, "runs": name in self._outages, "outages": len(outages), "measured": bool(times.starts),
-                "expected_s": round(sum(alone) / len(alone), 2) if alone else None,
-                "worst_s": worst and round(worst[0], 2), "worst_fault": worst and " + ".join(worst[1])}
+        return {
+            "group": name,
+            "runs": name in self._outages,
+            "outages": len(outages),
+            "measured": bool(times.starts),
+            "expected_s": round(sum(alone) / len(alone), 2) if alone else None,
+            "worst_s": worst and round(worst[0], 2),
+            "worst_fault": worst and " + ".join(worst[1]),
+        }
 
 
 def _causes(found: Mapping[Texts, set[str]], size: int) -> list[Plain]:
     """Of a pair only what neither fault does alone."""
-    own = {texts: groups.difference(*(found.get((text,), ()) for text in texts if size > 1))
-           for texts, groups in found.items() if len(texts) == size}
+    own = {
+        texts: groups.difference(*(found.get((text,), ()) for text in texts if size > 1))
+        for texts, groups in found.items()
+        if len(texts) == size
+    }
     return [{"fault": " + ".join(texts), "groups": sorted(groups)} for texts, groups in sorted(own.items()) if groups]
 
 
-def rehearse(cluster: Cluster, times: Mapping[str, Times], faults: int, within_s: float, seed: int = 1,
-             progress: Callable[[int], object] = int) -> Plain:
+def rehearse(
+    cluster: Cluster,
+    times: Mapping[str, Times],
+    faults: int,
+    within_s: float,
+    seed: int = 1,
+    progress: Callable[[int], object] = int,
+) -> Plain:
     """Until so many faults are tried, or the time is over. `untried` counts the single faults that were left out."""
     random = Random(seed)
     tally = Tally()

@@ -2,6 +2,7 @@
 
 A failed part is (node, part), or (ALL, part) where it has failed for every node. Instants are simulated seconds.
 """
+
 import heapq
 from functools import lru_cache
 from ipaddress import ip_address, ip_network
@@ -29,10 +30,10 @@ class Site:
         self.cluster = cluster
         self.times = times
         self.random = random
-        self.now = self.changed_at = 0.0                # the latter may lie ahead: something is known to come
-        self.timed = False                              # methods take no time while the cluster is set up
+        self.now = self.changed_at = 0.0  # the latter may lie ahead: something is known to come
+        self.timed = False  # methods take no time while the cluster is set up
         self.failed: set[tuple[str, str]] = set()
-        self.blocks: dict[str, dict[str, Block]] = {}   # by holder and writer
+        self.blocks: dict[str, dict[str, Block]] = {}  # by holder and writer
         self.links = {node: links_of(cluster, node) for node in cluster.nodes}
         self.networks = networks_of(cluster)
         self._due: list[tuple[float, int, Callable[..., None], tuple[Any, ...]]] = []
@@ -58,8 +59,11 @@ class Site:
         return (ALL, part) not in self.failed and (node, part) not in self.failed
 
     def between(self, one: str, other: str) -> list[str]:
-        return [link for link in self.links[one]
-                if link in self.links[other] and self.works(one, link) and self.works(other, link)]
+        return [
+            link
+            for link in self.links[one]
+            if link in self.links[other] and self.works(one, link) and self.works(other, link)
+        ]
 
     def reaches(self, node: str, address: str) -> bool:
         """An address outside all known networks is taken to be routed over any of them."""
@@ -76,8 +80,16 @@ class Site:
     def cut_off(self, node: str, group: Group) -> str:
         """The resource of the group whose address no client reaches on this node; empty: there is none."""
         lost = [network for name, network in self.networks.items() if not self.works(node, name)]
-        return next((one.name for network in lost for one in group.resources for word in one.words
-                     if isinstance(word, Cidr) and _inside(word.address, network)), "")
+        return next(
+            (
+                one.name
+                for network in lost
+                for one in group.resources
+                for word in one.words
+                if isinstance(word, Cidr) and _inside(word.address, network)
+            ),
+            "",
+        )
 
     def fencing(self, asker: str, node: str) -> tuple[float, Optional[FenceLevel]]:
         """How long the node's devices take, and the one that succeeds. No operator confirms anything."""
@@ -97,18 +109,22 @@ class Site:
 
 def links_of(cluster: Cluster, node: str) -> list[str]:
     """Those that carry frames."""
-    return [*paths.seats(cluster, node),
-            *(name for name, link in cluster.links.items() if isinstance(link, SerialLink) and node in link.devices)]
+    return [
+        *paths.seats(cluster, node),
+        *(name for name, link in cluster.links.items() if isinstance(link, SerialLink) and node in link.devices),
+    ]
 
 
 def networks_of(cluster: Cluster) -> dict[str, str]:
-    return {**{name: link.network for name, link in cluster.links.items() if isinstance(link, LanLink)},
-            **cluster.networks}
+    return {
+        **{name: link.network for name, link in cluster.links.items() if isinstance(link, LanLink)},
+        **cluster.networks,
+    }
 
 
 @lru_cache(maxsize=None)
 def _inside(address: str, network: str) -> bool:
     try:
         return ip_address(address) in ip_network(network)
-    except ValueError:                  # a host name, or no address
+    except ValueError:  # a host name, or no address
         return False

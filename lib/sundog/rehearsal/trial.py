@@ -1,4 +1,5 @@
 """One trial: a healthy cluster, a fault or two that are not repaired, and how long each group is away."""
+
 from random import Random
 from typing import Mapping, Optional, Sequence
 
@@ -42,8 +43,14 @@ class Trial:
         while site.now < _LONGEST_S and not self._is_decided():
             site.run(self._timeout_s / 2)
         back_at = self._starting()
-        return {name: self._away_s[name] if name not in self._lost_at else None if name not in back_at
-                else self._away_s[name] + back_at[name] - self._lost_at[name] for name in ran}
+        return {
+            name: self._away_s[name]
+            if name not in self._lost_at
+            else None
+            if name not in back_at
+            else self._away_s[name] + back_at[name] - self._lost_at[name]
+            for name in ran
+        }
 
     def _set_up(self) -> None:
         site = self._site
@@ -86,8 +93,12 @@ class Trial:
 
     def _starting(self) -> dict[str, float]:
         groups = self._site.cluster.groups
-        return {name: at for host in self._hosts.values() for name, at in host.starting.items()
-                if not self._site.cut_off(host.name, groups[name])}
+        return {
+            name: at
+            for host in self._hosts.values()
+            for name, at in host.starting.items()
+            if not self._site.cut_off(host.name, groups[name])
+        }
 
     def _serves(self, group: str, node: str, yes: bool) -> None:
         nodes = self._serving[group]

@@ -36,22 +36,27 @@ which change nothing, and
 
 Each may raise SundogError. What a type says of itself, and what holds for those that do not:
 """
+
 from typing import Any
 
 from sundog.errors import ConfigProblem
 from sundog.kinds import Family
 
-RESOURCES = Family("sundog.resource", "resource", {
-    "METHODS_S": (600, 600),            # SMF ends a start and a stop method after so long
-    "STARTING": "starts",               # "pool tank starts"
-    "STOPPING": "stops",
-    "IN_CONTRACT": False,               # what it leaves running is in the contract of its instance, and SMF ends it
-    "CARRIES": False,                   # programs of what needs it may be on it
-    "ASKS_ALONE": False,                # its probe asks a command of its own, which no other look shares
-    "ON_NETWORK": False,                # it is looked at as soon as an address or a link of the host changes
-    "CLUSTER_WIDE": False,              # its `activity` also counts on hosts that are not among its group's nodes
-    "STOP_MAY_MISS": False,             # its stop leaves alone a copy that was made by hand
-})
+RESOURCES = Family(
+    "sundog.resource",
+    "resource",
+    {
+        "METHODS_S": (600, 600),  # SMF ends a start and a stop method after so long
+        "STARTING": "starts",  # "pool tank starts"
+        "STOPPING": "stops",
+        "IN_CONTRACT": False,  # what it leaves running is in the contract of its instance, and SMF ends it
+        "CARRIES": False,  # programs of what needs it may be on it
+        "ASKS_ALONE": False,  # its probe asks a command of its own, which no other look shares
+        "ON_NETWORK": False,  # it is looked at as soon as an address or a link of the host changes
+        "CLUSTER_WIDE": False,  # its `activity` also counts on hosts that are not among its group's nodes
+        "STOP_MAY_MISS": False,  # its stop leaves alone a copy that was made by hand
+    },
+)
 module = RESOURCES.module
 names = RESOURCES.names
 parameters = RESOURCES.parameters

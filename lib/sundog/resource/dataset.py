@@ -3,6 +3,7 @@
 canmount=noauto keeps an import from mounting it; what is below it goes up and down with it. One that is not there is
 not made: an empty one in the place of a database would be worse than none.
 """
+
 import time
 from typing import Annotated, Mapping, NamedTuple, Optional
 
@@ -31,6 +32,7 @@ class DatasetMissing(ConfigProblem):
 
 class DatasetName(Field):
     """POOL/NAME, of a file system below the pool's own."""
+
     kind = "the name of a file system of ZFS"
     example = "shopweb/orders"
     exclusive = "dataset"
@@ -64,7 +66,7 @@ def start(host: Host, p: Params, permit: Permit) -> None:
     for name, value in wanted_properties(p, has).items():
         if has[name] != value:
             done = host.run([zfs.ZFS, "set", f"{name}={value}", p.dataset], timeout_s=zfs.MOUNT_S)
-            if name == "quota" and "less than current used" in done.said:       # no other host could set it either
+            if name == "quota" and "less than current used" in done.said:  # no other host could set it either
                 log(f"sundog: {p.dataset} holds more than {p.quota} and keeps its quota; raise that of the resource")
             elif not done.ok:
                 raise CommandFailed(done)
@@ -88,11 +90,16 @@ def start(host: Host, p: Params, permit: Permit) -> None:
 
 def wanted_properties(p: Params, has: Mapping[str, str]) -> dict[str, str]:
     """Raises ConfigProblem."""
-    wanted = {"canmount": "noauto", "mountpoint": p.mountpoint or has["mountpoint"],
-              "quota": str(p.quota.bytes) if p.quota is not None else has["quota"]}
+    wanted = {
+        "canmount": "noauto",
+        "mountpoint": p.mountpoint or has["mountpoint"],
+        "quota": str(p.quota.bytes) if p.quota is not None else has["quota"],
+    }
     if not wanted["mountpoint"].startswith("/"):
-        raise ConfigProblem(f"{p.dataset} has no place to be mounted: its mountpoint is {wanted['mountpoint']}",
-                            "give the resource a mountpoint")
+        raise ConfigProblem(
+            f"{p.dataset} has no place to be mounted: its mountpoint is {wanted['mountpoint']}",
+            "give the resource a mountpoint",
+        )
     return wanted
 
 
@@ -105,9 +112,10 @@ def properties(host: Host, p: Params) -> dict[str, str]:
     """Those of ASKED. Raises DatasetMissing, CommandFailed."""
     done = host.run([zfs.ZFS, "get", "-H", "-p", "-o", "property,value", ASKED, p.dataset], timeout_s=zfs.LOOK_S)
     if not done.ok and "does not exist" in done.said:
-        raise DatasetMissing(f"this host has no file system {p.dataset}",
-                             f"have the resource need that of pool {p.dataset.pool}; if it was never made: "
-                             f"zfs create {p.dataset}")
+        raise DatasetMissing(
+            f"this host has no file system {p.dataset}",
+            f"have the resource need that of pool {p.dataset.pool}; if it was never made: zfs create {p.dataset}",
+        )
     if not done.ok:
         raise CommandFailed(done)
     rows = (line.split("\t") for line in done.out.splitlines())
@@ -131,8 +139,11 @@ def stop(host: Host, p: Params) -> None:
 
 def here(host: Host, p: Params) -> list[mnttab.Mount]:
     """It and what is below it, as far as it is mounted, by the mount table alone. Raises CommandFailed."""
-    return [one for one in mnttab.mounts(host.run) if one.kind == "zfs" and not one.in_zone
-            and f"{one.source}/".startswith(f"{p.dataset}/")]
+    return [
+        one
+        for one in mnttab.mounts(host.run)
+        if one.kind == "zfs" and not one.in_zone and f"{one.source}/".startswith(f"{p.dataset}/")
+    ]
 
 
 def probe(host: Host, p: Params) -> State:
@@ -145,15 +156,21 @@ def probe(host: Host, p: Params) -> State:
 
 
 def holders(host: Host, p: Params) -> list[str]:
-    return [text for one in here(host, p) if one.source == p.dataset
-            for text in mounting.holders(host, one.place, p.dataset.pool)]
+    return [
+        text
+        for one in here(host, p)
+        if one.source == p.dataset
+        for text in mounting.holders(host, one.place, p.dataset.pool)
+    ]
 
 
 def leaves(p: Params) -> Problem:
     """The pool's start does not undo it: to find it there would cost each start of each pool a command."""
-    return Problem(f"{p.dataset} is no resource any more and keeps canmount=noauto: it will not be mounted, and what "
-                   "uses it will find an empty folder",
-                   f"first, where its pool is imported: zfs set canmount=on {p.dataset}")
+    return Problem(
+        f"{p.dataset} is no resource any more and keeps canmount=noauto: it will not be mounted, and what "
+        "uses it will find an empty folder",
+        f"first, where its pool is imported: zfs set canmount=on {p.dataset}",
+    )
 
 
 def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activity]:
@@ -163,8 +180,9 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
     pool = zpool.pools(host.run).get(p.dataset.pool) if mounted and guid else None
     if pool is None or pool.guid != guid:
         return None
-    return Activity(f"{mounted[0].source} is mounted on {mounted[0].place}", f"zfs unmount {mounted[0].source}",
-                    adoptable=True)
+    return Activity(
+        f"{mounted[0].source} is mounted on {mounted[0].place}", f"zfs unmount {mounted[0].source}", adoptable=True
+    )
 
 
 def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
@@ -172,5 +190,6 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Prob
     found = mounting.there(host, p.mountpoint) if p.mountpoint is not None else None
     if found is None:
         return []
-    return [Problem(f"{found.source} is mounted on {found.place} here, where {p.dataset} is to be",
-                    f"umount {found.place}")]
+    return [
+        Problem(f"{found.source} is mounted on {found.place} here, where {p.dataset} is to be", f"umount {found.place}")
+    ]

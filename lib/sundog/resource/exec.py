@@ -4,6 +4,7 @@ svc.startd starts it again when its last process ends, if the coordinator allows
 a process, and its instance is transient. A start command must come back: end it with '&' if it is a server that stays
 in the foreground. Commands are run by /sbin/sh with the output going to the instance's log.
 """
+
 import contextlib
 import os
 import signal
@@ -37,15 +38,16 @@ AROUND_START_S = 60
 # the second for what a stop command that has taken all its time leaves running
 STOP_S = 600
 AFTER_COMMAND_S = 10
-GRACE_S = 2.0                           # from the end of the stop command to SIGTERM
-KILL_BEFORE_S = 2.0                     # SIGKILL comes so long before the stop's limit
+GRACE_S = 2.0  # from the end of the stop command to SIGTERM
+KILL_BEFORE_S = 2.0  # SIGKILL comes so long before the stop's limit
 #: `State.code`: its processes are stopped by a signal or a debugger.
 HALTED = "halted"
-SHOWN = 200                             # characters of what a probe command prints first
+SHOWN = 200  # characters of what a probe command prints first
 
 
 class Patience(Duration):
     """How long a command may take."""
+
     kind = "how long a command may take"
     example = "30s or 5m, at most 12h"
 
@@ -61,6 +63,7 @@ class LeftNoProcess(ConfigProblem):
 
 class User(Field):
     """A user of the host."""
+
     kind = "the name of a user"
     example = "postgres"
 
@@ -72,17 +75,26 @@ class User(Field):
 class Params(NamedTuple):
     start: Annotated[Command, "a command line for /sbin/sh that starts it, and comes back"]
     stop: Annotated[Optional[Command], "one that stops it", "SMF sends SIGTERM to all processes of the instance"] = None
-    probe: Annotated[Optional[Command], "one that tells how it is: status 0 means online, another that it is not",
-                     "whether its processes run"] = None
-    timeout: Annotated[Optional[Patience], "how long each of these may take; the probe has the time of a look, "
-                       "`watch.within`", "`1m`"] = None
+    probe: Annotated[
+        Optional[Command],
+        "one that tells how it is: status 0 means online, another that it is not",
+        "whether its processes run",
+    ] = None
+    timeout: Annotated[
+        Optional[Patience], "how long each of these may take; the probe has the time of a look, `watch.within`", "`1m`"
+    ] = None
     user: Annotated[Optional[User], "who runs them", "root"] = None
-    stop_timeout: Annotated[Optional[Patience], "how long the stop may take", "`timeout` for the command; the "
-                            "processes that are left have 10 minutes to end"] = None
-    pidfile: Annotated[Optional[AbsPath], "the file in which the server writes the id of its main process",
-                       "it runs as long as any of its processes does"] = None
-    oneshot: Annotated[Optional[Boolean], "the start command is not meant to leave a process running",
-                       "`false`"] = None
+    stop_timeout: Annotated[
+        Optional[Patience],
+        "how long the stop may take",
+        "`timeout` for the command; the processes that are left have 10 minutes to end",
+    ] = None
+    pidfile: Annotated[
+        Optional[AbsPath],
+        "the file in which the server writes the id of its main process",
+        "it runs as long as any of its processes does",
+    ] = None
+    oneshot: Annotated[Optional[Boolean], "the start command is not meant to leave a process running", "`false`"] = None
 
 
 def is_oneshot(p: Params) -> bool:
@@ -95,8 +107,10 @@ def can_die(p: Params) -> bool:
 
 def newer_keys(p: Params) -> list[str]:
     limits = {"timeout": p.timeout, "stop_timeout": p.stop_timeout}
-    return [*(key for key in ("oneshot", "pidfile") if getattr(p, key) is not None),
-            *(f"{key} above 9m" for key, limit in limits.items() if limit and limit.seconds > EARLIER_LONGEST_S)]
+    return [
+        *(key for key in ("oneshot", "pidfile") if getattr(p, key) is not None),
+        *(f"{key} above 9m" for key, limit in limits.items() if limit and limit.seconds > EARLIER_LONGEST_S),
+    ]
 
 
 def _is_stopped_by_smf(p: Params) -> bool:
@@ -114,6 +128,7 @@ def stop_limit_s(p: Params) -> float:
 def stopped_within_s(p: Params) -> int:
     """So long SMF waits for it to stop; it kills what is left of it then."""
     from math import ceil
+
     return ceil(stop_limit_s(p)) + (0 if _is_stopped_by_smf(p) else AFTER_COMMAND_S)
 
 
@@ -121,19 +136,25 @@ def in_smf(p: Params) -> Mapping[str, Mapping[str, str]]:
     """The time limits of its methods, its stop method, and whether SMF watches its processes."""
     from sundog.resource.parts.instances import method_line
     from sundog.solaris.smf import quoted
+
     command = ":kill" if _is_stopped_by_smf(p) else method_line("exec", "stop")
     start_s = max(START_S, round(patience("start", p)) + AROUND_START_S)
-    return {"start method": {"timeout_seconds": f"count: {start_s}"},
-            "stop method": {"type": "astring: method", "exec": f"astring: {quoted(command)}",
-                            "timeout_seconds": f"count: {stopped_within_s(p)}"},
-            "startd framework": {"duration": f"astring: {'transient' if is_oneshot(p) else 'contract'}"}}
+    return {
+        "start method": {"timeout_seconds": f"count: {start_s}"},
+        "stop method": {
+            "type": "astring: method",
+            "exec": f"astring: {quoted(command)}",
+            "timeout_seconds": f"count: {stopped_within_s(p)}",
+        },
+        "startd framework": {"duration": f"astring: {'transient' if is_oneshot(p) else 'contract'}"},
+    }
 
 
 def start(host: Host, p: Params, permit: Permit) -> None:
     """Run the start command. Raises CommandStatus, ConfigProblem. Not idempotent of itself: SMF calls it only when the
     contract is empty."""
     fmri = os.environ.get("SMF_FMRI", "")
-    if not fmri.startswith(INSTANCES):                  # called by hand, it may be that of the console's login
+    if not fmri.startswith(INSTANCES):  # called by hand, it may be that of the console's login
         carry_out("start", p.start, p, host.stretch)
         return
     try:
@@ -144,8 +165,9 @@ def start(host: Host, p: Params, permit: Permit) -> None:
             end_all(host.run, fmri)
         except SundogError as still:
             if isinstance(failed, CommandStatus):
-                raise CommandStatus(f"{failed.what}, and what it began may still run: {still.what}",
-                                    failed.remedy) from None
+                raise CommandStatus(
+                    f"{failed.what}, and what it began may still run: {still.what}", failed.remedy
+                ) from None
         raise
 
 
@@ -153,6 +175,7 @@ def _start_instance(host: Host, p: Params, fmri: str) -> None:
     deadline = time.monotonic() + patience("start", p) * host.stretch
     if p.pidfile is not None:
         from sundog.resource.parts import pidfile
+
         _remove_reused_pidfile(host, p, fmri)
         stale = pidfile.remove_if_stale(p.pidfile)
         carry_out("start", p.start, p, host.stretch)
@@ -160,9 +183,11 @@ def _start_instance(host: Host, p: Params, fmri: str) -> None:
         return
     process_group = carry_out("start", p.start, p, host.stretch)
     if not is_oneshot(p) and not _has_left_processes(host, fmri, process_group):
-        raise LeftNoProcess(f"start command {program(p.start)} left no process running (set oneshot: true if it is "
-                            "meant to leave none)", "if it starts a server, the log of this instance tells why that "
-                            "has ended: svcs -L")
+        raise LeftNoProcess(
+            f"start command {program(p.start)} left no process running (set oneshot: true if it is "
+            "meant to leave none)",
+            "if it starts a server, the log of this instance tells why that has ended: svcs -L",
+        )
 
 
 def _has_left_processes(host: Host, fmri: str, process_group: int) -> bool:
@@ -222,8 +247,9 @@ def _ask_to_stop(host: Host, p: Params, fmri: str, deadline: float) -> None:
     if fmri.startswith(INSTANCES) and can_die(p):
         with contextlib.suppress(SundogError):
             # What a signal has stopped could not answer the command.
-            gone = not left(host.run, fmri, signal.SIGCONT) \
-                or p.pidfile is not None and not _main_process(host, p, fmri)
+            gone = (
+                not left(host.run, fmri, signal.SIGCONT) or p.pidfile is not None and not _main_process(host, p, fmri)
+            )
     try:
         carry_out("stop", p.stop, p, host.stretch)
     except CommandRefused:
@@ -235,6 +261,7 @@ def _ask_to_stop(host: Host, p: Params, fmri: str, deadline: float) -> None:
 def _remove_reused_pidfile(host: Host, p: Params, fmri: str) -> None:
     if p.pidfile is not None and fmri.startswith(INSTANCES):
         from sundog.resource.parts import pidfile
+
         with contextlib.suppress(OSError, SundogError):
             pidfile.remove_if_reused(host.run, fmri, p.pidfile)
 
@@ -242,6 +269,7 @@ def _remove_reused_pidfile(host: Host, p: Params, fmri: str) -> None:
 def _main_process(host: Host, p: Params, fmri: str) -> int:
     """The running process that its pid file names, or 0. Raises CommandFailed."""
     from sundog.resource.parts import pidfile
+
     try:
         return pidfile.main_process(host.run, fmri, p.pidfile).pid if p.pidfile is not None else 0
     except OSError:
@@ -253,7 +281,7 @@ def probe(host: Host, p: Params) -> State:
     if p.probe is None:
         return alive(host, p)
     with contextlib.suppress(SundogError):
-        state = alive(host, p)          # a stopped server would let the command wait for all its time
+        state = alive(host, p)  # a stopped server would let the command wait for all its time
         if state.code == HALTED or p.pidfile is not None and state.condition is Condition.OFFLINE:
             return state
     limit_s = patience("probe", p)
@@ -264,8 +292,10 @@ def probe(host: Host, p: Params) -> State:
     if done.flooded:
         return State(Condition.UNKNOWN, f"its probe command prints without end: {said}")
     if done.timed_out:
-        return State(Condition.UNKNOWN, f"its probe command did not end within {done.took_s:.0f} s"
-                     + (f": {said}" if said else ""))
+        return State(
+            Condition.UNKNOWN,
+            f"its probe command did not end within {done.took_s:.0f} s" + (f": {said}" if said else ""),
+        )
     if done.rc == 0:
         return State(Condition.ONLINE, said)
     if kind_of(done.rc) is CommandRefused:
@@ -295,9 +325,11 @@ def alive(host: Host, p: Params) -> State:
         return State(Condition.UNKNOWN, halted(pids), code=HALTED)
     if p.pidfile is not None:
         from sundog.resource.parts import pidfile
+
         main = pidfile.main_process(host.run, host.fmri, p.pidfile)
-        return State(Condition.ONLINE, f"process {main.pid} runs") if main.pid \
-            else State(Condition.OFFLINE, main.problem)
+        return (
+            State(Condition.ONLINE, f"process {main.pid} runs") if main.pid else State(Condition.OFFLINE, main.problem)
+        )
     if not members(host.run, host.fmri):
         return State(Condition.OFFLINE, "none of its processes runs")
     return State(Condition.ONLINE, "its processes run")
@@ -306,11 +338,15 @@ def alive(host: Host, p: Params) -> State:
 def _state_of_oneshot(host: Host) -> State:
     """Without a probe command only SMF knows whether it has been started."""
     from sundog.solaris import smf
+
     seen = smf.states(host.run, f"{INSTANCES}*").get(host.fmri)
     if seen is None or seen.moving:
         return State(Condition.UNKNOWN, "its start or stop command runs")
-    return State(Condition.ONLINE, "its start command has succeeded") if seen.state == smf.ONLINE \
+    return (
+        State(Condition.ONLINE, "its start command has succeeded")
+        if seen.state == smf.ONLINE
         else State(Condition.OFFLINE, f"its instance is {seen.state}")
+    )
 
 
 def second_look(host: Host, p: Params) -> State:
@@ -322,18 +358,21 @@ def second_look(host: Host, p: Params) -> State:
 def known(host: Host, p: Params) -> dict[str, str]:
     """Where its programs are, as another host may lack them."""
     from sundog.resource.parts import programs
+
     return programs.told(host, (p.start, p.stop, p.probe))
 
 
 def check_start(host: Host, p: Params, files: Mapping[str, str]) -> None:
     """Raises ConfigProblem."""
     from sundog.resource.parts import programs
+
     programs.must_be_executable(p.start)
 
 
 def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Are the user and the programs there? These may be on the group's own pool."""
     from sundog.resource.parts import programs
+
     problems = programs.problems((p.start, p.stop, p.probe), known)
     try:
         account(p.user)
@@ -350,15 +389,20 @@ def carry_out(what: str, command: Command, p: Params, stretch: float = 1.0) -> i
     if status is None:
         end_group(pid)
         process.wait(pid)
-        raise CommandStatus(f"{what} command {program(command)} did not come back within {limit_s:g} s",
-                            "raise stop_timeout" if what == "stop" else
-                            "end it with '&' if it is a server that stays in the foreground, or raise timeout")
+        raise CommandStatus(
+            f"{what} command {program(command)} did not come back within {limit_s:g} s",
+            "raise stop_timeout"
+            if what == "stop"
+            else "end it with '&' if it is a server that stays in the foreground, or raise timeout",
+        )
     if status:
         if what == "start":
             end_group(pid)
         how = f"was ended by signal {-status}" if status < 0 else f"failed with status {status}"
-        raise kind_of(status)(f"{what} command {program(command)} {how}",
-                              "its own messages stand above in the log of this instance: svcs -L")
+        raise kind_of(status)(
+            f"{what} command {program(command)} {how}",
+            "its own messages stand above in the log of this instance: svcs -L",
+        )
     return pid
 
 
@@ -398,11 +442,12 @@ def launch(command: str, user: Optional[str]) -> int:
     return start_as(entry, entry.pw_dir if os.path.isdir(entry.pw_dir) else "/", words, environment)
 
 
-def account(user: Optional[str]):       # type: ignore[no-untyped-def]
+def account(user: Optional[str]):  # type: ignore[no-untyped-def]
     """The user's entry in the host's accounts; None for no user. Raises ConfigProblem."""
     if user is None:
         return None
     import pwd
+
     try:
         return pwd.getpwnam(user)
     except KeyError:

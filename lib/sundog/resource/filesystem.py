@@ -3,6 +3,7 @@
 Nothing in such a file system keeps a second host from it, as a pool's label does: only the permit stands before it.
 Exit statuses of fsck: usr/src/cmd/fs.d/ufs/fsck/main.c.
 """
+
 import os
 from typing import Annotated, Mapping, NamedTuple, Optional
 
@@ -43,6 +44,7 @@ class NotRepaired(SundogError):
 
 class Device(AbsPath):
     """A block device with a file system on it."""
+
     kind = "the block device of a disk"
     example = "/dev/dsk/c0t1d0s0"
     exclusive = "disk"
@@ -61,6 +63,7 @@ class Device(AbsPath):
 
 class FileSystemType(Field):
     """A type that mount -F knows."""
+
     kind = "a type of file system"
     example = "ufs, pcfs, hsfs or udfs"
 
@@ -73,6 +76,7 @@ class FileSystemType(Field):
 
 class Repair(Word):
     """What fsck may do unasked: what loses nothing, as at a boot of the host; or all, whatever it throws away."""
+
     allowed = ("safe", "all")
 
 
@@ -81,8 +85,9 @@ class Params(NamedTuple):
     mountpoint: Annotated[Mountpoint, "where it is mounted; the folder is made if it is not there"]
     fstype: Annotated[Optional[FileSystemType], "a type that `mount -F` knows", "`ufs`"] = None
     options: Annotated[Optional[MountOptions], "options of mount(8)", "those of the type"] = None
-    repair: Annotated[Optional[Repair], "what fsck may do unasked: `safe`, what loses nothing, as at a boot; or `all`",
-                      "`safe`"] = None
+    repair: Annotated[
+        Optional[Repair], "what fsck may do unasked: `safe`, what loses nothing, as at a boot; or `all`", "`safe`"
+    ] = None
 
 
 def start(host: Host, p: Params, permit: Permit) -> None:
@@ -106,9 +111,11 @@ def check(host: Host, p: Params) -> None:
     if done.timed_out:
         raise CommandFailed(done)
     if not done.ok:
-        raise NotRepaired(f"{p.device} is damaged, and fsck repairs the rest only when it is told to",
-                          f"fsck {p.device.raw}, which may throw files away; 'repair: all' has it done unasked",
-                          done.last_line or None)
+        raise NotRepaired(
+            f"{p.device} is damaged, and fsck repairs the rest only when it is told to",
+            f"fsck {p.device.raw}, which may throw files away; 'repair: all' has it done unasked",
+            done.last_line or None,
+        )
 
 
 def stop(host: Host, p: Params) -> None:
@@ -116,9 +123,11 @@ def stop(host: Host, p: Params) -> None:
     for one in here(host, p):
         mounting.unmount(host, one.source, one.place)
     left = places(host, p)
-    if left:                            # the next host would write to it as well
-        raise FileSystemBusy(f"{p.device} is not unmounted: something else is mounted over it on {left[0]}",
-                             f"umount {left[0]}, until 'mount -p' has no {p.device}")
+    if left:  # the next host would write to it as well
+        raise FileSystemBusy(
+            f"{p.device} is not unmounted: something else is mounted over it on {left[0]}",
+            f"umount {left[0]}, until 'mount -p' has no {p.device}",
+        )
 
 
 def places(host: Host, p: Params) -> list[str]:
@@ -183,15 +192,19 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
     found = places(host, p)
     if not found:
         return None
-    return Activity(f"{p.device} is mounted on {found[0]}", f"umount {found[0]}", adoptable=found == [p.mountpoint],
-                    writes=True)
+    return Activity(
+        f"{p.device} is mounted on {found[0]}", f"umount {found[0]}", adoptable=found == [p.mountpoint], writes=True
+    )
 
 
 def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Does this host see the disk with its file system, and does it leave it alone at boot?"""
     problems = mounting.left_here(host, p.device, p.mountpoint)
-    problems += [Problem(f"{p.device} is mounted on {place} here although its group does not run here",
-                         f"umount {place}") for place in places(host, p) if place != p.mountpoint]
+    problems += [
+        Problem(f"{p.device} is mounted on {place} here although its group does not run here", f"umount {place}")
+        for place in places(host, p)
+        if place != p.mountpoint
+    ]
     return problems + prerequisites(host, p, known, {})
 
 
@@ -199,17 +212,30 @@ def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mappin
     """The part of `preflight` that is about the disk."""
     problems = []
     if booted_with(p.device):
-        problems.append(Problem(f"{VFSTAB} has this host mount {p.device} at boot, while another host may write to it",
-                                f"write 'no' in the column 'mount at boot' of {VFSTAB}"))
+        problems.append(
+            Problem(
+                f"{VFSTAB} has this host mount {p.device} at boot, while another host may write to it",
+                f"write 'no' in the column 'mount at boot' of {VFSTAB}",
+            )
+        )
     if not os.path.exists(p.device):
-        return [*problems, Problem(f"this host has no disk {p.device}",
-                                   "connect it; format names the disks; if it has another name here, give both hosts "
-                                   "one by a link below /dev/dsk")]
+        return [
+            *problems,
+            Problem(
+                f"this host has no disk {p.device}",
+                "connect it; format names the disks; if it has another name here, give both hosts "
+                "one by a link below /dev/dsk",
+            ),
+        ]
     kind = p.fstype or "ufs"
     done = host.run([FSTYP, p.device.raw], timeout_s=LOOK_S)
     if not done.timed_out and done.out.strip() != kind:
-        problems.append(Problem(f"{p.device} has no {kind} file system, as this host reads it: {done.last_line}",
-                                f"compare 'fstyp {p.device.raw}' here with a host that has it"))
+        problems.append(
+            Problem(
+                f"{p.device} has no {kind} file system, as this host reads it: {done.last_line}",
+                f"compare 'fstyp {p.device.raw}' here with a host that has it",
+            )
+        )
     return problems
 
 

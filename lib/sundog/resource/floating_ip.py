@@ -2,6 +2,7 @@
 
 The address object's name is made from the address, so start, stop and probe find it without being told more.
 """
+
 import socket
 import time
 from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
@@ -42,6 +43,7 @@ class AddressNotReady(SundogError):
 
 class Interface(Field):
     """An IP interface: letters, digits and '_', beginning with a letter and ending with a digit."""
+
     kind = "the name of an interface"
     example = "net0, as 'ipadm show-if' prints it"
 
@@ -58,15 +60,20 @@ class Interface(Field):
 
 class InZone(ZoneName):
     """The zone that an address is for; another resource has the zone itself."""
+
     exclusive = ""
 
 
 class Params(NamedTuple):
     address: Annotated[Cidr, "address and prefix, IPv4 or IPv6"]
-    interface: Annotated[Optional[Interface], "the IP interface that carries it", "the first one with an address in "
-                         "the same network; for a /32 or /128, in whose network the address is"] = None
-    zone: Annotated[Optional[InZone], "the zone that it is for, a resource of the same group that it needs",
-                    "it is the host's own"] = None
+    interface: Annotated[
+        Optional[Interface],
+        "the IP interface that carries it",
+        "the first one with an address in the same network; for a /32 or /128, in whose network the address is",
+    ] = None
+    zone: Annotated[
+        Optional[InZone], "the zone that it is for, a resource of the same group that it needs", "it is the host's own"
+    ] = None
 
 
 def stopped_within_s(p: Params) -> float:
@@ -80,6 +87,7 @@ def start(host: Host, p: Params, permit: Permit) -> None:
     """
     if p.zone is not None:
         from sundog.resource.parts import zoneaddress  # here: most addresses are the host's
+
         if zoneaddress.alone(host, p.zone, start=True):
             zoneaddress.await_up(host, p.zone, p.address.address)
             return
@@ -102,12 +110,14 @@ def create(host: Host, p: Params, present: list[AddressObject], grouped: Run) ->
     """Make the address, with its properties before it is used; the name of its object. `grouped`: see `carrier`."""
     interface, properties = carrier(p, present, grouped)
     shown = {one.name for one in present if not same(one.address, p.address.address)}
-    name = next(name for name in (f"{interface}/{label(p.address.address)}{end}" for end in ENDINGS)
-                if name not in shown)
+    name = next(
+        name for name in (f"{interface}/{label(p.address.address)}{end}" for end in ENDINGS) if name not in shown
+    )
     up = not properties
 
     def make() -> None:
         ipadm.create_address(host.run, name, p.address, up)
+
     try:
         make()
     except ipadm.NameTaken:
@@ -164,11 +174,16 @@ def settle(host: Host, name: str, cidr: Cidr) -> None:
         ipadm.delete_address(host.run, name)
         if state == "duplicate":
             who = holder(host, cidr)
-            raise AddressInUse(f"address {cidr} is held by another machine on {name.partition('/')[0]}",
-                               f"find it: arp {cidr.address}, and 'is using my IP address' in /var/adm/messages; "
-                               "a node that should have let go of it has not", who or None)
-        raise AddressNotReady(f"address {cidr} is {state} on {name.partition('/')[0]} after {DETECTION_S:g} s",
-                              f"ipadm show-if {name.partition('/')[0]}; dladm show-link")
+            raise AddressInUse(
+                f"address {cidr} is held by another machine on {name.partition('/')[0]}",
+                f"find it: arp {cidr.address}, and 'is using my IP address' in /var/adm/messages; "
+                "a node that should have let go of it has not",
+                who or None,
+            )
+        raise AddressNotReady(
+            f"address {cidr} is {state} on {name.partition('/')[0]} after {DETECTION_S:g} s",
+            f"ipadm show-if {name.partition('/')[0]}; dladm show-link",
+        )
 
 
 def holder(host: Host, cidr: Cidr) -> str:
@@ -201,6 +216,7 @@ def probe(host: Host, p: Params) -> State:
     mine = ours(p, ipadm.addresses(host.run))
     if mine is None and p.zone is not None:
         from sundog.resource.parts import zoneaddress
+
         return zoneaddress.probe(host, p.zone, p.address.address)
     if mine is None:
         return State(Condition.OFFLINE, f"address {p.address} is not on this host")
@@ -210,7 +226,7 @@ def probe(host: Host, p: Params) -> State:
         return State(Condition.ONLINE, f"{mine.name} is ok", warning=contested(host, mine, p))
     if mine.state == "tentative":
         return State(Condition.UNKNOWN, f"{mine.name} is tentative")
-    if mine.state == "inaccessible":                    # the interface has no link (ipadm_addr.c: IFF_RUNNING is off)
+    if mine.state == "inaccessible":  # the interface has no link (ipadm_addr.c: IFF_RUNNING is off)
         return State(Condition.FAILED, f"address {p.address} is inaccessible: {mine.interface} has no link", MOVE)
     if mine.state == "duplicate":
         who = holder(host, p.address)
@@ -224,6 +240,7 @@ def contested(host: Host, mine: AddressObject, p: Params) -> str:
 
     def one(interface: str, address: str) -> str:
         return "".join(neighbours.answering(host.run, interface, address, most=1))
+
     mac = neighbours.watched(mine.interface, p.address.address, one)
     return f"another machine, {mac}, answers for {p.address.address} too" if mac else ""
 
@@ -231,6 +248,7 @@ def contested(host: Host, mine: AddressObject, p: Params) -> str:
 def conflicts(host: Host, p: Params) -> list[Problem]:
     """Has this host the address outside the cluster, or does another machine answer for it? Raises ConfigProblem."""
     from sundog.solaris.net import neighbours
+
     present = ipadm.addresses(host.run)
     refuse_foreign(p, present)
     try:
@@ -238,9 +256,14 @@ def conflicts(host: Host, p: Params) -> list[Problem]:
         source = own_address(interface, p, present)
         found = neighbours.answering(host.run, interface, p.address.address, most=1, source=source) if source else []
     except (ConfigProblem, OSError):
-        return []                       # this host cannot ask in that network
-    return [Problem(f"another machine answers for {p.address.address}: {mac} on {interface}",
-                    "choose a free address, or take it from that machine") for mac in found]
+        return []  # this host cannot ask in that network
+    return [
+        Problem(
+            f"another machine answers for {p.address.address}: {mac} on {interface}",
+            "choose a free address, or take it from that machine",
+        )
+        for mac in found
+    ]
 
 
 def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
@@ -255,11 +278,20 @@ def missing_link(host: Host, p: Params, known: Mapping[str, str]) -> list[Proble
     """An interface that is not there is made at the start, but only on a link: the host's, or a VNIC of the group."""
     from sundog.resource.parts import zoneneeds
     from sundog.solaris.net import dladm
-    if p.interface is None or zoneneeds.link(p.interface) in known or p.interface in ipadm.interfaces(host.run) \
-            or p.interface in dladm.links(host.run):
+
+    if (
+        p.interface is None
+        or zoneneeds.link(p.interface) in known
+        or p.interface in ipadm.interfaces(host.run)
+        or p.interface in dladm.links(host.run)
+    ):
         return []
-    return [Problem(f"this host has no interface or link {p.interface} for {p.address}",
-                    "ipadm show-if and dladm show-link name them")]
+    return [
+        Problem(
+            f"this host has no interface or link {p.interface} for {p.address}",
+            "ipadm show-if and dladm show-link name them",
+        )
+    ]
 
 
 def check_start(host: Host, p: Params, files: Mapping[str, str]) -> None:
@@ -281,22 +313,32 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
     present = ipadm.addresses(host.run)
     for one in present:
         if same(one.address, p.address.address) and one.state not in ("disabled", "down"):
-            return Activity(f"address {p.address} is on {one.name}", f"ipadm delete-addr {one.name}",
-                            adoptable=one is ours(p, present))
+            return Activity(
+                f"address {p.address} is on {one.name}",
+                f"ipadm delete-addr {one.name}",
+                adoptable=one is ours(p, present),
+            )
     return None
 
 
 def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Is there an interface for the address, does it work, and will the host leave the address alone?"""
     from sundog.resource.parts import netprofile
+
     problems = netprofile.problems(host)
     present = ipadm.addresses(host.run)
     holder = next((one for one in present if same(one.address, p.address.address)), None)
     if holder is not None:
-        return [*problems, Problem(f"address {p.address} is on {holder.name} here although its group does not run here",
-                                   f"ipadm delete-addr {holder.name}")]
+        return [
+            *problems,
+            Problem(
+                f"address {p.address} is on {holder.name} here although its group does not run here",
+                f"ipadm delete-addr {holder.name}",
+            ),
+        ]
     if p.zone is not None:
         from sundog.resource.parts import zoneaddress
+
         if zoneaddress.will_be_alone(host, p.zone, known):
             return problems
     try:
@@ -304,22 +346,39 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Prob
     except ConfigProblem as wrong:
         return [*problems, Problem(wrong.what, wrong.remedy)]
     problems += interface_problems(host, name, p)
-    if p.zone is not None and ":" not in p.address and not any(one.interface == name and ":" not in one.address
-                                                               for one in present):
-        problems.append(Problem(f"interface {name} has no address of this host, and its first one cannot be a zone's",
-                                f"ipadm create-addr -T static -a ADDRESS/PREFIX {name}/v4"))
+    if (
+        p.zone is not None
+        and ":" not in p.address
+        and not any(one.interface == name and ":" not in one.address for one in present)
+    ):
+        problems.append(
+            Problem(
+                f"interface {name} has no address of this host, and its first one cannot be a zone's",
+                f"ipadm create-addr -T static -a ADDRESS/PREFIX {name}/v4",
+            )
+        )
     return [*problems, *taken(host, name, p, present)]
 
 
 def own_address(interface: str, p: Params, present: list[AddressObject]) -> str:
     """One that this host has on the interface, of the same family; "" if there is none."""
-    return next((one.address for one in present if one.interface == interface and one.state == "ok" and one.address
-                 and numeric(one.address)[0] == numeric(p.address.address)[0]), "")
+    return next(
+        (
+            one.address
+            for one in present
+            if one.interface == interface
+            and one.state == "ok"
+            and one.address
+            and numeric(one.address)[0] == numeric(p.address.address)[0]
+        ),
+        "",
+    )
 
 
 def taken(host: Host, interface: str, p: Params, present: list[AddressObject]) -> list[Problem]:
     """Does anybody answer for the address beside the host that has it?"""
     from sundog.solaris.net import neighbours
+
     own = own_address(interface, p, present)
     if not own:
         return []
@@ -327,12 +386,22 @@ def taken(host: Host, interface: str, p: Params, present: list[AddressObject]) -
     def two(interface: str, address: str) -> str:
         found = neighbours.answering(host.run, interface, address, source=own)
         return " and ".join(found) if len(found) > 1 else ""
+
     both = neighbours.watched(interface, p.address.address, two, neighbours.AFTER_ANSWER_S, "both.")
-    return [Problem(f"two machines answer for {p.address.address}, {both}",
-                    "one of them is no host of the cluster: give it another address")] if both else []
+    return (
+        [
+            Problem(
+                f"two machines answer for {p.address.address}, {both}",
+                "one of them is no host of the cluster: give it another address",
+            )
+        ]
+        if both
+        else []
+    )
 
 
 # ---- names and numbers
+
 
 def label(address: str) -> str:
     """The second half of the address object's name: at most 31 letters and digits, a letter first (ipadm(8))."""
@@ -346,8 +415,14 @@ def label(address: str) -> str:
 
 def ours(p: Params, present: list[AddressObject]) -> Optional[AddressObject]:
     mine = tuple(f"/{label(p.address.address)}{end}" for end in ENDINGS)
-    return next((one for one in present if one.name.endswith(mine)
-                 and (not one.address or same(one.address, p.address.address))), None)
+    return next(
+        (
+            one
+            for one in present
+            if one.name.endswith(mine) and (not one.address or same(one.address, p.address.address))
+        ),
+        None,
+    )
 
 
 def refuse_foreign(p: Params, present: list[AddressObject]) -> None:
@@ -355,8 +430,10 @@ def refuse_foreign(p: Params, present: list[AddressObject]) -> None:
     mine = ours(p, present)
     for one in present:
         if one is not mine and same(one.address, p.address.address):
-            raise ConfigProblem(f"address {p.address} is configured on this host outside the cluster, as {one.name}",
-                                f"ipadm delete-addr {one.name}")
+            raise ConfigProblem(
+                f"address {p.address} is configured on this host outside the cluster, as {one.name}",
+                f"ipadm delete-addr {one.name}",
+            )
 
 
 def interface_for(p: Params, present: list[AddressObject]) -> str:
@@ -373,5 +450,7 @@ def interface_for(p: Params, present: list[AddressObject]) -> str:
         bits = below or (32 if family == socket.AF_INET else 128) - one.prefix
         if kind == family and (below or one.prefix) and number >> bits == wanted >> bits:
             return one.interface
-    raise ConfigProblem(f"no interface of this host has an address in the network of {p.address}",
-                        "give this host an address in it, or name an interface for the address in the configuration")
+    raise ConfigProblem(
+        f"no interface of this host has an address in the network of {p.address}",
+        "give this host an address in it, or name an interface for the address in the configuration",
+    )

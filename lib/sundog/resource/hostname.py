@@ -3,6 +3,7 @@
 A stop leaves the name: who asked between a stop and the next start would keep "no such name" for as long as the zone
 says, which is longer than the move. Format of a question and its answer: RFC 1035, 4.1.
 """
+
 import os
 import socket
 import stat
@@ -46,6 +47,7 @@ class NoAnswer(SundogError):
 
 class DnsName(Field):
     """A whole name in DNS."""
+
     kind = "a name in DNS"
     example = "shop.example.com"
     exclusive = "name"
@@ -66,8 +68,9 @@ class Params(NamedTuple):
     name: Annotated[DnsName, "the name, with its domain"]
     server: Annotated[Address, "the name server that takes changes"]
     address: Annotated[Optional[Address], "where it leads", "the address by which the host reaches the server"] = None
-    key_file: Annotated[Optional[AbsPath], "the key for changes (tsig-keygen), mode 0600, a copy on each node",
-                        "none"] = None
+    key_file: Annotated[
+        Optional[AbsPath], "the key for changes (tsig-keygen), mode 0600, a copy on each node", "none"
+    ] = None
     ttl: Annotated[Optional[Duration], "how long others may remember it", "`30s`"] = None
 
 
@@ -77,23 +80,28 @@ def start(host: Host, p: Params, permit: Permit) -> None:
     kind = "AAAA" if ":" in address else "A"
     ttl_s = max(1, int(p.ttl.seconds)) if p.ttl is not None else 30
     name = p.name.rstrip(".") + "."
-    change = (f"server {p.server}\nupdate delete {name} {kind}\nupdate add {name} {ttl_s} {kind} {address}\nsend\n")
-    done = host.run([program(), "-t", str(TRY_S), *(["-k", p.key_file] if p.key_file else [])], input=change,
-                    timeout_s=UPDATE_S)
+    change = f"server {p.server}\nupdate delete {name} {kind}\nupdate add {name} {ttl_s} {kind} {address}\nsend\n"
+    done = host.run(
+        [program(), "-t", str(TRY_S), *(["-k", p.key_file] if p.key_file else [])], input=change, timeout_s=UPDATE_S
+    )
     state = probe(host, p)
     # A server passes over a change to an alias, and says that all went well (RFC 2136, 3.4.2.2).
     if done.ok and state.condition is Condition.OFFLINE:
-        raise NameNotChanged(f"{p.server} has taken the change, and {state.detail}",
-                             "name the zone's primary server; if the name is an alias (CNAME), delete that")
+        raise NameNotChanged(
+            f"{p.server} has taken the change, and {state.detail}",
+            "name the zone's primary server; if the name is an alias (CNAME), delete that",
+        )
     if not done.ok and state.condition is Condition.ONLINE:
         log(f"sundog: {state.detail} already, and {p.server} takes no change of it: {done.last_line}")
     elif not done.ok:
         # Without its key nsupdate sends the change unsigned, and its last word is the server's refusal.
         if p.key_file is not None and not os.access(p.key_file, os.R_OK):
             raise NameNotChanged(f"the key for {p.name}, {p.key_file}, cannot be read here", COPY_KEY)
-        raise NameNotChanged(f"{p.server} has not taken the change of {p.name} to {address}",
-                             "let the zone take it: update-policy or allow-update, and the key, in its named.conf",
-                             done.last_line or None)
+        raise NameNotChanged(
+            f"{p.server} has not taken the change of {p.name} to {address}",
+            "let the zone take it: update-policy or allow-update, and the key, in its named.conf",
+            done.last_line or None,
+        )
 
 
 def program() -> str:
@@ -112,8 +120,9 @@ def target(p: Params) -> str:
         try:
             line.connect((str(p.server), PORT))
         except OSError as error:
-            raise NoAnswer(f"this host has no way to {p.server}: {error.strerror}",
-                           "netstat -rn; ipadm show-addr") from None
+            raise NoAnswer(
+                f"this host has no way to {p.server}: {error.strerror}", "netstat -rn; ipadm show-addr"
+            ) from None
         return str(line.getsockname()[0])
 
 
@@ -167,13 +176,16 @@ def addresses(answer: bytes, at: int, kind: int, server: str) -> list[str]:
     found = []
     try:
         for _ in range(count):
-            while answer[at] and answer[at] < 192:      # a name ends with an empty part, or leads to an earlier one
+            while answer[at] and answer[at] < 192:  # a name ends with an empty part, or leads to an earlier one
                 at += answer[at] + 1
             at += 2 if answer[at] else 1
             what, _, _, size = struct.unpack_from(">2HIH", answer, at)
             if what == kind:
-                found.append(socket.inet_ntop(socket.AF_INET6 if kind == AAAA else socket.AF_INET,
-                                              answer[at + 10:at + 10 + size]))
+                found.append(
+                    socket.inet_ntop(
+                        socket.AF_INET6 if kind == AAAA else socket.AF_INET, answer[at + 10 : at + 10 + size]
+                    )
+                )
             at += 10 + size
     except (IndexError, ValueError, struct.error):
         raise NoAnswer(f"{server} answers what is no answer") from None
@@ -194,8 +206,10 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Prob
         try:
             mode = os.stat(p.key_file).st_mode
         except OSError as error:
-            return [*problems, Problem(f"the key for {p.name}, {p.key_file}, cannot be read here: {error.strerror}",
-                                       COPY_KEY)]
+            return [
+                *problems,
+                Problem(f"the key for {p.name}, {p.key_file}, cannot be read here: {error.strerror}", COPY_KEY),
+            ]
         if stat.S_IMODE(mode) & 0o077:
             problems.append(Problem(f"others may read the key for {p.name}, {p.key_file}", f"chmod 600 {p.key_file}"))
     return problems

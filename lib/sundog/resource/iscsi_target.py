@@ -3,6 +3,7 @@
 The GUID by which an initiator knows a disk is kept in the volume: import-lu brings it along, so the disk is the same
 from each host. Who sees what is in each host's own configuration, and so it is laid down anew at each start.
 """
+
 import re
 import time
 from typing import Annotated, Mapping, NamedTuple, Optional, Sequence
@@ -36,6 +37,7 @@ class OtherUnit(SundogError):
 
 class IscsiName(Field):
     """The name of an initiator or a target (RFC 7143, 4.2.7). It is spelt as COMSTAR lists it."""
+
     kind = "the name of an iSCSI node"
     example = "iqn.2026-01.com.example:shop"
 
@@ -50,6 +52,7 @@ class IscsiName(Field):
 
 class TargetName(IscsiName):
     """One that the group has for itself."""
+
     exclusive = "iSCSI target"
     before_address = True
 
@@ -63,6 +66,7 @@ class TargetName(IscsiName):
 
 class Volume(Field):
     """A volume of a pool (zfs create -V)."""
+
     kind = "the name of a volume"
     example = "shopweb/disk1"
     exclusive = "volume"
@@ -82,6 +86,7 @@ class Volume(Field):
 
 class Sync(Word):
     """The property sync of a volume."""
+
     allowed = ("always", "standard")
 
 
@@ -89,12 +94,14 @@ class Params(NamedTuple):
     target: Annotated[TargetName, "its name, the same on each host"]
     volumes: Annotated[tuple[Volume, ...], "what it serves, as logical units 0, 1, …"]
     initiators: Annotated[Optional[tuple[IscsiName, ...]], "who sees them", "every initiator"] = None
-    sync: Annotated[Optional[Sync], "`always`: a write is on disk before it is confirmed; `standard`: it may be cached",
-                    "`always`"] = None
+    sync: Annotated[
+        Optional[Sync], "`always`: a write is on disk before it is confirmed; `standard`: it may be cached", "`always`"
+    ] = None
 
 
 class View(NamedTuple):
     """Who sees a unit, through which targets, under which number; as list-view spells it."""
+
     hosts: str
     targets: str
     number: str
@@ -107,6 +114,7 @@ def thing(volume: str) -> str:
 
 def patient(host: Host) -> Host:
     """The same host, where a refusal that passes is waited out: targets start and stop at the same time."""
+
     def run(argv: Sequence[str], *, timeout_s: float) -> Done:
         for pause_s in PAUSES_S:
             done = host.run(argv, timeout_s=timeout_s)
@@ -114,6 +122,7 @@ def patient(host: Host) -> Host:
                 return done
             time.sleep(pause_s)
         return host.run(argv, timeout_s=timeout_s)
+
     return Host(run)
 
 
@@ -133,12 +142,15 @@ def start(host: Host, p: Params, permit: Permit) -> None:
     for volume in p.volumes:
         wanted = permit.known.get(thing(volume), "")
         if wanted and served.get(volume) != wanted:
-            raise OtherUnit(f"{volume} has the GUID {served.get(volume)}, and the group's initiators know {wanted}",
-                            f"if it was replaced on purpose: {accept()}")
+            raise OtherUnit(
+                f"{volume} has the GUID {served.get(volume)}, and the group's initiators know {wanted}",
+                f"if it was replaced on purpose: {accept()}",
+            )
     set_sync(host, p)
     hide_others(host, p, [served[volume] for volume in p.volumes])
-    if online and all(set(views(host, served[volume]).values()) == wanted_views(p, number)
-                      for number, volume in enumerate(p.volumes)):
+    if online and all(
+        set(views(host, served[volume]).values()) == wanted_views(p, number) for number, volume in enumerate(p.volumes)
+    ):
         return
     change(host.run, ITADM, "create-target", "-n", p.target, fine=CONFIGURED)
     # A target joins a group only while it is offline, and without a group it would serve what others are to serve.
@@ -156,18 +168,25 @@ def start(host: Host, p: Params, permit: Permit) -> None:
 
 def in_other_groups(host: Host, p: Params) -> list[Problem]:
     """A name is in one group only. To add it to a second one "already exists" too, and its views show nothing."""
-    return [Problem(f"{name} is in COMSTAR's group {group} on this host, and needs one of its own",
-                    f"stmfadm remove-{kind}-member -g {group} {name}")
-            for kind, names in (("tg", (p.target,)), ("hg", p.initiators)) if names
-            for name, group in units.groups(host.run, kind).items() if name in names and group != name]
+    return [
+        Problem(
+            f"{name} is in COMSTAR's group {group} on this host, and needs one of its own",
+            f"stmfadm remove-{kind}-member -g {group} {name}",
+        )
+        for kind, names in (("tg", (p.target,)), ("hg", p.initiators))
+        if names
+        for name, group in units.groups(host.run, kind).items()
+        if name in names and group != name
+    ]
 
 
 def bring(host: Host, volume: Volume) -> None:
     try:
         change(host.run, STMFADM, "import-lu", volume.file)
     except CommandFailed as failed:
-        failed.remedy = (f"have the resource need its pool's; if it never was a logical unit: "
-                         f"stmfadm create-lu {volume.file}")
+        failed.remedy = (
+            f"have the resource need its pool's; if it never was a logical unit: stmfadm create-lu {volume.file}"
+        )
         raise
 
 
@@ -267,8 +286,11 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
 def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Has this host COMSTAR, with its iSCSI part, and are the names free?"""
     there = smf.states(host.run, *SERVICES)
-    lacking = [Problem(f"this host has no {one}", "pkg install storage-server, or network/iscsi/target")
-               for one in SERVICES if one not in there]
+    lacking = [
+        Problem(f"this host has no {one}", "pkg install storage-server, or network/iscsi/target")
+        for one in SERVICES
+        if one not in there
+    ]
     return lacking or (in_other_groups(host, p) if runs(host) else [])
 
 
@@ -280,5 +302,7 @@ def check_start(host: Host, p: Params, files: Mapping[str, str]) -> None:
     """Raises ConfigProblem."""
     for volume in p.volumes:
         if not zfs.exists(host.run, volume):
-            raise ConfigProblem(f"this host has no volume {volume}",
-                                f"correct its name, or: zfs create -V SIZE {volume}; stmfadm create-lu {volume.file}")
+            raise ConfigProblem(
+                f"this host has no volume {volume}",
+                f"correct its name, or: zfs create -V SIZE {volume}; stmfadm create-lu {volume.file}",
+            )

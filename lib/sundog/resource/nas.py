@@ -3,6 +3,7 @@
 A hard mount keeps its users waiting until the server is back, which is right for their data and bad for who looks at
 it: so a process of its own looks, and unmounts.
 """
+
 import re
 import sys
 from typing import Annotated, Mapping, NamedTuple, Optional
@@ -21,7 +22,7 @@ STARTING = "is being mounted"
 STOPPING = "is being unmounted"
 
 MOUNT_S = 110.0
-UNMOUNT_S = 30.0                        # after that it is unmounted by force, whose time is the same
+UNMOUNT_S = 30.0  # after that it is unmounted by force, whose time is the same
 REACH_S = 8.0
 #: As `python -c REACH SERVER PORT TRIES`: to look a name up may hang as well.
 REACH = """import socket, sys, time
@@ -37,6 +38,7 @@ sys.exit(1)"""
 
 class Export(Field):
     """What a server exports: HOST:/PATH."""
+
     kind = "what an NFS server exports"
     example = "filer:/export/shop"
 
@@ -106,5 +108,9 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Prob
 def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     if reaches(host, p):
         return []
-    return [Problem(f"this host does not reach {p.source.server}, port {port(p)}",
-                    f"ping {p.source.server}; getent hosts {p.source.server}")]
+    return [
+        Problem(
+            f"this host does not reach {p.source.server}, port {port(p)}",
+            f"ping {p.source.server}; getent hosts {p.source.server}",
+        )
+    ]

@@ -4,6 +4,7 @@ NFSv4 clients get their locks back from another host only if that knows them, an
 What a server knows of them is in /var/nfs. It is kept beside the folder as well, and the next host's server reads it
 when that begins (nfs4_state.c, rfs4_ss_init; nfsd.c); one that runs already is begun anew for it.
 """
+
 import contextlib
 from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional
 
@@ -33,17 +34,22 @@ LOCK = "/var/run/sundog/nfs.lock"
 COPY_S = 20.0
 #: As `sh -c SCRIPT sundog KNOWN GRACE PLACE`; a host whose server never ran has no such folders. In the grace period a
 #: client that has not come back yet is in the second alone. A client's file has a name of its own (rfs4_ss_clid).
-KEEP = ('test -d "$1" && test -d "$2" || exit 0; test -d "$3" && '
-        'test "$( (ls "$1"; ls "$2") | sort -u)" = "$(ls "$3")" && exit 0; rm -rf "$3.new"; mkdir -m 700 "$3.new" && '
-        'for from in "$2" "$1"; do for one in "$from"/*; do test ! -f "$one" || cp -p "$one" "$3.new" || exit 1; done; '
-        'done && rm -rf "$3" && mv "$3.new" "$3"')
+KEEP = (
+    'test -d "$1" && test -d "$2" || exit 0; test -d "$3" && '
+    'test "$( (ls "$1"; ls "$2") | sort -u)" = "$(ls "$3")" && exit 0; rm -rf "$3.new"; mkdir -m 700 "$3.new" && '
+    'for from in "$2" "$1"; do for one in "$from"/*; do test ! -f "$one" || cp -p "$one" "$3.new" || exit 1; done; '
+    'done && rm -rf "$3" && mv "$3.new" "$3"'
+)
 #: As `sh -c SCRIPT sundog PLACE GRACE KNOWN`. What a client has put in the place is not taken for ours.
-BRING = ('test -O "$1" && test -d "$2" || exit 0; cd "$1" || exit 1; for one in *; do '
-         'test ! -f "$one" || test -e "$2/$one" || test -e "$3/$one" || { cp -p "$one" "$2" && echo "$one"; }; done')
+BRING = (
+    'test -O "$1" && test -d "$2" || exit 0; cd "$1" || exit 1; for one in *; do '
+    'test ! -f "$one" || test -e "$2/$one" || test -e "$3/$one" || { cp -p "$one" "$2" && echo "$one"; }; done'
+)
 
 
 class ClientsFolder(AbsPath):
     """It is replaced whole: under a name of its own nothing else can be lost."""
+
     kind = "the path of a folder for this alone"
     example = f"/shop/{KEPT}"
 
@@ -55,13 +61,14 @@ class ClientsFolder(AbsPath):
 class Params(NamedTuple):
     path: Annotated[SharedFolder, "the folder"]
     options: Annotated[Optional[ShareOptions], "options of share_nfs(8)", "all may read and write"] = None
-    clients: Annotated[Optional[ClientsFolder], "where it is kept who the clients are",
-                       "`.nfs-clients` in the folder"] = None
+    clients: Annotated[
+        Optional[ClientsFolder], "where it is kept who the clients are", "`.nfs-clients` in the folder"
+    ] = None
 
 
 def start(host: Host, p: Params, permit: Permit) -> None:
     """Raises ConfigProblem, CommandFailed, ServiceFailed."""
-    check_start(host, p, {})                            # a pool that hangs must not hold the turn
+    check_start(host, p, {})  # a pool that hangs must not hold the turn
     with turn():
         # Also if it is shared: on Solaris 11.4 a share is kept in the pool, and after a crash the import publishes it.
         if bring(host, p):

@@ -1,4 +1,5 @@
 """service: an SMF service of the host itself, which the group switches on and off."""
+
 import contextlib
 import time
 from typing import Annotated, Mapping, NamedTuple, Optional
@@ -20,8 +21,12 @@ PAUSES_S = (0.02, 0.05, 0.1, 0.2)
 RUNNING = (smf.ONLINE, smf.DEGRADED)
 SERVICES = "svc:/system/sundog/resource/service:*"
 #: Shares and iSCSI targets enable these on any host that they run on, and never disable them.
-STARTED_BY_OTHER_TYPES = ("svc:/network/nfs/server:default", "svc:/network/smb/server:default",
-                          "svc:/system/stmf:default", "svc:/network/iscsi/target:default")
+STARTED_BY_OTHER_TYPES = (
+    "svc:/network/nfs/server:default",
+    "svc:/network/smb/server:default",
+    "svc:/system/stmf:default",
+    "svc:/network/iscsi/target:default",
+)
 
 
 class ServiceFailed(SundogError):
@@ -38,8 +43,14 @@ def in_smf(p: Params) -> Mapping[str, Mapping[str, str]]:
     optional_all, since its own start method is what enables that service; on errors only, since its stop method is
     what disables it.
     """
-    return {"service dependency": {"grouping": "astring: optional_all", "restart_on": "astring: error",
-                                   "type": "astring: service", "entities": f"fmri: {smf.quoted(p.fmri)}"}}
+    return {
+        "service dependency": {
+            "grouping": "astring: optional_all",
+            "restart_on": "astring: error",
+            "type": "astring: service",
+            "entities": f"fmri: {smf.quoted(p.fmri)}",
+        }
+    }
 
 
 def can_die(p: Params) -> bool:
@@ -71,7 +82,7 @@ def stop(host: Host, p: Params) -> None:
     """Disable the service until the next boot and wait until it is. Raises ServiceFailed."""
     present = smf.states(host.run, p.fmri).get(p.fmri)
     if present is not None and not settled(present, smf.DISABLED):
-        with contextlib.suppress(SundogError):          # what a signal has stopped takes none that ends it
+        with contextlib.suppress(SundogError):  # what a signal has stopped takes none that ends it
             contract.go_on(host.run, [p.fmri])
         smf.disable(host.run, [p.fmri])
         wait(host, p, smf.DISABLED)
@@ -80,8 +91,9 @@ def stop(host: Host, p: Params) -> None:
 def seen(host: Host, p: Params) -> smf.Seen:
     present = smf.states(host.run, p.fmri).get(p.fmri)
     if present is None:
-        raise ConfigProblem(f"there is no service {p.fmri} on this host",
-                            "install it, or correct its name: svcs -a -H -o FMRI")
+        raise ConfigProblem(
+            f"there is no service {p.fmri} on this host", "install it, or correct its name: svcs -a -H -o FMRI"
+        )
     return present
 
 
@@ -109,7 +121,7 @@ def probe(host: Host, p: Params) -> State:
     present = smf.states(host.run, *sorted(names)).get(p.fmri)
     if present is None:
         return State(Condition.FAILED, f"there is no service {p.fmri} on this host", MOVE)
-    if present.moving:                                  # SMF gives its methods their time, and tries them again
+    if present.moving:  # SMF gives its methods their time, and tries them again
         return State(Condition.UNKNOWN, f"{p.fmri} is {present.state}, on its way to {present.next_state}")
     if present.state not in RUNNING:
         known = {smf.DISABLED: Condition.OFFLINE, smf.MAINTENANCE: Condition.FAILED}
@@ -150,6 +162,10 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Prob
     if present is None:
         return [Problem(f"there is no service {p.fmri} on this host", "install it, or correct its name")]
     if smf.values(host.run, p.fmri, "general/enabled", current=True) == "true":
-        return [Problem(f"service {p.fmri} is enabled on this host for ever, so it runs here without its group",
-                        f"svcadm disable {p.fmri}")]
+        return [
+            Problem(
+                f"service {p.fmri} is enabled on this host for ever, so it runs here without its group",
+                f"svcadm disable {p.fmri}",
+            )
+        ]
     return []

@@ -3,6 +3,7 @@
 The server and its place in a domain belong to each host. Clients come back by themselves after a move; files that they
 had open are to be opened again.
 """
+
 from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import Field, Fmri
@@ -24,6 +25,7 @@ SERVER = smbserver.SERVER
 
 class ShareName(Field):
     """What clients open: SERVER, then this."""
+
     kind = "the name of a share"
     example = "files"
     exclusive = "SMB share"
@@ -46,6 +48,7 @@ class ShareName(Field):
 
 class SmbFolder(SharedFolder):
     """It has one name: illumos lists a folder once, and unshare ends all its names."""
+
     exclusive = "SMB folder"
 
 

@@ -2,6 +2,7 @@
 
 With a MAC address of its own clients need not learn another one after a move; so it may be up on one host only.
 """
+
 from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import Field, strangers
@@ -30,18 +31,20 @@ class VnicInUse(SundogError):
 
 class VnicName(Interface):
     """A link that the group has for itself."""
+
     kind = "the name of a VNIC"
     example = "shop0"
     exclusive = "vnic"
 
     @property
     def refusal(self) -> str:
-        number = self[len(self.rstrip("0123456789")):]
+        number = self[len(self.rstrip("0123456789")) :]
         return "dladm refuses a number with a leading zero at its end" if number != str(int(number)) else ""
 
 
 class Mac(Field):
     """A MAC address as Solaris writes it."""
+
     kind = "a MAC address"
     example = "'2:8:20:1:2:3', in quotes"
     exclusive = "MAC address"
@@ -64,6 +67,7 @@ class Mac(Field):
 
 class Vlan(Field):
     """The number of a VLAN."""
+
     kind = "the number of a VLAN"
     example = "12, from 1 to 4094"
 
@@ -90,11 +94,21 @@ def start(host: Host, p: Params, permit: Permit) -> None:
     listed = links(host)
     there = listed.get(p.vnic)
     if there is not None and (there.kind, there.over) != ("vnic", p.over):
-        raise ConfigProblem(f"{p.vnic} is another link on this host: {there.kind} {there.over}".rstrip(),
-                            "give the VNIC a name that no host has yet")
+        raise ConfigProblem(
+            f"{p.vnic} is another link on this host: {there.kind} {there.over}".rstrip(),
+            "give the VNIC a name that no host has yet",
+        )
     if there is None:
-        done = dladm(host, "create-vnic", "-t", "-l", p.over, *(["-m", p.mac] if p.mac else []),
-                     *(["-v", p.vlan] if p.vlan else []), p.vnic)
+        done = dladm(
+            host,
+            "create-vnic",
+            "-t",
+            "-l",
+            p.over,
+            *(["-m", p.mac] if p.mac else []),
+            *(["-v", p.vlan] if p.vlan else []),
+            p.vnic,
+        )
         # Only the attempt tells whether a zone's link of that name is ours.
         if not done.ok and not ("already exists" in done.said and find(listed, p)):
             raise CommandFailed(done, "dladm show-link; dladm show-vnic: is the MAC address taken?")
@@ -112,9 +126,11 @@ def stop(host: Host, p: Params) -> None:
         ipadm.delete_interface(host.run, p.vnic)
     done = dladm(host, "delete-vnic", "-t", p.vnic)
     if not done.ok and "busy" in done.said:
-        raise VnicInUse(f"{p.vnic} is in use: {', '.join(on_it) or 'a zone may have it'}",
-                        "ipadm show-addr and zoneadm list -v tell by whom")
-    if not done.ok and p.vnic in listed:        # else it was a zone's own link of the same name
+        raise VnicInUse(
+            f"{p.vnic} is in use: {', '.join(on_it) or 'a zone may have it'}",
+            "ipadm show-addr and zoneadm list -v tell by whom",
+        )
+    if not done.ok and p.vnic in listed:  # else it was a zone's own link of the same name
         raise CommandFailed(done)
 
 
@@ -133,8 +149,11 @@ def links(host: Host) -> dict[str, Link]:
 
 def find(listed: Mapping[str, Link], p: Params) -> Optional[Link]:
     """The link of its name. Lent to a zone it keeps that on illumos (link_is_visible); Solaris 11.4 has ZONE/NAME."""
-    lent = (link for name, link in listed.items()
-            if name.endswith(f"/{p.vnic}") and (link.kind, link.over) == ("vnic", p.over))
+    lent = (
+        link
+        for name, link in listed.items()
+        if name.endswith(f"/{p.vnic}") and (link.kind, link.over) == ("vnic", p.over)
+    )
     return listed.get(p.vnic) or next(lent, None)
 
 
@@ -151,15 +170,22 @@ def probe(host: Host, p: Params) -> State:
 
 def holders(host: Host, p: Params, everybody: bool = False) -> list[str]:
     """The addresses that are on it yet; `everybody`: those of the cluster, which go before it, too."""
-    there = [one for one in ipadm.addresses(host.run) if one.interface == p.vnic and one.address
-             and one.name != f"{p.vnic}/linklocal"]     # it came with an IPv6 address, and goes with the interface
-    return [f"address {one.address} is on {p.vnic}" for one in there
-            if everybody or not one.name.endswith(f"/{label(one.address)}")]
+    there = [
+        one
+        for one in ipadm.addresses(host.run)
+        if one.interface == p.vnic and one.address and one.name != f"{p.vnic}/linklocal"
+    ]  # it came with an IPv6 address, and goes with the interface
+    return [
+        f"address {one.address} is on {p.vnic}"
+        for one in there
+        if everybody or not one.name.endswith(f"/{label(one.address)}")
+    ]
 
 
 def brings(host: Host, p: Params) -> dict[str, str]:
     """Its link, which a zone of the group may have its network on."""
     from sundog.resource.parts import zoneneeds
+
     return {zoneneeds.link(p.vnic): p.over}
 
 
@@ -175,8 +201,9 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Prob
     """Is there a link for it that works, and is its name free?"""
     there = links(host)
     if p.vnic in there:
-        return [Problem(f"{p.vnic} is on this host although its group does not run here",
-                        f"dladm delete-vnic {p.vnic}")]
+        return [
+            Problem(f"{p.vnic} is on this host although its group does not run here", f"dladm delete-vnic {p.vnic}")
+        ]
     return prerequisites(host, p, known, {})
 
 
@@ -184,10 +211,21 @@ def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mappin
     """Is there a link for it that works?"""
     there = links(host)
     if p.over not in there:
-        return [Problem(f"this host has no link {p.over} for {p.vnic}",
-                        f"dladm show-link; give a link that name: dladm rename-link LINK {p.over}")]
-    if there[p.over].kind in ("vnic", "vlan"):          # dladm_vnic_create
-        return [Problem(f"{p.over} is of class {there[p.over].kind} on this host, and cannot carry {p.vnic}",
-                        "name the link below it as `over`, and its VLAN as `vlan`")]
-    return [Problem(f"{p.over} is down, which is to carry {p.vnic}", f"dladm show-phys {p.over}")] \
-        if there[p.over].state == "down" else []
+        return [
+            Problem(
+                f"this host has no link {p.over} for {p.vnic}",
+                f"dladm show-link; give a link that name: dladm rename-link LINK {p.over}",
+            )
+        ]
+    if there[p.over].kind in ("vnic", "vlan"):  # dladm_vnic_create
+        return [
+            Problem(
+                f"{p.over} is of class {there[p.over].kind} on this host, and cannot carry {p.vnic}",
+                "name the link below it as `over`, and its VLAN as `vlan`",
+            )
+        ]
+    return (
+        [Problem(f"{p.over} is down, which is to carry {p.vnic}", f"dladm show-phys {p.over}")]
+        if there[p.over].state == "down"
+        else []
+    )

@@ -1,4 +1,5 @@
 """zone: a non-global zone that moves with its pool. Its configuration travels in the cluster's own."""
+
 import os
 import time
 from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional
@@ -23,7 +24,7 @@ METHODS_S = (2400, 1800)
 STARTING = "boots"
 STOPPING = "shuts down"
 
-CONFIGURED = "/var/sundog/zones"        # what this host's zones were configured from
+CONFIGURED = "/var/sundog/zones"  # what this host's zones were configured from
 LOCKS = "/var/run/sundog"
 BRANDS = "/usr/lib/brand"
 PKILL = "/usr/bin/pkill"
@@ -148,7 +149,7 @@ def configure(host: Host, p: Params, found: Optional[zones.Zone]) -> None:
         raise ConfigProblem(f"zone {p.zone}: {what}", remedy)
     zoneedits.forget(copy)
     if found is not None:
-        zonevnics.delete(host, p.zone, versions(p))     # the brand would use one of the old configuration as it is
+        zonevnics.delete(host, p.zone, versions(p))  # the brand would use one of the old configuration as it is
         zones.forget(host.run, p.zone)
     try:
         zones.configure(host.run, p.zone, file_with(text, path, f"{copy}~"))
@@ -174,8 +175,10 @@ def file_with(text: str, path: str, plain: str) -> str:
 
 
 def autoboot(zone: str) -> ConfigProblem:
-    return ConfigProblem(f"zone {zone} has autoboot=true, so the host would boot it on its own",
-                         f"set autoboot=false in the zone's file, or: zonecfg -z {zone} set autoboot=false")
+    return ConfigProblem(
+        f"zone {zone} has autoboot=true, so the host would boot it on its own",
+        f"set autoboot=false in the zone's file, or: zonecfg -z {zone} set autoboot=false",
+    )
 
 
 def stop(host: Host, p: Params) -> None:
@@ -254,6 +257,7 @@ def patiently(host: Host, p: Params, path: str, command: str, within_s: float) -
         except ZoneFailed as failed:
             if pause_s is None:
                 from sundog.resource.parts import holding
+
                 failed.what += holding.sentence(host, holding.below(host, path))
             if pause_s is None or not failed.busy:
                 raise
@@ -316,17 +320,20 @@ def edits(host: Host, p: Params) -> str:
     copy = os.path.join(CONFIGURED, p.zone)
     if not zoneedits.edited(host, p.zone, copy):
         return ""
-    return (f"zone {p.zone} was changed by zonecfg on this host, and would move without that: write it into {p.config} "
-            f"and sundog apply, or undo it; 'zonecfg -z {p.zone} export | diff {copy}{zoneedits.EXPORT} -' shows it")
+    return (
+        f"zone {p.zone} was changed by zonecfg on this host, and would move without that: write it into {p.config} "
+        f"and sundog apply, or undo it; 'zonecfg -z {p.zone} export | diff {copy}{zoneedits.EXPORT} -' shows it"
+    )
 
 
 def lowered(host: Host, zone: str) -> bool:
     """Has somebody taken the zone below multi-user, as `init s` does? What its file has it boot to is as wanted."""
     try:
-        return (services.state(host.run, zone, MULTI_USER) == smf.DISABLED
-                and services.temporary_milestone(host.run, zone) not in ("", "all"))
+        return services.state(host.run, zone, MULTI_USER) == smf.DISABLED and services.temporary_milestone(
+            host.run, zone
+        ) not in ("", "all")
     except SundogError:
-        return False                    # one zone that does not answer says nothing against the others
+        return False  # one zone that does not answer says nothing against the others
 
 
 def second_look(host: Host, p: Params) -> State:
@@ -345,6 +352,7 @@ def second_look(host: Host, p: Params) -> State:
 def holders(host: Host, p: Params) -> list[str]:
     """Who of the host itself uses the zone's files."""
     from sundog.resource.parts import holding
+
     found = zones.zones(host.run).get(p.zone)
     return [] if found is None else holding.processes(host, holding.below(host, found.path))
 
@@ -352,6 +360,7 @@ def holders(host: Host, p: Params) -> list[str]:
 def known(host: Host, p: Params) -> dict[str, str]:
     """What it needs of a host beside its pool, if it runs here."""
     from sundog.resource.parts import zoneneeds
+
     found = zones.zones(host.run).get(p.zone)
     if found is None or found.state != "running":
         return {}
@@ -361,6 +370,7 @@ def known(host: Host, p: Params) -> dict[str, str]:
 def brings(host: Host, p: Params) -> dict[str, str]:
     """The ip-type that it would have here, on which depends what its address needs of the host."""
     from sundog.resource.parts import zoneaddress
+
     found = zones.zones(host.run).get(p.zone)
     text = wanted(p) or ""
     kind = found.ip if found is not None and not changed(p) else zonefile.ip_type(text)
@@ -371,6 +381,7 @@ def brings(host: Host, p: Params) -> dict[str, str]:
 def links_down(host: Host, p: Params) -> list[str]:
     """The links of this host that the zone's network is on, and that are down. Raises CommandFailed."""
     from sundog.resource import vnic
+
     wanted = zonefile.links(zonefile.text_of(carried(p)) or "")
     present = vnic.links(host) if wanted else {}
     return [name for name in wanted if name in present and present[name].state == "down"]
@@ -384,6 +395,7 @@ def lacks(p: Params, files: Mapping[str, str]) -> list[Problem]:
 def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     """The zone's new file, the links that it names, and a zone of its name that was made by hand."""
     from sundog.resource.parts import zoneneeds
+
     text = zonefile.normalized(files[p.config])
     found = zones.zones(host.run).get(p.zone)
     links = [one for one in zonefile.links(text) if zoneneeds.link(one) not in known]
@@ -400,8 +412,12 @@ def check_start(host: Host, p: Params, files: Mapping[str, str]) -> None:
     """Has it been installed at the zonepath of its file? Raises ZoneNotInstalled."""
     text = zonefile.normalized(files[p.config])
     path = zonefile.zonepath(p.zone, text)
-    if path.startswith("/") and "%" not in path and brand(zonefile.settings(text).get("brand", "")).files \
-            and not has_files(path):
+    if (
+        path.startswith("/")
+        and "%" not in path
+        and brand(zonefile.settings(text).get("brand", "")).files
+        and not has_files(path)
+    ):
         raise without_files(p.zone, path, None)
 
 
@@ -410,8 +426,10 @@ def brand_problem(zone: str, text: str) -> Optional[Problem]:
     name = zonefile.settings(text).get("brand", "")
     if not name or not os.path.isdir(BRANDS) or os.path.isdir(os.path.join(BRANDS, name)):
         return None
-    return Problem(f"zone {zone}: this host has no brand {name}",
-                   "'pkg list -a \"*brand*\"' names its package, pkg install brings it")
+    return Problem(
+        f"zone {zone}: this host has no brand {name}",
+        "'pkg list -a \"*brand*\"' names its package, pkg install brings it",
+    )
 
 
 def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activity]:
@@ -425,23 +443,26 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
 def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Could the zone be configured and attached here, and will the host leave it alone?"""
     from sundog.resource.parts import zoneneeds
+
     text = zonefile.text_of(carried(p))
     if text is None:
-        return [Problem(f"zone {p.zone}: {carried(p)} is not there",
-                        "sundog apply the configuration again")]
+        return [Problem(f"zone {p.zone}: {carried(p)} is not there", "sundog apply the configuration again")]
     problems = []
     found = zones.zones(host.run).get(p.zone)
     if zonefile.sets_autoboot(text) or found is not None and zones.boots_by_itself(host.run, p.zone):
         refused = autoboot(p.zone)
         problems.append(Problem(refused.what, refused.remedy))
     problems += [wrong for wrong in (brand_problem(p.zone, text), other(p, found)) if wrong is not None]
-    if not problems:                    # it can be configured here, so the attach comes next
+    if not problems:  # it can be configured here, so the attach comes next
         parent = zoneneeds.parent_problem(host, p.zone, known, text)
         problems += [parent] if parent is not None else []
     problems += zoneneeds.problems(host, p.zone, known, text)
     if is_at_rest(p.zone, found):
         problems += zonevnics.problems(host, p.zone, versions(p))
     if found is not None and found.state not in AT_REST:
-        problems.append(Problem(f"zone {p.zone} is {found.state} here although its group does not run here",
-                                ending(p.zone, found.state)))
+        problems.append(
+            Problem(
+                f"zone {p.zone} is {found.state} here although its group does not run here", ending(p.zone, found.state)
+            )
+        )
     return problems

@@ -3,6 +3,7 @@
 It is known by its GUID from its first good import on (Permit.known), so another pool of its name is never taken for it.
 A pool with a mirror is not imported from stale devices alone (parts/poolcheck.py).
 """
+
 import contextlib
 import time
 from typing import TYPE_CHECKING, Annotated, Mapping, NamedTuple, Optional, Sequence
@@ -36,7 +37,7 @@ WORKING = zpool.WORKING
 FULL = (98, 95, 90)
 DD = "/usr/bin/dd"
 READ_S = 5.0
-READ_MOST = 4                           # of a pool's disks are read when ZFS does not answer
+READ_MOST = 4  # of a pool's disks are read when ZFS does not answer
 
 
 class Params(NamedTuple):
@@ -53,6 +54,7 @@ def device_check(host: Host, p: Params, known: Mapping[str, str]) -> Optional["P
     if f"current {thing(p)}" not in known:
         return None
     from sundog.resource.parts.poolcheck import PoolCheck  # here: a pool without redundancy starts sooner without it
+
     return PoolCheck(host.run, p.pool, known)
 
 
@@ -84,6 +86,7 @@ def unlocked(host: Host, p: Params) -> bool:
     if not zpool.encrypts(host.run, p.pool):
         return False
     from sundog.resource.parts import poolkeys  # here: most pools have none
+
     return poolkeys.load(host, p.pool)
 
 
@@ -129,24 +132,27 @@ def brought(host: Host, p: Params, permit: Permit, guid: str) -> None:
 
 
 def foreign(p: Params, guid: str, wanted: str) -> zpool.PoolForeign:
-    return zpool.PoolForeign(f"the pool {p.pool} that this host sees is another one: its GUID is {guid}, the group's "
-                             f"is {wanted}",
-                             f"connect the disks of the right one; if it was replaced on purpose: {accept()}")
+    return zpool.PoolForeign(
+        f"the pool {p.pool} that this host sees is another one: its GUID is {guid}, the group's is {wanted}",
+        f"connect the disks of the right one; if it was replaced on purpose: {accept()}",
+    )
 
 
 def came_up(host: Host, p: Params) -> bool:
     """Is the pool imported where no start has been? The host's kernel has done that at boot; not again at the next."""
     if zpool.health(host.run, p.pool) is None:
         return False
-    with contextlib.suppress(SundogError):              # an export takes it out of the cache file as well
+    with contextlib.suppress(SundogError):  # an export takes it out of the cache file as well
         zpool.uncache_pool(host.run, p.pool)
     return True
 
 
 def refuse_broken(pool: str, health: str) -> None:
     if health not in WORKING:
-        raise zpool.PoolSuspended(f"pool {pool} is {health} on this host",
-                                  f"zpool status {pool}; a suspended pool needs a reboot of this host")
+        raise zpool.PoolSuspended(
+            f"pool {pool} is {health} on this host",
+            f"zpool status {pool}; a suspended pool needs a reboot of this host",
+        )
 
 
 def is_suspended(host: Host, p: Params, trouble: zpool.Trouble) -> bool:
@@ -209,7 +215,7 @@ def probe(host: Host, p: Params) -> State:
 def warning(host: Host, p: Params, health: str, others_hang: bool) -> str:
     """In steps, so that a pool that fills up is told of three times and not with each percent."""
     percent = 0
-    if not others_hang:                 # `zfs get` goes through all pools, and would wait for them
+    if not others_hang:  # `zfs get` goes through all pools, and would wait for them
         with contextlib.suppress(SundogError):
             percent = zfs.filled(host.run).get(p.pool, 0)
     level = next((level for level in FULL if percent >= level), 0)
@@ -234,8 +240,11 @@ def second_look(host: Host, p: Params) -> State:
     asked = disks[::step][:READ_MOST]
     if not asked:
         return State(Condition.UNKNOWN, f"it is not known on which disks pool {p.pool} is")
-    lost = [disk for disk in asked if not host.run([DD, f"if={disk}", "of=/dev/null", "bs=8k", "count=1"],
-                                                   timeout_s=READ_S).ok]
+    lost = [
+        disk
+        for disk in asked
+        if not host.run([DD, f"if={disk}", "of=/dev/null", "bs=8k", "count=1"], timeout_s=READ_S).ok
+    ]
     if 2 * len(lost) > len(asked):
         return State(Condition.FAILED, f"pool {p.pool}: this host cannot read {', '.join(lost)}", RESET)
     return State(Condition.ONLINE, "zpool does not answer, and the disks can be read")
@@ -244,6 +253,7 @@ def second_look(host: Host, p: Params) -> State:
 def known(host: Host, p: Params) -> dict[str, str]:
     """The GUID of the pool, if it is imported here. Notes where its disks are and where it is mounted, for later."""
     from sundog.resource.parts import poolkeys
+
     here = zpool.pools(host.run).get(p.pool)
     if here is None or not here.guid or here.health not in WORKING:
         return {}
@@ -262,9 +272,13 @@ def is_other(host: Host, p: Params, known: Mapping[str, str]) -> bool:
 def holders(host: Host, p: Params, everybody: bool = False) -> list[str]:
     """Who uses the pool's file systems, and what is mounted in them; `everybody`: the cluster's own, too."""
     from sundog.resource.parts import holding
+
     places = holding.of_pool(host, p.pool)
-    return [*holding.processes(host, places, everybody), *holding.mounts(host, places, p.pool, everybody),
-            *holding.volumes(host, p.pool, everybody)]
+    return [
+        *holding.processes(host, places, everybody),
+        *holding.mounts(host, places, p.pool, everybody),
+        *holding.volumes(host, p.pool, everybody),
+    ]
 
 
 def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activity]:
@@ -276,8 +290,12 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
                 unusual = how_imported(host, p, name, here.health, known)
             except SundogError:
                 unusual = ["and cannot be checked"]
-            return Activity(" ".join([f"pool {p.pool} is imported", *unusual]), f"zpool export {name}",
-                            adoptable=not unusual, writes=f"with {zpool.READ_ONLY}" not in unusual)
+            return Activity(
+                " ".join([f"pool {p.pool} is imported", *unusual]),
+                f"zpool export {name}",
+                adoptable=not unusual,
+                writes=f"with {zpool.READ_ONLY}" not in unusual,
+            )
     return None
 
 
@@ -294,14 +312,24 @@ def how_imported(host: Host, p: Params, name: str, health: str, known: Mapping[s
 def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Is the group's own pool to be seen from here, and would this host be known by its own hostid?"""
     from sundog.resource.parts import poolkeys
+
     problems = [*poolkeys.problems(p.pool, known)]
     if int(host.hostid(), 16) == 0:
-        problems.append(Problem("this host has no hostid, by which a pool knows its owner",
-                                "svcadm restart svc:/system/hostid, then reboot"))
+        problems.append(
+            Problem(
+                "this host has no hostid, by which a pool knows its owner",
+                "svcadm restart svc:/system/hostid, then reboot",
+            )
+        )
     if zpool.health(host.run, p.pool) is not None:
-        return [*problems, Problem(f"pool {p.pool} is imported here although its group does not run here",
-                                   f"zpool export {p.pool}; but if another host has it too, both write to it: end this "
-                                   "one at once, by 'uadmin 5 1'")]
+        return [
+            *problems,
+            Problem(
+                f"pool {p.pool} is imported here although its group does not run here",
+                f"zpool export {p.pool}; but if another host has it too, both write to it: end this "
+                "one at once, by 'uadmin 5 1'",
+            ),
+        ]
     check = device_check(host, p, known)
     try:
         if check is not None and check.select().has_outsiders:
@@ -328,25 +356,45 @@ def unseen(p: Params, listed: Sequence[zpool.Importable], guid: str) -> list[Pro
         other = foreign(p, named[0].guid, guid)
         return [Problem(other.what, other.remedy)]
     if not mine:
-        return [Problem(f"pool {p.pool} is on no device that this host sees",
-                        "compare 'zpool import' and 'format' here with a host that sees it")]
+        return [
+            Problem(
+                f"pool {p.pool} is on no device that this host sees",
+                "compare 'zpool import' and 'format' here with a host that sees it",
+            )
+        ]
     if len(mine) > 1:
-        return [Problem(f"this host sees {len(mine)} pools {p.pool}, and which is the group's is not known yet: "
-                        + ", ".join(one.guid for one in mine),
-                        "give the others another name: zpool import ID NEWNAME && zpool export NEWNAME")]
+        return [
+            Problem(
+                f"this host sees {len(mine)} pools {p.pool}, and which is the group's is not known yet: "
+                + ", ".join(one.guid for one in mine),
+                "give the others another name: zpool import ID NEWNAME && zpool export NEWNAME",
+            )
+        ]
     pooldisks.note(mine[0])
     for one in listed:
         spare = next((disk for disk in mine[0].spares if disk in one.spares and one is not mine[0]), None)
         if spare is not None:
-            return [Problem(f"disk {spare} is a spare of pool {p.pool} and of pool {one.name}: two hosts could use it "
-                            "at once, and a pool that uses it cannot be exported",
-                            f"zpool remove {p.pool} {spare}, where the pool is imported")]
+            return [
+                Problem(
+                    f"disk {spare} is a spare of pool {p.pool} and of pool {one.name}: two hosts could use it "
+                    "at once, and a pool that uses it cannot be exported",
+                    f"zpool remove {p.pool} {spare}, where the pool is imported",
+                )
+            ]
     if mine[0].newer:
-        return [Problem(f"pool {p.pool} has been upgraded, and the ZFS of this host is too old for it",
-                        "update this host; 'zpool import' names the features that it lacks")]
+        return [
+            Problem(
+                f"pool {p.pool} has been upgraded, and the ZFS of this host is too old for it",
+                "update this host; 'zpool import' names the features that it lacks",
+            )
+        ]
     if mine[0].state not in WORKING and not mine[0].elsewhere:
-        return [Problem(f"pool {p.pool} would be {mine[0].state or 'unreadable'} here: {mine[0].status}",
-                        "zpool import tells which devices are missing")]
+        return [
+            Problem(
+                f"pool {p.pool} would be {mine[0].state or 'unreadable'} here: {mine[0].status}",
+                "zpool import tells which devices are missing",
+            )
+        ]
     return []
 
 

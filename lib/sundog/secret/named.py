@@ -1,4 +1,5 @@
 """The files of a host that a configuration names: passwords, keys and certificates."""
+
 from dataclasses import fields, is_dataclass
 from typing import Any, Iterator, Mapping, Optional
 
@@ -42,5 +43,7 @@ def check_against(cluster: Optional[Cluster], name: str, removes: bool, force: b
     if not removes and name in {file.partition("/")[0] for file in cluster.files}:
         raise ConfigProblem(f"{path} is part of the configuration", "choose another name")
     if removes and not force and path in credential_files(cluster):
-        raise ConfigProblem(f"secret {name} is in use: the configuration names {path}",
-                            "apply a configuration without it first, or use --force")
+        raise ConfigProblem(
+            f"secret {name} is in use: the configuration names {path}",
+            "apply a configuration without it first, or use --force",
+        )

@@ -4,6 +4,7 @@ The newest version of a secret wins on every node. A removal is a version too, s
 bring the secret back. The index has a salted digest of each value, by which a file that was changed by hand is known:
 such a file is neither overwritten by the same version nor passed to other nodes. Blocking.
 """
+
 import contextlib
 import hashlib
 import json
@@ -29,6 +30,7 @@ REMOVED = "removed"
 
 class Version(NamedTuple):
     """`stamp`: microseconds since 1970, and always above that of the version it replaces. A removal has no `digest`."""
+
     stamp: int
     salt: str
     digest: str
@@ -40,6 +42,7 @@ class Version(NamedTuple):
 
 class Update(NamedTuple):
     """`value` is the text of the file, and None for a removal."""
+
     version: Version
     value: Optional[str]
 
@@ -102,8 +105,9 @@ class SecretStore:
         except OSError as error:
             raise SundogError(f"{self._index}: {error.strerror}", "run it as root") from None
         except (ValueError, SundogError):
-            raise SundogError(f"{self._index} is damaged",
-                              "remove it; the other nodes send their secrets again") from None
+            raise SundogError(
+                f"{self._index} is damaged", "remove it; the other nodes send their secrets again"
+            ) from None
 
     def states(self) -> dict[str, tuple[Version, str]]:
         with self._lock:
@@ -129,15 +133,19 @@ class SecretStore:
     def updates(self) -> dict[str, Update]:
         """What this host can pass on: its removals, and the values that it has unchanged."""
         with self._lock:
-            found = {name: Update(version, self._inspect(name, version)[1])
-                     for name, version in self.versions().items()}
+            found = {
+                name: Update(version, self._inspect(name, version)[1]) for name, version in self.versions().items()
+            }
         return {name: update for name, update in found.items() if update.value or not update.version.digest}
 
     def wanted(self, offered: Mapping[str, Version]) -> list[str]:
         """The offered secrets that are newer than this host's, or whose file it has lost."""
         states = self.states()
-        return [name for name, version in offered.items()
-                if name not in states or version > states[name][0] or states[name] == (version, MISSING)]
+        return [
+            name
+            for name, version in offered.items()
+            if name not in states or version > states[name][0] or states[name] == (version, MISSING)
+        ]
 
     def apply(self, updates: Mapping[str, Update]) -> list[str]:
         """Store the updates that are wanted here, and return their names."""

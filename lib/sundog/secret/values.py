@@ -1,4 +1,5 @@
 """What a secret may be called, and what it may hold. No message here quotes a value."""
+
 import codecs
 import re
 
@@ -29,11 +30,14 @@ def parse_name(text: str) -> str:
     if is_name(name):
         return name
     if _NAME.fullmatch(name):
-        raise ConfigProblem(f"{DIRECTORY}/{name} is reserved for Sundog's own use",
-                            "to change the cluster key, use 'sundog key change'" if name == "key"
-                            else "choose another name")
-    raise ConfigProblem(f"{shorten(text, 80)!r} is not a valid name for a secret",
-                        f"use up to 64 letters, digits, '.', '_' and '-'; the file is {DIRECTORY}/NAME")
+        raise ConfigProblem(
+            f"{DIRECTORY}/{name} is reserved for Sundog's own use",
+            "to change the cluster key, use 'sundog key change'" if name == "key" else "choose another name",
+        )
+    raise ConfigProblem(
+        f"{shorten(text, 80)!r} is not a valid name for a secret",
+        f"use up to 64 letters, digits, '.', '_' and '-'; the file is {DIRECTORY}/NAME",
+    )
 
 
 def normalise(raw: bytes, what: str) -> str:
@@ -53,9 +57,12 @@ def normalise(raw: bytes, what: str) -> str:
     text = re.sub(r"\r+\n", "\n", text).rstrip("\r\n")
     first_line = text.partition("\n")[0]
     if not first_line:
-        raise ConfigProblem(f"{what} is empty" if not text else f"{what} begins with an empty line",
-                            "put it on the first line")
+        raise ConfigProblem(
+            f"{what} is empty" if not text else f"{what} begins with an empty line", "put it on the first line"
+        )
     if len(first_line.encode()) > MAX_FIRST_LINE_BYTES or len(text.encode()) > MAX_BYTES:
-        raise ConfigProblem(f"{what} is too long",
-                            f"the limits are {MAX_FIRST_LINE_BYTES} bytes for the first line and {MAX_BYTES} in all")
+        raise ConfigProblem(
+            f"{what} is too long",
+            f"the limits are {MAX_FIRST_LINE_BYTES} bytes for the first line and {MAX_BYTES} in all",
+        )
     return text

@@ -3,6 +3,7 @@
 ctstat(1) knows the instance of each, whatever session or process group its members have made for themselves, and also
 when svc.startd has given it up, which it does with a start that failed and on svcadm mark -I maintenance.
 """
+
 import os
 import signal
 import time
@@ -25,10 +26,10 @@ class NotEnded(SundogError):
 
 
 class Contract(NamedTuple):
-    zone: bool                          # is it of another zone?
+    zone: bool  # is it of another zone?
     fmri: str
     members: tuple[int, ...]
-    method: str = ""                    # which one has begun it: "start", "stop"
+    method: str = ""  # which one has begun it: "start", "stop"
 
 
 def end_all(run: Run, fmri: str) -> None:
@@ -122,7 +123,7 @@ def stopped(run: Run, fmri: str) -> tuple[int, ...]:
     return tuple(sorted(states)) if all(state[0] in "Tt" for state in states.values()) else ()
 
 
-@lru_cache(2)                           # a monitor reads one answer for each of hundreds of instances
+@lru_cache(2)  # a monitor reads one answer for each of hundreds of instances
 def _states(text: str) -> dict[str, str]:
     return dict(line.split()[:2] for line in text.splitlines() if len(line.split()) > 1)
 
@@ -145,7 +146,7 @@ def _listed(text: str) -> list[Contract]:
     for line in text.splitlines():
         key, _, value = line.strip().partition(":")
         row = line.split()
-        if line[:1].isdigit() and len(row) > 1:         # CTID ZONEID TYPE …
+        if line[:1].isdigit() and len(row) > 1:  # CTID ZONEID TYPE …
             found.append(Contract(row[1] != "0", "", ()))
         elif found and key == "member processes":
             found[-1] = found[-1]._replace(members=tuple(int(word) for word in value.split() if word.isdigit()))

@@ -1,4 +1,5 @@
 """Refuses to make a non-global zone a node: failfast cannot end a zone, so it would keep its groups past its lease."""
+
 from sundog.errors import ConfigProblem
 from sundog.failfast.ending import IN_A_ZONE, USE_GLOBAL_ZONE, is_in_non_global_zone
 

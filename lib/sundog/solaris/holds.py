@@ -3,6 +3,7 @@
 A service of the host has an exclude_all dependency on its hold file, so SMF does not start it while the file exists.
 The stop method of an `exec` looks for its file too. Both work while no coordinator runs.
 """
+
 import contextlib
 import os
 from typing import Iterable
@@ -54,8 +55,16 @@ def add_dependency(run: Run, fmri: str) -> None:
     The dependency stays with the service: without the file it has no effect.
     """
     has_group = f"{DEPENDENCY} " in smf.configure(run, f"select {fmri}\nlistpg {DEPENDENCY}\n")
-    properties = {"grouping": "astring: exclude_all", "restart_on": "astring: none", "type": "astring: path",
-                  "entities": f"fmri: {smf.quoted('file://localhost' + Holds().path(fmri))}"}
-    lines = [f"select {fmri}", *([] if has_group else [f"addpg {DEPENDENCY} dependency"]),
-             *(f"setprop {DEPENDENCY}/{name} = {value}" for name, value in properties.items()), "refresh"]
+    properties = {
+        "grouping": "astring: exclude_all",
+        "restart_on": "astring: none",
+        "type": "astring: path",
+        "entities": f"fmri: {smf.quoted('file://localhost' + Holds().path(fmri))}",
+    }
+    lines = [
+        f"select {fmri}",
+        *([] if has_group else [f"addpg {DEPENDENCY} dependency"]),
+        *(f"setprop {DEPENDENCY}/{name} = {value}" for name, value in properties.items()),
+        "refresh",
+    ]
     smf.configure(run, "".join(line + "\n" for line in lines))

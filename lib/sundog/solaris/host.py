@@ -1,4 +1,5 @@
 """This host: how commands are run on it, and who it is. No state, so methods and threads of the daemon share it."""
+
 from typing import Any, Sequence
 
 from sundog.solaris.run import CommandFailed, Done, Run, begin, run
@@ -13,6 +14,7 @@ class Host:
     `fmri`: the instance that it is asked about, where who asks has told that. `stretch`: the factor on time limits;
     `run` applies it by itself.
     """
+
     fmri = ""
     stretch = 1.0
 
@@ -35,6 +37,7 @@ class Host:
     def run_as(self, user: Any, argv: Sequence[str], *, timeout_s: float) -> Done:
         """An operator's own command, as solaris.user.run_as has it."""
         from sundog.solaris.user import run_as
+
         return run_as(user, argv, timeout_s=timeout_s)
 
     def hostid(self) -> str:

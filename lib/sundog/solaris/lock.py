@@ -2,6 +2,7 @@
 
 A user who can read a file can keep a lock on it, so lock files are created for their owner alone.
 """
+
 import _thread
 import contextlib
 import errno

@@ -1,4 +1,5 @@
 """A line for the log that SMF keeps of a service: a file below /var, to which standard error leads."""
+
 import os
 
 from sundog.text import printable

@@ -7,6 +7,7 @@ csh or /bin/false, removes LD_* from the environment, and writes to its logs at 
 The command replaces this process. It keeps the pid, session, descriptors, folder and environment.
 This file imports nothing of Sundog: it is run by its path.
 """
+
 import ctypes
 import os
 import pwd
@@ -28,8 +29,9 @@ class _Message(ctypes.Structure):
     _fields_ = [("style", ctypes.c_int), ("text", ctypes.c_char_p)]
 
 
-_Converse = ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_int, ctypes.POINTER(ctypes.POINTER(_Message)), ctypes.c_void_p,
-                             ctypes.c_void_p)
+_Converse = ctypes.CFUNCTYPE(
+    ctypes.c_int, ctypes.c_int, ctypes.POINTER(ctypes.POINTER(_Message)), ctypes.c_void_p, ctypes.c_void_p
+)
 
 
 class _Conversation(ctypes.Structure):
@@ -47,7 +49,7 @@ def set_credentials(user: str) -> None:
     reasons: list[bytes] = []
 
     def converse(count: int, messages: Any, responses: Any, argument: Any) -> int:
-        received = [messages[0][index] for index in range(count)]        # Solaris passes a pointer to an array
+        received = [messages[0][index] for index in range(count)]  # Solaris passes a pointer to an array
         reasons.extend(one.text for one in received if one.style == _ERROR_MSG and one.text)
         return _SUCCESS if all(one.style in (_ERROR_MSG, _TEXT_INFO) for one in received) else _CONV_ERR
 
@@ -89,8 +91,10 @@ def main(arguments: Sequence[str]) -> int:
         undo_python_startup(locale)
         os.execv(argv[0], argv)
     except (CredentialsRefused, OSError, KeyError) as error:
-        sys.stderr.write(f"sundog: cannot run as user {user}: {error}; try 'su {user} -c true', and see /etc/project "
-                         "and /etc/user_attr\n")
+        sys.stderr.write(
+            f"sundog: cannot run as user {user}: {error}; try 'su {user} -c true', and see /etc/project "
+            "and /etc/user_attr\n"
+        )
     return CANNOT_RUN
 
 

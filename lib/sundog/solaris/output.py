@@ -1,4 +1,5 @@
 """Standard output of a command: what the locale has no character for is escaped, what cannot be written is told."""
+
 import errno
 import io
 import os

@@ -3,6 +3,7 @@
 A daemon with threads must not fork on illumos, so its spawner does that for it (spawner.py). The process is then no
 child of the daemon: use `wait`, never os.waitpid. Methods and the command line start their processes themselves.
 """
+
 import _thread
 import os
 import signal
@@ -23,8 +24,14 @@ _LONGEST_PAUSE_S = 0.02
 class ProcessStarter(Protocol):
     """Starts processes in place of this one, and waits for them."""
 
-    def start(self, argv: Sequence[str], environment: Mapping[str, str], streams: Streams,
-              user: Optional[Account], folder: Optional[str]) -> int: ...
+    def start(
+        self,
+        argv: Sequence[str],
+        environment: Mapping[str, str],
+        streams: Streams,
+        user: Optional[Account],
+        folder: Optional[str],
+    ) -> int: ...
 
     def is_parent_of(self, pid: int) -> bool: ...
 
@@ -45,24 +52,45 @@ def start(argv: Sequence[str], environment: Mapping[str, str], streams: Optional
     if streams and _thread._count():
         # Not for a method, which is alone and would pay for importing ctypes.
         from sundog.solaris.unlocked import posix_spawn
+
         return posix_spawn(argv[0], argv, environment, ends=streams, sigdef=[signal.SIGPIPE], **for_children())
-    actions = [(os.POSIX_SPAWN_OPEN, number, os.devnull, os.O_RDONLY, 0) if fd is None
-               else (os.POSIX_SPAWN_DUP2, fd, number) for number, fd in enumerate(streams or ())]
-    return os.posix_spawn(argv[0], list(argv), environment, setpgroup=0, setsigdef=[signal.SIGPIPE],
-                          file_actions=actions, **for_children())
+    actions = [
+        (os.POSIX_SPAWN_OPEN, number, os.devnull, os.O_RDONLY, 0) if fd is None else (os.POSIX_SPAWN_DUP2, fd, number)
+        for number, fd in enumerate(streams or ())
+    ]
+    return os.posix_spawn(
+        argv[0],
+        list(argv),
+        environment,
+        setpgroup=0,
+        setsigdef=[signal.SIGPIPE],
+        file_actions=actions,
+        **for_children(),
+    )
 
 
-def start_as(user: Account, folder: str, argv: Sequence[str], environment: Mapping[str, str],
-             streams: Optional[Streams] = None) -> int:
+def start_as(
+    user: Account, folder: str, argv: Sequence[str], environment: Mapping[str, str], streams: Optional[Streams] = None
+) -> int:
     """As `start`, with the ids and groups of `user`, in `folder` and in a session of its own."""
     if spawner is not None:
         return spawner.start(argv, environment, streams or (0, 1, 2), user, folder)
     import subprocess
+
     stdin, out, err = [subprocess.DEVNULL if fd is None else fd for fd in streams] if streams else (None, None, None)
-    child = subprocess.Popen(argv, stdin=stdin, stdout=out, stderr=err, env=environment, cwd=folder,
-                             user=user.pw_uid, group=user.pw_gid, start_new_session=True,
-                             extra_groups=os.getgrouplist(user.pw_name, user.pw_gid))
-    child.returncode = 0                # `wait` reaps it, not subprocess
+    child = subprocess.Popen(
+        argv,
+        stdin=stdin,
+        stdout=out,
+        stderr=err,
+        env=environment,
+        cwd=folder,
+        user=user.pw_uid,
+        group=user.pw_gid,
+        start_new_session=True,
+        extra_groups=os.getgrouplist(user.pw_name, user.pw_gid),
+    )
+    child.returncode = 0  # `wait` reaps it, not subprocess
     calm(child.pid)
     return child.pid
 

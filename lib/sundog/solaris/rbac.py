@@ -1,4 +1,5 @@
 """Who is at the other end of a local socket, and users' authorisations: getpeerucred(3C), auths(1), usermod(8)."""
+
 import functools
 import re
 import socket
@@ -30,11 +31,13 @@ def peer_uid(connection: Any) -> Optional[int]:
 @functools.lru_cache(maxsize=None)
 def _libc() -> Any:
     import ctypes
+
     return ctypes.CDLL("libc.so.1")
 
 
 def ucred_uid(libc: Any, descriptor: int) -> Optional[int]:
     import ctypes
+
     credentials = ctypes.c_void_p()
     if libc.getpeerucred(descriptor, ctypes.byref(credentials)) != 0:
         return None
@@ -105,7 +108,8 @@ def add_profiles(run: Run, user: str, names: Sequence[str], path: str = USER_ATT
 
 def _modify(run: Run, user: str, attributes: Mapping[str, str], option: str, names: Sequence[str]) -> None:
     # The whole list is given: illumos does not know '-A +NAME'.
-    done = run([ROLEMOD if attributes.get("type") == "role" else USERMOD, option, ",".join(names), user],
-               timeout_s=WITHIN_S)
+    done = run(
+        [ROLEMOD if attributes.get("type") == "role" else USERMOD, option, ",".join(names), user], timeout_s=WITHIN_S
+    )
     if not done.ok:
         raise CommandFailed(done, "a user of a name service gets authorisations there")

@@ -1,4 +1,5 @@
 """Which release of its system a host runs, as far as `uname -v` tells one from a later one."""
+
 import re
 from typing import Optional
 

@@ -3,6 +3,7 @@
 Commands are named by their absolute path and run in the C locale, so that what they print can be read. Made of
 process.py and poll(2): an SMF method must not pay for importing subprocess.
 """
+
 import errno
 import os
 import select
@@ -26,13 +27,14 @@ KEPT_BYTES = 4096
 
 class Done(NamedTuple):
     """What came of a command. `rc` is its exit status, or minus the signal that ended it."""
+
     argv: tuple[str, ...]
     rc: int
     out: str
     err: str
     timed_out: bool
     took_s: float
-    flooded: bool = False               # it was killed for all that it printed, not for the time it took
+    flooded: bool = False  # it was killed for all that it printed, not for the time it took
 
     @property
     def ok(self) -> bool:
@@ -82,8 +84,15 @@ def never() -> bool:
     return False
 
 
-def run(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None,
-        over: Callable[[], bool] = never, start: Optional[Start] = None, most: Optional[int] = None) -> Done:
+def run(
+    argv: Sequence[str],
+    *,
+    timeout_s: float,
+    input: Optional[str] = None,
+    over: Callable[[], bool] = never,
+    start: Optional[Start] = None,
+    most: Optional[int] = None,
+) -> Done:
     """Run `argv` and wait for it; past `timeout_s` it is killed with the processes of its group.
 
     One that does not even end then, because it hangs in the kernel, is left behind. Raises CommandNotRun.
@@ -93,8 +102,15 @@ def run(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None,
     return begin(argv, timeout_s=timeout_s, input=input, over=over, start=start, most=most)()
 
 
-def begin(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None, over: Callable[[], bool] = never,
-          start: Optional[Start] = None, most: Optional[int] = None) -> Callable[[], Done]:
+def begin(
+    argv: Sequence[str],
+    *,
+    timeout_s: float,
+    input: Optional[str] = None,
+    over: Callable[[], bool] = never,
+    start: Optional[Start] = None,
+    most: Optional[int] = None,
+) -> Callable[[], Done]:
     """The same in two steps: what comes back waits for it, and is to be called once."""
     began = time.monotonic()
     _refuse_to_pile_up(argv)
@@ -115,8 +131,10 @@ def begin(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None,
     def wait() -> Done:
         timed_out = conversation.hold(began + timeout_s)
         texts = [b"".join(parts).decode("utf-8", "replace") for parts in conversation.heard.values()]
-        return Done(tuple(argv), conversation.rc, texts[0], texts[1], timed_out, time.monotonic() - began,
-                    conversation.floods)
+        return Done(
+            tuple(argv), conversation.rc, texts[0], texts[1], timed_out, time.monotonic() - began, conversation.floods
+        )
+
     return wait
 
 
@@ -124,9 +142,10 @@ def _refuse_to_pile_up(argv: Sequence[str]) -> None:
     """What is asked again and again must not fill the process table while a device hangs."""
     pids = unended.same(argv)
     if len(pids) >= MOST_UNENDED:
-        raise CommandNotRun(f"'{named(argv)}' is not started again: {len(pids)} of it were killed and have not "
-                            f"ended", f"they wait for a device: ps -fp {','.join(map(str, pids))}; iostat -En; a reset "
-                            "ends them")
+        raise CommandNotRun(
+            f"'{named(argv)}' is not started again: {len(pids)} of it were killed and have not ended",
+            f"they wait for a device: ps -fp {','.join(map(str, pids))}; iostat -En; a reset ends them",
+        )
 
 
 def _not_run(command: str, error: OSError) -> CommandNotRun:
@@ -139,8 +158,9 @@ def _not_run(command: str, error: OSError) -> CommandNotRun:
     return CommandMissing(what, f"ls -l {command}; if it is a script: head -1 {command}")
 
 
-def spawn(argv: Sequence[str], stdin: Optional[int], out: int, err: int,
-          environment: Mapping[str, str] = ENVIRONMENT) -> int:
+def spawn(
+    argv: Sequence[str], stdin: Optional[int], out: int, err: int, environment: Mapping[str, str] = ENVIRONMENT
+) -> int:
     """Start `argv` in a process group of its own; its pid, for process.wait. Raises OSError."""
     return process.start(argv, environment, (stdin, out, err))
 
@@ -148,8 +168,16 @@ def spawn(argv: Sequence[str], stdin: Optional[int], out: int, err: int,
 class Conversation:
     """The pipes to a running command, until it has ended."""
 
-    def __init__(self, pid: int, argv: Sequence[str], heard: dict[int, list[bytes]], feed: Optional[int],
-                 text: bytes, over: Callable[[], bool], most: Optional[int] = None) -> None:
+    def __init__(
+        self,
+        pid: int,
+        argv: Sequence[str],
+        heard: dict[int, list[bytes]],
+        feed: Optional[int],
+        text: bytes,
+        over: Callable[[], bool],
+        most: Optional[int] = None,
+    ) -> None:
         self.pid = pid
         self.argv = argv
         self.heard = heard
@@ -236,7 +264,7 @@ class Conversation:
 
     def write(self, end: int) -> None:
         try:
-            self.text = self.text[os.write(end, self.text):]
+            self.text = self.text[os.write(end, self.text) :]
         except BrokenPipeError:
             # It does not want to read more; what it makes of that is in its exit status.
             self.text = b""

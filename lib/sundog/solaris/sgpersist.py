@@ -2,6 +2,7 @@
 
 Blocks; durations are seconds. Words and exit statuses as sg3_utils 1.46 has them (src/sg_persist.c, sg3_utils(8)).
 """
+
 import errno
 import os
 import re
@@ -10,8 +11,13 @@ from typing import NamedTuple, Optional
 from sundog.errors import SundogError
 from sundog.solaris.run import Done, Run, run
 
-PATHS = ("/usr/sbin/sg_persist", "/usr/bin/sg_persist", "/opt/ooce/bin/sg_persist", "/usr/local/bin/sg_persist",
-         "/opt/local/bin/sg_persist")
+PATHS = (
+    "/usr/sbin/sg_persist",
+    "/usr/bin/sg_persist",
+    "/opt/ooce/bin/sg_persist",
+    "/usr/local/bin/sg_persist",
+    "/opt/local/bin/sg_persist",
+)
 #: The type of reservation by which all who have a key may write, and nobody else (SPC-4, table 64).
 REGISTRANTS_ONLY = "Write Exclusive, registrants only"
 _TYPE = "5"
@@ -52,12 +58,14 @@ class DiskSilent(ReservationFailed):
 
 class Reservation(NamedTuple):
     """Who holds a disk, and how."""
+
     key: int
     type: str
 
 
 class Abilities(NamedTuple):
     """REPORT CAPABILITIES: does it know our type; does it keep keys over a loss of its power?"""
+
     registrants_only: bool
     lasting: bool
 
@@ -73,8 +81,9 @@ class Disk:
     def abilities(self, within_s: float) -> Abilities:
         said = self._ask(within_s, "--in", "--report-capabilities").out
         masked = "Type Mask Valid(TMV): 1" in said
-        return Abilities(not masked or f"{REGISTRANTS_ONLY}: 1" in said,
-                         "Persist Through Power Loss Capable(PTPL_C): 1" in said)
+        return Abilities(
+            not masked or f"{REGISTRANTS_ONLY}: 1" in said, "Persist Through Power Loss Capable(PTPL_C): 1" in said
+        )
 
     def keys(self, within_s: float) -> frozenset[int]:
         """The keys that are registered, of every initiator."""
@@ -93,8 +102,9 @@ class Disk:
 
     def register(self, key: int, lasting: bool, within_s: float) -> None:
         """Put our key there in place of any that this host has. `lasting`: also over a loss of the disk's power."""
-        self._ask(within_s, "--out", "--register-ignore", f"--param-sark={key:#x}",
-                  *(["--param-aptpl"] if lasting else []))
+        self._ask(
+            within_s, "--out", "--register-ignore", f"--param-sark={key:#x}", *(["--param-aptpl"] if lasting else [])
+        )
 
     def reserve(self, key: int, within_s: float) -> None:
         """Let only those write who have a key. Raises Conflict also when it is held already."""
@@ -102,8 +112,14 @@ class Disk:
 
     def preempt(self, key: int, victim: int, abort: bool, within_s: float) -> None:
         """Take the victim's key off, wherever it is registered from; `abort`: and end its commands in the disk."""
-        self._ask(within_s, "--out", "--preempt-abort" if abort else "--preempt", f"--param-rk={key:#x}",
-                  f"--param-sark={victim:#x}", f"--prout-type={_TYPE}")
+        self._ask(
+            within_s,
+            "--out",
+            "--preempt-abort" if abort else "--preempt",
+            f"--param-rk={key:#x}",
+            f"--param-sark={victim:#x}",
+            f"--prout-type={_TYPE}",
+        )
 
     def _ask(self, within_s: float, *words: str) -> Done:
         argv = [tool(), "--no-inquiry", *words, self.path]
@@ -124,8 +140,11 @@ class Disk:
         if done.rc == _CONFLICT or done.rc == _CONFLICT_ON_ILLUMOS and opened:
             return Conflict(f"disk {self.path} refuses it: reservation conflict", by_hand, said)
         if done.rc in (_ILLEGAL_REQUEST, _INVALID_OPCODE):
-            return NotSupported(f"disk {self.path} does not know {done.argv[3].lstrip('-')} of SCSI-3 persistent "
-                                "reservations", by_hand, said)
+            return NotSupported(
+                f"disk {self.path} does not know {done.argv[3].lstrip('-')} of SCSI-3 persistent reservations",
+                by_hand,
+                said,
+            )
         if done.rc == _FILE_ERROR or done.rc in _ERRNO:
             how = "does not answer" if opened else "cannot be opened"
             return DiskSilent(f"disk {self.path} {how}", "check the path to it on this node: format", said)

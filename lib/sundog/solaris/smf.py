@@ -1,4 +1,5 @@
 """SMF through svcs(1), svcadm(8), svcprop(1) and svccfg(8). Acts and reads; never waits for a state."""
+
 import os
 from functools import lru_cache
 from typing import NamedTuple, Sequence
@@ -24,6 +25,7 @@ UNFINISHED = ("-", "uninitialized", "incomplete")
 
 class Seen(NamedTuple):
     """An instance as svcs shows it; `next_state` is "-" where no method runs."""
+
     state: str
     next_state: str
 
@@ -34,11 +36,12 @@ class Seen(NamedTuple):
 
 class Restarter(NamedTuple):
     """What svc.startd has noted of an instance, in its property group `restarter`."""
+
     state: str = ""
     next_state: str = "none"
-    reason: str = ""                    # of its last change of state
+    reason: str = ""  # of its last change of state
     changed_at: str = ""
-    start_pid: str = ""                 # of its last start method
+    start_pid: str = ""  # of its last start method
 
     @property
     def is_moving(self) -> bool:
@@ -50,8 +53,13 @@ class Restarter(NamedTuple):
         return self.reason in ("restart_request", "clear_request", "enable_request")
 
 
-_NOTED = {"state": "state", "next_state": "next_state", "auxiliary_state": "reason", "state_timestamp": "changed_at",
-          "start_pid": "start_pid"}
+_NOTED = {
+    "state": "state",
+    "next_state": "next_state",
+    "auxiliary_state": "reason",
+    "state_timestamp": "changed_at",
+    "start_pid": "start_pid",
+}
 
 
 def restarter(run: Run, fmris: Sequence[str]) -> dict[str, Restarter]:
@@ -78,7 +86,7 @@ def states(run: Run, *patterns: str) -> dict[str, Seen]:
     return dict(_seen(done.out))
 
 
-@lru_cache(2)                           # a monitor reads one answer for each of hundreds of resources
+@lru_cache(2)  # a monitor reads one answer for each of hundreds of resources
 def _seen(text: str) -> dict[str, Seen]:
     rows = (line.split() for line in text.splitlines())
     return {row[2]: Seen(row[0].rstrip("*"), row[1]) for row in rows if len(row) == 3}
@@ -140,7 +148,7 @@ def each(run: Run, prop: str, pattern: str) -> dict[str, str]:
 
 @lru_cache(2)
 def _valued(text: str) -> dict[str, str]:
-    rows = (line.split(None, 2) for line in text.splitlines())          # FMRI/:properties/PG/PROP TYPE VALUE
+    rows = (line.split(None, 2) for line in text.splitlines())  # FMRI/:properties/PG/PROP TYPE VALUE
     return {row[0].partition("/:properties/")[0]: unquoted(row[2]) for row in rows if len(row) == 3}
 
 
@@ -152,6 +160,7 @@ def quoted(value: str) -> str:
 def unquoted(value: str) -> str:
     """Without the backslashes by which svcprop keeps a value from the shell."""
     import shlex
+
     try:
         return " ".join(shlex.split(value))
     except ValueError:
@@ -164,8 +173,9 @@ def enabled(run: Run, fmri: str) -> bool:
     One that is not there, or not any more, is not. Raises CommandFailed.
     """
     try:
-        said = values(run, fmri, "general_ovr/enabled", current=True) \
-            or values(run, fmri, "general/enabled", current=True)
+        said = values(run, fmri, "general_ovr/enabled", current=True) or values(
+            run, fmri, "general/enabled", current=True
+        )
     except CommandFailed as failed:
         if "doesn't match any entities" not in failed.done.err:
             raise
@@ -178,8 +188,11 @@ def milestone(run: Run) -> str:
 
     It is written before the first instance is disabled for it (svc.startd, dgraph_set_runlevel). Raises CommandFailed.
     """
-    return values(run, RESTARTER, "options_ovr/milestone", current=True) \
-        or values(run, RESTARTER, "options/milestone", current=True) or "all"
+    return (
+        values(run, RESTARTER, "options_ovr/milestone", current=True)
+        or values(run, RESTARTER, "options/milestone", current=True)
+        or "all"
+    )
 
 
 def configure(run: Run, batch: str) -> str:
@@ -187,12 +200,16 @@ def configure(run: Run, batch: str) -> str:
     if not batch:
         return ""
     import tempfile
+
     with tempfile.NamedTemporaryFile("w", prefix="sundog.", suffix=".svccfg", encoding="utf-8") as file:
         file.write(batch)
         file.flush()
         os.chmod(file.name, 0o600)
         done = run([SVCCFG, "-f", file.name], timeout_s=BATCH_PATIENCE_S)
     if not done.ok:
-        raise CommandFailed(done, "svcs -a | grep sundog shows which instances there are; svcadm restart "
-                                  "svc:/system/manifest-import brings services that are missing")
+        raise CommandFailed(
+            done,
+            "svcs -a | grep sundog shows which instances there are; svcadm restart "
+            "svc:/system/manifest-import brings services that are missing",
+        )
     return done.out

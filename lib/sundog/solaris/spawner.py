@@ -8,6 +8,7 @@ The spawner is in the daemon's process contract and scheduling class. One that a
 that still does not answer is killed; one that has died is replaced at the next command. That is the daemon's only
 later fork.
 """
+
 import contextlib
 import errno
 import marshal
@@ -46,9 +47,9 @@ class Spawner:
 
     def __init__(self) -> None:
         self.pid = 0
-        self._lock = threading.Lock()                   # for `pid` and `_control`
+        self._lock = threading.Lock()  # for `pid` and `_control`
         self._control: Optional[socket.socket] = None
-        self._statuses: dict[int, Optional[socket.socket]] = {}         # by pid; None: its spawner has died
+        self._statuses: dict[int, Optional[socket.socket]] = {}  # by pid; None: its spawner has died
         self._continued_at = 0.0
 
     def ensure_running(self) -> None:
@@ -66,16 +67,25 @@ class Spawner:
             with theirs:
                 self.pid = unlocked.posix_spawn(COMMAND[0], COMMAND, os.environ, ends=(theirs.fileno(),), sigdef=())
 
-    def start(self, argv: Sequence[str], environment: Mapping[str, str], streams: Sequence[Optional[int]],
-              user: Optional[process.Account], folder: Optional[str]) -> int:
+    def start(
+        self,
+        argv: Sequence[str],
+        environment: Mapping[str, str],
+        streams: Sequence[Optional[int]],
+        user: Optional[process.Account],
+        folder: Optional[str],
+    ) -> int:
         """As process.start. Raises OSError."""
         scheduler = for_children().get("scheduler")
-        command = marshal.dumps({
-            "argv": [os.fsencode(word) for word in argv],
-            "environment": {os.fsencode(name): os.fsencode(value) for name, value in environment.items()},
-            "policy": scheduler[0] if scheduler else None,
-            "folder": os.fsencode(folder) if folder else None,
-            "user": (user.pw_name, user.pw_uid, user.pw_gid) if user else None})
+        command = marshal.dumps(
+            {
+                "argv": [os.fsencode(word) for word in argv],
+                "environment": {os.fsencode(name): os.fsencode(value) for name, value in environment.items()},
+                "policy": scheduler[0] if scheduler else None,
+                "folder": os.fsencode(folder) if folder else None,
+                "user": (user.pw_name, user.pw_uid, user.pw_gid) if user else None,
+            }
+        )
         kind = spawner_main.SESSION if user else spawner_main.GROUP
         with open(os.devnull, "rb", buffering=0) as nothing:
             fds = [nothing.fileno() if fd is None else fd for fd in streams]
@@ -84,7 +94,7 @@ class Spawner:
                 try:
                     return self._request(kind, fds, command)
                 except SpawnerGone:
-                    time.sleep(_PAUSE_S)                # a process closes its sockets before it can be reaped
+                    time.sleep(_PAUSE_S)  # a process closes its sockets before it can be reaped
         raise OSError(errno.EAGAIN, "the spawner process takes no requests")
 
     def is_parent_of(self, pid: int) -> bool:
@@ -145,7 +155,7 @@ class Spawner:
                     socket.send_fds(self._control, [kind], fds)
                 return
             except BlockingIOError:
-                self._continue()                        # hundreds of requests wait already
+                self._continue()  # hundreds of requests wait already
                 time.sleep(_PAUSE_S)
             except ConnectionError:
                 raise SpawnerGone from None
@@ -181,11 +191,13 @@ class Spawner:
 def enable() -> None:
     """From now on all commands of this process are started by a spawner. Call it before the first thread is made."""
     if not hasattr(socket, "send_fds"):
-        log("sundog: warning: this Python cannot pass descriptors (socket.sendmsg), so on illumos a disk that pauses "
-            "can stop this daemon; use the Python of the operating system's own packages")
+        log(
+            "sundog: warning: this Python cannot pass descriptors (socket.sendmsg), so on illumos a disk that pauses "
+            "can stop this daemon; use the Python of the operating system's own packages"
+        )
     elif process.spawner is None:
         spawner = process.spawner = Spawner()
-        with contextlib.suppress(OSError):              # the process table is full: the first command tries again
+        with contextlib.suppress(OSError):  # the process table is full: the first command tries again
             spawner.ensure_running()
 
 

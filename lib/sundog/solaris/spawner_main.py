@@ -14,6 +14,7 @@ Numbers are four bytes. The spawner itself never waits for a child or a disk: fo
 After a package upgrade a running daemon of the previous release may start this file: the protocol may only be extended.
 It runs as a script and imports only built-in modules, which keeps the process small and its forks cheap.
 """
+
 import _signal  # type: ignore[import-not-found]
 import _socket
 import errno
@@ -35,7 +36,7 @@ def send_number(fd: int, number: int) -> None:
     try:
         posix.write(fd, number.to_bytes(NUMBER_BYTES, "big", signed=True))
     except OSError:
-        return                          # the daemon no longer waits for it
+        return  # the daemon no longer waits for it
 
 
 def execute(kind: bytes, setup: int, streams: "list[int]") -> None:
@@ -68,8 +69,8 @@ class Server:
 
     def __init__(self) -> None:
         self._control = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM, 0, 0)
-        self._running: "dict[int, int]" = {}            # pid -> its status socket
-        self._reported: "dict[int, int]" = {}           # status socket -> pid of a child that has exited
+        self._running: "dict[int, int]" = {}  # pid -> its status socket
+        self._reported: "dict[int, int]" = {}  # status socket -> pid of a child that has exited
         self._wakeup, wake = posix.pipe()
         posix.set_blocking(wake, False)
         _signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
@@ -120,10 +121,10 @@ class Server:
             posix.set_inheritable(setup, False)
             execute(kind, setup, streams)
         except OSError as error:
-            _signal.signal(_signal.SIGPIPE, _signal.SIG_IGN)    # after a slow exec(2) the daemon has closed the socket
+            _signal.signal(_signal.SIGPIPE, _signal.SIG_IGN)  # after a slow exec(2) the daemon has closed the socket
             send_number(setup, error.errno or errno.EINVAL)
         except ValueError:
-            send_number(setup, errno.EINVAL)            # a null byte in a word
+            send_number(setup, errno.EINVAL)  # a null byte in a word
         finally:
             posix._exit(_CANNOT_EXECUTE)
 
@@ -145,7 +146,7 @@ class Server:
 def main() -> int:
     for number in _IGNORED:
         _signal.signal(number, _signal.SIG_IGN)
-    posix.closerange(3, posix.sysconf("SC_OPEN_MAX"))   # what the daemon inherited is not for its commands
+    posix.closerange(3, posix.sysconf("SC_OPEN_MAX"))  # what the daemon inherited is not for its commands
     Server().serve()
     return 0
 

@@ -1,4 +1,5 @@
 """Batches of svccfg(8) that create instances, with errors that name the subcommand that failed."""
+
 import re
 from typing import AbstractSet, Sequence
 
@@ -22,7 +23,7 @@ class BatchFailed(CommandFailed):
         lines = batch.splitlines()
         place = _PLACE.match(said)
         number = int(place[1]) if place and place[1] else 0
-        self.said = said[place.end():] if place else said or None
+        self.said = said[place.end() :] if place else said or None
         if failed.done.timed_out:
             self.what = f"svccfg did not finish within {smf.BATCH_PATIENCE_S:g} s"
         elif 0 < number <= len(lines):
@@ -36,10 +37,13 @@ def run_batch(run: Run, batch: str) -> str:
     selected = ""
     for line in batch.splitlines():
         selected = line.partition(" ")[2] if line.startswith("select ") else selected
-        if len(line.encode()) > MAX_TOKEN_BYTES \
-                and any(len(token.encode()) > MAX_TOKEN_BYTES for token in _TOKEN.findall(line)):
-            raise SundogError(f"the value in '{_without_value(line)}' of {selected} is longer than the "
-                              f"{MAX_TOKEN_BYTES} bytes that svccfg accepts")
+        if len(line.encode()) > MAX_TOKEN_BYTES and any(
+            len(token.encode()) > MAX_TOKEN_BYTES for token in _TOKEN.findall(line)
+        ):
+            raise SundogError(
+                f"the value in '{_without_value(line)}' of {selected} is longer than the "
+                f"{MAX_TOKEN_BYTES} bytes that svccfg accepts"
+            )
     try:
         return smf.configure(run, batch)
     except CommandFailed as failed:
@@ -55,10 +59,13 @@ def add_instances(run: Run, fmris: Sequence[str], existing: AbstractSet[str]) ->
     services = list(dict.fromkeys(fmri.rpartition(":")[0] for fmri in missing))
     hidden = {f"{service}:{name}" for service in services for name in _instance_names(run, service)}
     adding = [fmri.rpartition(":") for fmri in missing if fmri not in hidden]
-    printed = run_batch(run, "".join(f"select {service}\nadd {name}\n" for service, _, name in adding)
-                        + "".join(f"select {fmri}\nlist\nlistpg\n" for fmri in fmris))
+    printed = run_batch(
+        run,
+        "".join(f"select {service}\nadd {name}\n" for service, _, name in adding)
+        + "".join(f"select {fmri}\nlist\nlistpg\n" for fmri in fmris),
+    )
     sections = printed.split(_LIST_OF_INSTANCE)[1:]
-    if len(sections) != len(fmris):     # this svccfg prints something else between them
+    if len(sections) != len(fmris):  # this svccfg prints something else between them
         sections = [run_batch(run, f"select {fmri}\nlistpg\n") for fmri in fmris]
     return {fmri: set(_first_words(section)) for fmri, section in zip(fmris, sections)}
 

@@ -3,12 +3,13 @@
 They were started by this process, so this list is one for the whole of it. Threads share it without a lock: a pid is
 taken out before it is waited for, so no two threads wait for the same one.
 """
+
 from typing import Sequence
 
 from sundog.solaris import process
 
 _killed: dict[int, tuple[str, ...]] = {}
-_left: list[int] = []                   # those of them that nobody waits for any more
+_left: list[int] = []  # those of them that nobody waits for any more
 
 
 def add(pid: int, argv: Sequence[str]) -> None:

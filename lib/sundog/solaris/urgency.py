@@ -2,6 +2,7 @@
 
 Processes that are started from here on get the class that this one had before, whichever that is (TS, FSS, FX).
 """
+
 import contextlib
 import os
 from typing import Any

@@ -1,4 +1,5 @@
 """A controller's watchdog as ipmitool(1) reaches it: where the command is, how it is called, what the host lacks."""
+
 import os
 import shutil
 from typing import Optional
@@ -66,6 +67,19 @@ def ipmitool(watchdog: Watchdog, node: str) -> list[str]:
     tool = program() or _IPMITOOL[0]
     if watchdog.interface != "lanplus":
         return [tool, "-I", own(watchdog.interface)]
-    return [tool, "-I", "lanplus", "-H", watchdog.addresses[node], "-U", watchdog.user, "-L", "OPERATOR",
-            "-f", watchdog.password_file, "-R", "1",
-            *([] if watchdog.cipher is None else ["-C", str(watchdog.cipher)])]
+    return [
+        tool,
+        "-I",
+        "lanplus",
+        "-H",
+        watchdog.addresses[node],
+        "-U",
+        watchdog.user,
+        "-L",
+        "OPERATOR",
+        "-f",
+        watchdog.password_file,
+        "-R",
+        "1",
+        *([] if watchdog.cipher is None else ["-C", str(watchdog.cipher)]),
+    ]

@@ -2,6 +2,7 @@
 
 That network is an etherstub with two VNICs: one has the address, the other stands for the rest of the world.
 """
+
 import glob
 import os
 import time
@@ -32,8 +33,7 @@ def free_network(present: Sequence[ipadm.AddressObject]) -> str:
     for network in NETWORKS:
         if not any(one.address.startswith(f"{network}.") for one in present):
             return network
-    raise TrialFailed("this host has an address in each of the networks that are for examples",
-                      FREE)
+    raise TrialFailed("this host has an address in each of the networks that are for examples", FREE)
 
 
 class Address:
@@ -97,16 +97,20 @@ class Address:
             interface = resource.interface_for(resource.Params(Cidr(cidr)), present)
         except ConfigProblem as wrong:
             raise TrialFailed(wrong.what, FREE) from None
-        source = next(one.address for one in present if one.interface == interface and one.state == "ok"
-                      and numeric(one.address)[0] == numeric(address)[0])
+        source = next(
+            one.address
+            for one in present
+            if one.interface == interface and one.state == "ok" and numeric(one.address)[0] == numeric(address)[0]
+        )
         return self.ask(interface, address, source)
 
     def ask(self, interface: str, address: str, source: str) -> list[str]:
         try:
             return neighbours.answering(self.host.run, interface, address, source=source)
         except OSError as error:
-            raise TrialFailed(f"who answers for {address} cannot be asked on {interface}: {error}",
-                              "the host needs libdlpi.so.1") from None
+            raise TrialFailed(
+                f"who answers for {address} cannot be asked on {interface}: {error}", "the host needs libdlpi.so.1"
+            ) from None
 
     def start(self) -> None:
         resource.start(self.host, self.params, Permit(1, False, "a trial"))
@@ -119,8 +123,10 @@ class Address:
             if len(found) == 1:
                 return found[0]
             if time.monotonic() > until:
-                raise TrialFailed(f"{len(found)} machines answer for {self.cidr}, which is up",
-                                  f"ipadm show-addr; snoop -d {WORLD} arp")
+                raise TrialFailed(
+                    f"{len(found)} machines answer for {self.cidr}, which is up",
+                    f"ipadm show-addr; snoop -d {WORLD} arp",
+                )
 
     def place(self) -> None:
         """Have it in the trial's zone."""

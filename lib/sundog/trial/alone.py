@@ -1,15 +1,17 @@
 """The steps of a trial on one host: everything goes, and comes back to it."""
+
 from functools import partial
 from typing import NamedTuple
 
 from sundog.trial.course import Host, Step, step
 
-ZONE = "zone pool"                      # a zone rests on its pool
+ZONE = "zone pool"  # a zone rests on its pool
 
 
 class Wanted(NamedTuple):
     """What the operator wants tried. `address`: "" for one on a network within the host."""
-    brand: str                          # "" for no zone
+
+    brand: str  # "" for no zone
     install: str
     size: int
     address: str
@@ -21,21 +23,56 @@ def alone(here: Host, wanted: Wanted) -> list[Step]:
     return [
         *beginning(here, wanted),
         *address(here, wanted),
-        *([step(ZONE, "shut the zone down and detach it", do("stop", thing="zone", twice=True))] if wanted.brand else
-          []),
+        *(
+            [step(ZONE, "shut the zone down and detach it", do("stop", thing="zone", twice=True))]
+            if wanted.brand
+            else []
+        ),
         step("pool", "tell who uses the pool, and leave it to them", do("hold")),
-        step("pool", "remount the pool's file systems, and export it", do("start", thing="pool"),
-             do("stop", thing="pool")),
+        step(
+            "pool",
+            "remount the pool's file systems, and export it",
+            do("start", thing="pool"),
+            do("stop", thing="pool"),
+        ),
         step("pool", "import the pool again", do("start", thing="pool"), do("read", thing="pool", wanted="made")),
-        *([step(ZONE, "attach and boot the zone again, with its data", do("start", thing="zone"),
-                do("read", thing="zone", wanted="first"), do("write", thing="zone", text="second"),
-                do("crash", thing="zone"))] if wanted.brand else []),
-        step("pool", "take over the pool as a crash would leave it, with what was written last",
-             do("write", thing="pool", text="crash"), do("crash", thing="pool"), do("stop", thing="pool"),
-             do("take_crashed"), do("start", thing="pool", force=True), do("read", thing="pool", wanted="made crash")),
-        *([step(ZONE, "take over the zone that was not detached", do("start", thing="zone", force=True),
-                do("read", thing="zone", wanted="first second")),
-           step(ZONE, "stop the zone", do("stop", thing="zone"))] if wanted.brand else []),
+        *(
+            [
+                step(
+                    ZONE,
+                    "attach and boot the zone again, with its data",
+                    do("start", thing="zone"),
+                    do("read", thing="zone", wanted="first"),
+                    do("write", thing="zone", text="second"),
+                    do("crash", thing="zone"),
+                )
+            ]
+            if wanted.brand
+            else []
+        ),
+        step(
+            "pool",
+            "take over the pool as a crash would leave it, with what was written last",
+            do("write", thing="pool", text="crash"),
+            do("crash", thing="pool"),
+            do("stop", thing="pool"),
+            do("take_crashed"),
+            do("start", thing="pool", force=True),
+            do("read", thing="pool", wanted="made crash"),
+        ),
+        *(
+            [
+                step(
+                    ZONE,
+                    "take over the zone that was not detached",
+                    do("start", thing="zone", force=True),
+                    do("read", thing="zone", wanted="first second"),
+                ),
+                step(ZONE, "stop the zone", do("stop", thing="zone")),
+            ]
+            if wanted.brand
+            else []
+        ),
         step("pool", "export the pool for the last time", do("stop", thing="pool")),
         *under_coordinator(here, wanted),
     ]
@@ -50,17 +87,26 @@ def under_coordinator(host: Host, wanted: Wanted, where: str = "") -> list[Step]
     own = partial(step, "coordinator pool")
     is_exported = do("expect", thing="pool", state="offline")
     return [
-        own(f"start Sundog's services{where} with a temporary configuration", do("stop", thing="pool"),
-            do("show_disk"), act(action="start")),
+        own(
+            f"start Sundog's services{where} with a temporary configuration",
+            do("stop", thing="pool"),
+            do("show_disk"),
+            act(action="start"),
+        ),
         own("apply a group, and see its SMF instances come online", act(action="add_group")),
-        own("see the group's health check pass", do("expect", thing="pool", state="online"),
-            act(action="check_health")),
+        own(
+            "see the group's health check pass", do("expect", thing="pool", state="online"), act(action="check_health")
+        ),
         own("restart the coordinator while the group keeps running", act(action="restart")),
         own("kill the group's application, and see it restarted", act(action="crash_application")),
         own("take the group offline by 'sundog group offline'", act(action="stop_group"), is_exported),
         own("bring the group online by 'svcadm enable'", act(action="start_group_by_svcadm")),
-        own("disable Sundog, and see the group stop with it", act(action="stop"), is_exported,
-            do("drop", thing="coordinator")),
+        own(
+            "disable Sundog, and see the group stop with it",
+            act(action="stop"),
+            is_exported,
+            do("drop", thing="coordinator"),
+        ),
     ]
 
 
@@ -68,14 +114,39 @@ def beginning(here: Host, wanted: Wanted) -> list[Step]:
     """Until the pool and the zone are up, as they would be in a cluster."""
     do = partial(partial, here.do)
     return [
-        step("pool", "make a pool in a file", do("make_pool", size=wanted.size),
-             do("write", thing="pool", text="made")),
-        *([step(ZONE, f"install a zone of brand {wanted.brand} on it",
-                do("make_zone", brand=wanted.brand, words=wanted.install))] if wanted.brand else []),
-        step("pool", "export the pool, and import it", do("stop", thing="pool", twice=True),
-             do("start", thing="pool", twice=True), do("read", thing="pool", wanted="made")),
-        *([step(ZONE, "configure, attach and boot the zone", do("start", thing="zone", twice=True),
-                do("write", thing="zone", text="first"))] if wanted.brand else []),
+        step(
+            "pool", "make a pool in a file", do("make_pool", size=wanted.size), do("write", thing="pool", text="made")
+        ),
+        *(
+            [
+                step(
+                    ZONE,
+                    f"install a zone of brand {wanted.brand} on it",
+                    do("make_zone", brand=wanted.brand, words=wanted.install),
+                )
+            ]
+            if wanted.brand
+            else []
+        ),
+        step(
+            "pool",
+            "export the pool, and import it",
+            do("stop", thing="pool", twice=True),
+            do("start", thing="pool", twice=True),
+            do("read", thing="pool", wanted="made"),
+        ),
+        *(
+            [
+                step(
+                    ZONE,
+                    "configure, attach and boot the zone",
+                    do("start", thing="zone", twice=True),
+                    do("write", thing="zone", text="first"),
+                )
+            ]
+            if wanted.brand
+            else []
+        ),
     ]
 
 
@@ -85,10 +156,15 @@ def address(here: Host, wanted: Wanted) -> list[Step]:
     if wanted.address:
         return [
             step("address", "see that nobody has the address", do("make_address", cidr=wanted.address)),
-            step("address", "bring the address up", do("start", thing="address", twice=True)), *place,
-            step("address", "take the address away", do("stop", thing="address", twice=True))]
+            step("address", "bring the address up", do("start", thing="address", twice=True)),
+            *place,
+            step("address", "take the address away", do("stop", thing="address", twice=True)),
+        ]
     return [
         step("address", "make a network within this host, with a free address", do("make_network")),
-        step("address", "bring the address up, and hear it answer", do("start", thing="address", twice=True),
-             do("heard")), *place,
-        step("address", "take the address away, and hear nobody", do("stop", thing="address", twice=True), do("quiet"))]
+        step(
+            "address", "bring the address up, and hear it answer", do("start", thing="address", twice=True), do("heard")
+        ),
+        *place,
+        step("address", "take the address away, and hear nobody", do("stop", thing="address", twice=True), do("quiet")),
+    ]

@@ -3,6 +3,7 @@
 The host gets a temporary configuration in single mode, which has no lease and so never resets the host. The services
 are enabled until the next boot only. Everything is done by the commands that an operator types, so the report has them.
 """
+
 import contextlib
 import json
 import os
@@ -28,8 +29,12 @@ DRAFT = f"{FOLDER}/{FILE}"
 STATE = "/var/sundog"
 UMBRELLA = "svc:/system/sundog:default"
 #: In the order in which they are stopped.
-SERVICES = (UMBRELLA, "svc:/system/sundog/monitor:default", instances.COORDINATOR,
-            "svc:/system/sundog/failfast:default")
+SERVICES = (
+    UMBRELLA,
+    "svc:/system/sundog/monitor:default",
+    instances.COORDINATOR,
+    "svc:/system/sundog/failfast:default",
+)
 INSTANCES = (f"{instances.GROUPS}{NAME}", f"svc:/system/sundog/resource/*:{NAME}*")
 #: The application appends its process ID at each start.
 STARTS = f"{PLACE}/starts"
@@ -64,15 +69,20 @@ def configuration(zone: bool, address: str) -> str:
         lines.append(f"      zone: {{type: zone, zone: {NAME}, config: {config}, needs: [data]}}")
     if address:
         lines.append(f"      ip: {{type: floating-ip, address: '{address}', needs: [data]}}")
-    lines += [f"      server: {{type: exec, start: '/usr/bin/sleep 1000000 & echo $! >> {STARTS}', needs: [data]}}",
-              "    monitors:", f"      started: {{type: command, run: '/usr/bin/test -s {STARTS}'}}"]
+    lines += [
+        f"      server: {{type: exec, start: '/usr/bin/sleep 1000000 & echo $! >> {STARTS}', needs: [data]}}",
+        "    monitors:",
+        f"      started: {{type: command, run: '/usr/bin/test -s {STARTS}'}}",
+    ]
     return empty_configuration() + "".join(f"{line}\n" for line in lines)
 
 
 def empty_configuration() -> str:
     """Return the text of a cluster.yaml without groups, under which no probe resets the host."""
-    return (f"{HEADER}cluster: {NAME}\nmode: single\n"
-            "protection: {processes: {action: report}, root_disk: {action: report}, shutdown: 29m}\n")
+    return (
+        f"{HEADER}cluster: {NAME}\nmode: single\n"
+        "protection: {processes: {action: report}, root_disk: {action: report}, shutdown: 29m}\n"
+    )
 
 
 def entries(folder: str) -> list[str]:
@@ -84,8 +94,11 @@ def entries(folder: str) -> list[str]:
 
 def removable_paths() -> list[str]:
     """Return the paths that exist now and that a coordinator may have made."""
-    return [*(path for path in entries(DIRECTORY) if os.path.basename(path) in CONFIGURATION_FILES),
-            *(path for path in entries(STATE) if os.path.basename(path) not in OTHER_STATE), *entries(RUN)]
+    return [
+        *(path for path in entries(DIRECTORY) if os.path.basename(path) in CONFIGURATION_FILES),
+        *(path for path in entries(STATE) if os.path.basename(path) not in OTHER_STATE),
+        *entries(RUN),
+    ]
 
 
 class TrialCoordinator:
@@ -116,6 +129,7 @@ class TrialCoordinator:
     def check_health(self) -> None:
         def is_good() -> bool:
             return [one["state"] for one in self._json("monitor", "list", NAME).get("monitors", [])] == ["good"]
+
         self._wait("the group's health check does not pass", is_good, SERVICE_TIMEOUT_S)
 
     def restart(self) -> None:
@@ -145,8 +159,11 @@ class TrialCoordinator:
     def stop(self) -> None:
         """Disable Sundog as the manual says. The group must stop with it."""
         self._command(smf.SVCADM, "disable", "-st", UMBRELLA)
-        self._wait("Sundog's services or the group are not disabled",
-                   lambda: self._are_all("disabled", *SERVICES, *INSTANCES), GROUP_TIMEOUT_S)
+        self._wait(
+            "Sundog's services or the group are not disabled",
+            lambda: self._are_all("disabled", *SERVICES, *INSTANCES),
+            GROUP_TIMEOUT_S,
+        )
 
     def remove(self) -> None:
         """Stop the services, and remove the instances and the files that the trial has added.
@@ -223,6 +240,7 @@ class TrialCoordinator:
 
     def _wait_for_group(self, state: str) -> None:
         """Wait until both SMF and the coordinator report the state."""
+
         def has_state() -> bool:
             group = self._json("status").get("groups", {}).get(NAME, {})
             if group.get("failures"):
@@ -230,6 +248,7 @@ class TrialCoordinator:
                 raise TrialFailed(f"group {NAME} has failed: {group['why']}", "the report has the logs")
             in_smf = "online" if state == "online" else "disabled"
             return group.get("state") == state and self._are_all(in_smf, *INSTANCES)
+
         self._wait(f"group {NAME} is not {state}", has_state, GROUP_TIMEOUT_S)
 
     def _wait(self, problem: str, is_done: Callable[[], bool], timeout_s: float) -> None:
@@ -240,7 +259,7 @@ class TrialCoordinator:
                 self._collect_evidence()
                 raise TrialFailed(f"{problem} after {timeout_s:.0f} s", "the report has the logs")
             time.sleep(POLL_S)
-            del self.run.kept[first_poll:]      # the report needs only the last poll
+            del self.run.kept[first_poll:]  # the report needs only the last poll
 
     def _collect_evidence(self) -> None:
         """Run the commands that explain a failure, so that the report has their output."""

@@ -1,4 +1,5 @@
 """The steps of a trial, in their order, and what came of each."""
+
 import time
 from typing import Any, Callable, NamedTuple, Protocol, Sequence
 
@@ -15,6 +16,7 @@ ENDED = "it was ended by the operator"
 
 class Host(Protocol):
     """One that plays along: this one, or another."""
+
     name: str
 
     def do(self, name: str, **given: Any) -> Any: ...
@@ -26,6 +28,7 @@ Log = list[tuple[str, Done]]
 
 class Step(NamedTuple):
     """`things`: what it is about, and what that rests on. If it fails, nothing more is tried of what it is about."""
+
     things: Sequence[str]
     text: str
     act: Callable[[], Any]
@@ -34,10 +37,10 @@ class Step(NamedTuple):
 class Outcome(NamedTuple):
     text: str
     verdict: str
-    said: str                           # what was found, or what went wrong
+    said: str  # what was found, or what went wrong
     took_s: float
     commands: Sequence[tuple[str, Done]]
-    is_ended: bool = False              # the operator has ended the trial during this step
+    is_ended: bool = False  # the operator has ended the trial during this step
 
 
 def step(things: str, text: str, *acts: Callable[[], Any]) -> Step:
@@ -45,8 +48,7 @@ def step(things: str, text: str, *acts: Callable[[], Any]) -> Step:
     return Step(things.split(), text, lambda: [act() for act in acts][-1])
 
 
-def carry_out(steps: Sequence[Step], hosts: Sequence[Host], log: Log,
-              tell: Callable[[Outcome], None]) -> list[Outcome]:
+def carry_out(steps: Sequence[Step], hosts: Sequence[Host], log: Log, tell: Callable[[Outcome], None]) -> list[Outcome]:
     """One after the other. What has failed is taken away, so that the rest can go on without it."""
     outcomes: list[Outcome] = []
     failed: list[str] = []

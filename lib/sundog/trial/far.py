@@ -2,6 +2,7 @@
 
 It takes away what it has made when the connection ends, whatever ended it.
 """
+
 import contextlib
 import json
 import os
@@ -39,8 +40,9 @@ class Far:
         # Control-C at the terminal is for all that runs there: ssh leaves it to us if it begins with that ignored.
         before = signal.signal(signal.SIGINT, signal.SIG_IGN)
         try:
-            self.process = subprocess.Popen([*shlex.split(ssh), host, *COMMAND], stdin=subprocess.PIPE,
-                                            stdout=subprocess.PIPE)
+            self.process = subprocess.Popen(
+                [*shlex.split(ssh), host, *COMMAND], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+            )
         except OSError as error:
             raise TrialFailed(f"{ssh} cannot be run: {error.strerror}", "name the command: --ssh COMMAND") from None
         finally:
@@ -86,9 +88,11 @@ class Far:
         return line
 
     def lost(self) -> TrialFailed:
-        return TrialFailed(f"{self.host} does not answer, or no more",
-                           f"'{self.ssh} {self.host} {COMMAND[0]} --version' must work, as root there; '{CLEAN}' "
-                           "there takes away what may be left")
+        return TrialFailed(
+            f"{self.host} does not answer, or no more",
+            f"'{self.ssh} {self.host} {COMMAND[0]} --version' must work, as root there; '{CLEAN}' "
+            "there takes away what may be left",
+        )
 
     def close(self) -> None:
         """It ends when it has taken away what it has made."""
@@ -116,9 +120,9 @@ class Served:
                 answer, commands = self.answer(request)
                 text = json.dumps({**answer, "commands": commands}).encode() + b"\n"
                 while text:
-                    text = text[os.write(target, text):]
+                    text = text[os.write(target, text) :]
         except OSError:
-            pass                        # nobody listens any more
+            pass  # nobody listens any more
         finally:
             self.run.finish()
             if self.player.begun:

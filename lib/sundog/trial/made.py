@@ -1,4 +1,5 @@
 """What a trial has made on this host, noted before it is made: one that was killed can be cleaned up by that."""
+
 import contextlib
 import fcntl
 import json
@@ -41,7 +42,7 @@ class Made:
             os.close(lock)
             raise TrialFailed(f"another trial runs on this host, as process {pid}", "wait for its end") from None
         self.lock = lock
-        with contextlib.suppress(OSError):              # a full disk is to be cleaned up all the same
+        with contextlib.suppress(OSError):  # a full disk is to be cleaned up all the same
             os.ftruncate(lock, 0)
             os.write(lock, f"{os.getpid()}\n".encode())
         try:
@@ -49,7 +50,7 @@ class Made:
                 self.things = dict(json.load(file))
         except FileNotFoundError:
             self.things = {}
-        except ValueError:              # the host went down as it was written: each of them is looked for
+        except ValueError:  # the host went down as it was written: each of them is looked for
             self.things = dict.fromkeys(("pool", "zone", "network"), "")
 
     def note(self, kind: str, known_by: str = "") -> None:
@@ -58,7 +59,7 @@ class Made:
 
     def gone(self, kind: str) -> None:
         if self.things.pop(kind, None) is not None:
-            with contextlib.suppress(OSError):          # on a full disk it stays noted, and is looked for in vain
+            with contextlib.suppress(OSError):  # on a full disk it stays noted, and is looked for in vain
                 self._write()
 
     def _write(self) -> None:
@@ -77,7 +78,7 @@ class Made:
                 if os.path.exists(f"{self.folder}/{name}"):
                     os.unlink(f"{self.folder}/{name}")
             for folder in (self.folder, *EMPTIED):
-                with contextlib.suppress(OSError):      # it has something of others
+                with contextlib.suppress(OSError):  # it has something of others
                     os.rmdir(folder)
         os.close(self.lock)
         self.lock = None

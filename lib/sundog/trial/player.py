@@ -1,4 +1,5 @@
 """What one host does in a trial: each thing that it can be asked for, by name, here or from another host."""
+
 import os
 import platform
 import shlex
@@ -46,8 +47,10 @@ class Player:
         """On a full disk the trial's pool stands still, and what is asked of it hangs or fails for other reasons."""
         if "pool" not in self.made.things or self.free() >= FULL:
             return None
-        return TrialFailed(f"the file system of {self.made.folder} is full, so the trial's pool stands still",
-                           "remove something of yours from it")
+        return TrialFailed(
+            f"the file system of {self.made.folder} is full, so the trial's pool stands still",
+            "remove something of yours from it",
+        )
 
     def free(self) -> int:
         there = os.statvfs(self.made.folder)
@@ -57,32 +60,45 @@ class Player:
 
     def do_facts(self) -> dict[str, Any]:
         """What kind of host this is."""
-        return {"name": os.uname().nodename, "release": release.release(self.run), "machine": platform.machine(),
-                "brands": zone.brands(), "python": platform.python_version(), "sundog": VERSION,
-                "hostid": self.host.hostid(), "groups": running(self.run),
-                "coordinator_obstacle": coordinator.obstacle(self.run)}
+        return {
+            "name": os.uname().nodename,
+            "release": release.release(self.run),
+            "machine": platform.machine(),
+            "brands": zone.brands(),
+            "python": platform.python_version(),
+            "sundog": VERSION,
+            "hostid": self.host.hostid(),
+            "groups": running(self.run),
+            "coordinator_obstacle": coordinator.obstacle(self.run),
+        }
 
     def do_open(self) -> None:
         """Begin, where nothing is in the way. Raises TrialFailed."""
         self.made.open()
         if self.made.things:
-            raise TrialFailed(f"an earlier trial has left things on this host: {', '.join(self.made.things)}",
-                              f"take them away: {CLEAN}")
+            raise TrialFailed(
+                f"an earlier trial has left things on this host: {', '.join(self.made.things)}",
+                f"take them away: {CLEAN}",
+            )
         taken = [f"a pool {NAME}"] if NAME in zpool.pools(self.run) else []
         taken += [f"a zone {NAME}"] if NAME in zones.zones(self.run) else []
         taken += [path for path in (pool.PLACE, *pool.DEVICE_LINKS) if os.path.lexists(path)]
         taken += [f"a link {link}" for link in self.address.links() if link in address.LINKS]
         if taken:
-            raise TrialFailed(f"this host has {' and '.join(taken)}, which no trial has made",
-                              "a trial uses these names itself: give yours another one")
+            raise TrialFailed(
+                f"this host has {' and '.join(taken)}, which no trial has made",
+                "a trial uses these names itself: give yours another one",
+            )
         self.begun = True
 
     def do_room(self, size: int, zone: bool) -> None:
         """Raises TrialFailed."""
         free = self.free()
         if free < size:
-            raise TrialFailed(f"{self.made.folder} has {free >> 20} MB free, and the trial may need {size >> 20}",
-                              "free some" + (", or leave the zone out: --no-zone" if zone else ""))
+            raise TrialFailed(
+                f"{self.made.folder} has {free >> 20} MB free, and the trial may need {size >> 20}",
+                "free some" + (", or leave the zone out: --no-zone" if zone else ""),
+            )
 
     def do_free(self, cidr: str) -> None:
         """Raises TrialFailed."""
@@ -219,7 +235,7 @@ class Player:
     def remove(self, thing: Union[Thing, coordinator.TrialCoordinator]) -> None:
         """Raises SundogError, OSError."""
         stuck = None if thing is self.address else self.stuck()
-        if stuck is not None:           # each command would hang for minutes
+        if stuck is not None:  # each command would hang for minutes
             raise stuck
         thing.remove()
 
@@ -229,8 +245,12 @@ class Player:
         if self.made.lock is None:
             self.made.open()
         wrong = []
-        for kinds, thing in ((("coordinator",), self.coordinator), (("network", "address"), self.address),
-                             (("zone",), self.zone), (("pool",), self.pool)):
+        for kinds, thing in (
+            (("coordinator",), self.coordinator),
+            (("network", "address"), self.address),
+            (("zone",), self.zone),
+            (("pool",), self.pool),
+        ):
             if not any(kind in self.made.things for kind in kinds):
                 continue
             try:
@@ -238,6 +258,6 @@ class Player:
             except (SundogError, OSError) as error:
                 wrong.append(str(error))
                 if thing is self.coordinator:
-                    break               # it may still run the others
+                    break  # it may still run the others
         self.made.close()
         return list(dict.fromkeys(wrong))

@@ -1,4 +1,5 @@
 """The trial's pool, in a file: to ZFS that is as good as a disk. It moves by the code of resource/zpool.py."""
+
 import errno
 import glob
 import os
@@ -85,8 +86,11 @@ class Pool:
             try:
                 named = resource.holders(self.host, PARAMS)
                 if not any(f"process {user.pid} " in one for one in named):
-                    raise TrialFailed(f"process {user.pid} sits in {PLACE} and is not among those who use it: "
-                                      + (", ".join(named) or "nobody"), "fuser -cu tells them")
+                    raise TrialFailed(
+                        f"process {user.pid} sits in {PLACE} and is not among those who use it: "
+                        + (", ".join(named) or "nobody"),
+                        "fuser -cu tells them",
+                    )
                 try:
                     zpool.export_pool(self.host.run, NAME, timeout_s=MAKE_S)
                 except zpool.PoolBusy:
@@ -148,12 +152,15 @@ class Pool:
             done = self.host.run([zpool.ZPOOL, "status", NAME], timeout_s=MAKE_S)
             if not any(name in done.out for name in (FOLDER, pooldisks.FOLDER, DEVICE)):
                 raise TrialFailed(f"pool {NAME} is on other disks than the trial's", f"zpool status {NAME}")
-            if NAME in zpool.suspended(self.host.run):      # its file found no room, and has some again
+            if NAME in zpool.suspended(self.host.run):  # its file found no room, and has some again
                 self.host.run([zpool.ZPOOL, "clear", NAME], timeout_s=MAKE_S)
             done = self.host.run([zpool.ZPOOL, "destroy", "-f", NAME], timeout_s=MAKE_S)
             if "busy" in done.said:
-                raise TrialFailed(f"pool {NAME} is in use{resource.held_by(self.host, PARAMS)}",
-                                  "have them let go of it", done.last_line)
+                raise TrialFailed(
+                    f"pool {NAME} is in use{resource.held_by(self.host, PARAMS)}",
+                    "have them let go of it",
+                    done.last_line,
+                )
             if not done.ok:
                 raise CommandFailed(done)
         guid = self.guid or (here.guid if here else "")
@@ -164,7 +171,7 @@ class Pool:
             if os.path.lexists(path):
                 os.unlink(path)
         if os.path.isdir(PLACE):
-            mounts.clear(PLACE)                         # a host that was reset has booted without it
+            mounts.clear(PLACE)  # a host that was reset has booted without it
             os.rmdir(PLACE)
         self.made.gone("pool")
 
@@ -197,7 +204,7 @@ def written(file: int, begin: int, end: int) -> Iterator[tuple[int, int]]:
         try:
             begin = os.lseek(file, begin, os.SEEK_DATA)
         except OSError as error:
-            if error.errno != errno.ENXIO:          # its file system knows no holes
+            if error.errno != errno.ENXIO:  # its file system knows no holes
                 yield begin, end
             return
         after = os.lseek(file, begin, os.SEEK_HOLE)

@@ -1,4 +1,5 @@
 """Runs commands for the product's own code and keeps each with all that came of it. Control-C ends what runs."""
+
 from functools import partial
 from typing import Any, Callable, Optional, Sequence
 
@@ -18,7 +19,7 @@ class Recorder:
     def __init__(self, run: Optional[Run] = None) -> None:
         self.kept: list[Done] = []
         self.ended = self.finishing = False
-        self.hopeless: Callable[[], bool] = never       # can nothing succeed any more? What runs is killed then, too
+        self.hopeless: Callable[[], bool] = never  # can nothing succeed any more? What runs is killed then, too
         self.run: Run = run or partial(run_command, over=self.gives_up)
 
     def is_over(self) -> bool:

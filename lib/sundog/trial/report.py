@@ -1,4 +1,5 @@
 """The report of a trial: steps, then every command with its status, time and output. Nothing of others' things."""
+
 import re
 import shlex
 from typing import Any, Mapping, Sequence
@@ -17,8 +18,13 @@ WHOLE = ("uname", "tail")
 MOST_LINES = 40
 MOST_LETTERS = 300
 #: Listings of all that a host has, the kind of thing that they name, and in which field.
-LISTINGS = (("zoneadm list", "zone", 1, ":"), ("zpool list", "pool", 0, "\t"), ("ipadm show-addr", "link", 0, ":"),
-            ("ipadm show-if", "link", 0, ":"), ("dladm show-link", "link", 0, ":"))
+LISTINGS = (
+    ("zoneadm list", "zone", 1, ":"),
+    ("zpool list", "pool", 0, "\t"),
+    ("ipadm show-addr", "link", 0, ":"),
+    ("ipadm show-if", "link", 0, ":"),
+    ("dladm show-link", "link", 0, ":"),
+)
 
 
 def learn(standins: StandIns, done: Done) -> None:
@@ -33,8 +39,13 @@ def learn(standins: StandIns, done: Done) -> None:
             standins.learn(kind, [name for name in found if not name.startswith(OURS)])
 
 
-def written(outcomes: Sequence[Outcome], facts: Mapping[str, Mapping[str, Any]], standins: StandIns,
-            ours: Sequence[str] = (), more: Sequence[str] = ()) -> str:
+def written(
+    outcomes: Sequence[Outcome],
+    facts: Mapping[str, Mapping[str, Any]],
+    standins: StandIns,
+    ours: Sequence[str] = (),
+    more: Sequence[str] = (),
+) -> str:
     """`facts`: of each host by its name. `ours`: further words that the trial's things go by. `more`: lines to add."""
     for name in facts:
         standins.learn("host", [name, name.partition(".")[0]])
@@ -44,8 +55,10 @@ def written(outcomes: Sequence[Outcome], facts: Mapping[str, Mapping[str, Any]],
             learn(standins, done)
     lines = ["Sundog trial report", ""]
     for name, about in facts.items():
-        lines.append(f"{name}: {about['release']} ({about['machine']}), sundog {about['sundog']}, python "
-                     f"{about['python']}, brands: {' '.join(about['brands']) or 'not known'}")
+        lines.append(
+            f"{name}: {about['release']} ({about['machine']}), sundog {about['sundog']}, python "
+            f"{about['python']}, brands: {' '.join(about['brands']) or 'not known'}"
+        )
     lines += ["", summary(outcomes), "", *(row(number, one) for number, one in enumerate(outcomes, 1)), *more]
     for number, one in enumerate(outcomes, 1):
         lines += ["", f"== {number} {one.text}"] if one.commands else []
@@ -55,9 +68,10 @@ def written(outcomes: Sequence[Outcome], facts: Mapping[str, Mapping[str, Any]],
 
 
 def summary(outcomes: Sequence[Outcome]) -> str:
-    """"14 steps: 13 passed, 1 failed; 41 s"."""
-    count: dict[str, int] = {verdict: sum(one.verdict == verdict for one in outcomes)
-                             for verdict in (PASSED, FAILED, SKIPPED)}
+    """ "14 steps: 13 passed, 1 failed; 41 s"."""
+    count: dict[str, int] = {
+        verdict: sum(one.verdict == verdict for one in outcomes) for verdict in (PASSED, FAILED, SKIPPED)
+    }
     said = ", ".join(f"{number} {verdict}" for verdict, number in count.items() if number)
     return f"{len(outcomes)} steps: {said}; {sum(one.took_s for one in outcomes):.0f} s"
 
@@ -76,7 +90,7 @@ def commanded(prompt: str, done: Done, ours: Sequence[str]) -> list[str]:
         # A command that lists all that a host has is told as far as it concerns the trial.
         kept = said if about_us or not done.ok else [line for line in said if any(word in line for word in ours)]
         if len(kept) > MOST_LINES:
-            kept = [*kept[:MOST_LINES // 2], f"(left out: {len(kept) - MOST_LINES})", *kept[-MOST_LINES // 2:]]
+            kept = [*kept[: MOST_LINES // 2], f"(left out: {len(kept) - MOST_LINES})", *kept[-MOST_LINES // 2 :]]
         lines += [f"  {shorten(line, MOST_LETTERS)}" for line in kept]
         if len(said) > len(kept) and not about_us and done.ok:
             lines.append(f"  (left out, as about other things: {len(said) - len(kept)})")

@@ -1,4 +1,5 @@
 """Puts stable stand-ins in the place of names and addresses: the same one for the same, all through a report."""
+
 import re
 import socket
 from typing import Collection, Iterable, Match, Pattern
@@ -56,12 +57,15 @@ class StandIns:
         """What may be told of a text."""
         text = _URL.sub(self._url, text)
         for kind, pattern in (("uuid", _UUID), ("mac", _MAC), ("disk", _WWN)):
-            text = pattern.sub(lambda found, kind=kind: self.of(kind, found[0]), text)      # type: ignore[misc]
+            text = pattern.sub(lambda found, kind=kind: self.of(kind, found[0]), text)  # type: ignore[misc]
         text = _IPV6.sub(self._address, _IPV4.sub(self._address, text))
         text = _HOSTID.sub(lambda found: found[1] + self.of("hostid", found[2]), text)
         text = _HOME.sub(lambda found: found[1] + self.of("user", found[2]), text)
-        own = [name for name, other in self.names.items()
-               if re.match(r"(host|zone|pool|link|user|domain|group)-\d+$", other)]
+        own = [
+            name
+            for name, other in self.names.items()
+            if re.match(r"(host|zone|pool|link|user|domain|group)-\d+$", other)
+        ]
         if own:
             words = "|".join(map(re.escape, sorted(own, key=len, reverse=True)))
             text = re.sub(rf"(?<![\w-])(?:{words})(?![\w-])", lambda found: self.names[found[0]], text)
@@ -72,7 +76,7 @@ class StandIns:
         family = socket.AF_INET6 if ":" in plain else socket.AF_INET
         try:
             socket.inet_pton(family, plain)
-        except OSError:                                 # a time of day, a row of empty fields
+        except OSError:  # a time of day, a row of empty fields
             return found[0]
         return found[0] if plain.startswith(OPEN) or plain in ("::", "::1") else self.of("address", plain)
 

@@ -1,4 +1,5 @@
 """The trial's zone, on the trial's pool. It is installed once, and moves by the code of resource/zone.py."""
+
 import glob
 import os
 import time
@@ -30,8 +31,9 @@ LOGS = (f"/var/tmp/{NAME}.*_log.*", f"/var/log/zones/zoneadm.*.{NAME}.*")
 
 class Way(NamedTuple):
     """How long it takes to install a zone of a brand, and how much it needs."""
+
     takes: str
-    size: int                           # of the pool's file, which grows as it is used
+    size: int  # of the pool's file, which grows as it is used
 
 
 #: The quickest first. Those that need an image, or a machine of their own, have to be given that by --zone-install.
@@ -43,7 +45,7 @@ WAYS = {
     "pkgsrc": Way("some minutes, and needs the Internet", 8 << 30),
 }
 OTHER = Way("as long as what --zone-install says", 8 << 30)
-BARE = 256 << 20                        # of a pool without a zone
+BARE = 256 << 20  # of a pool without a zone
 
 
 def brands() -> list[str]:
@@ -55,7 +57,7 @@ def brands() -> list[str]:
 
 
 def quickest(known: Sequence[str]) -> str:
-    """"" for a host that has none of them."""
+    """ "" for a host that has none of them."""
     return next((name for name in WAYS if name in known), "")
 
 
@@ -68,8 +70,9 @@ class Zone:
         """Write its file, as one of a cluster's configuration."""
         self.made.note("zone")
         with open(FILE, "w", encoding="ascii") as file:
-            file.write(f"create -b\nset zonepath={PATH}\nset brand={brand_name}\nset autoboot=false\n"
-                       "set ip-type=shared\n")
+            file.write(
+                f"create -b\nset zonepath={PATH}\nset brand={brand_name}\nset autoboot=false\nset ip-type=shared\n"
+            )
 
     def make(self, words: Sequence[str]) -> None:
         """As the manual has it: configured by hand, installed, detached and forgotten. Raises SundogError."""
@@ -119,14 +122,15 @@ class Zone:
         found = zones.zones(self.host.run).get(NAME)
         if found is not None:
             if found.path != PATH:
-                raise TrialFailed(f"zone {NAME} is at {found.path}, where no trial makes one",
-                                  f"zonecfg -z {NAME} info")
+                raise TrialFailed(
+                    f"zone {NAME} is at {found.path}, where no trial makes one", f"zonecfg -z {NAME} info"
+                )
             if found.state not in (*resource.AT_REST, "incomplete"):
                 zones.act(self.host.run, NAME, "halt", timeout_s=resource.HALT_S)
             if found.state != "configured":
                 try:
                     zones.act(self.host.run, NAME, "uninstall", "-F", timeout_s=UNINSTALL_S)
-                except SundogError:                     # its pool goes next, with all that is in it
+                except SundogError:  # its pool goes next, with all that is in it
                     let_go(self.host, NAME, brand(found.brand))
             zones.forget(self.host.run, NAME)
         own = [path for pattern in LOGS for path in glob.glob(pattern) if is_own_file(path)]

@@ -3,6 +3,7 @@
 Exit status: 0 ended on request, or --check found nothing wrong; 1 tried again by whoever runs it; 2 usage; 96 the file
 or a key is wrong, or another witness serves the directory (SMF: maintenance).
 """
+
 import argparse
 import asyncio
 import errno
@@ -25,8 +26,10 @@ AGAIN = 1
 MISCONFIGURED = 96
 CONFIG = "/etc/sundog/witness.yaml"
 NOT_HERE = "name an address of this host: 'ipadm show-addr' or 'ip address' lists them"
-REMEDIES = {errno.EADDRINUSE: "end what listens there, or choose another port",
-            errno.EACCES: "choose a port from 1024 on"}
+REMEDIES = {
+    errno.EADDRINUSE: "end what listens there, or choose another port",
+    errno.EACCES: "choose a port from 1024 on",
+}
 
 
 def say(text: str) -> None:
@@ -35,11 +38,13 @@ def say(text: str) -> None:
 
 def parser() -> argparse.ArgumentParser:
     made = argparse.ArgumentParser(
-        prog="sundogd --witness", formatter_class=argparse.RawDescriptionHelpFormatter,
+        prog="sundogd --witness",
+        formatter_class=argparse.RawDescriptionHelpFormatter,
         description="Vote for Sundog clusters on a host that runs none of their groups.",
         epilog="example:\n  sundogd --witness --config /etc/sundog/witness.yaml --check && sundogd --witness\n\n"
-               "exit status: 0 ended on request, or --check found nothing wrong; 1 failed, and may be started again;\n"
-               "2 wrong usage; 96 the file or a key is wrong, which is said with its place")
+        "exit status: 0 ended on request, or --check found nothing wrong; 1 failed, and may be started again;\n"
+        "2 wrong usage; 96 the file or a key is wrong, which is said with its place",
+    )
     made.add_argument("--witness", action="store_true", required=True, help="be a witness, not a node's coordinator")
     made.add_argument("--config", default=CONFIG, metavar="FILE", help=f"default: {CONFIG}")
     made.add_argument("--check", action="store_true", help="check the file, its address and its keys, and end")
@@ -58,8 +63,10 @@ async def serve(settings: Settings, path: str) -> int:
         asyncio.get_running_loop().add_signal_handler(number, over.set)
     await server.open()
     served = server.clusters.values()
-    say(f"witness of {', '.join(one.name for one in served)} on {settings.address} port {settings.port}; lives: "
-        + ", ".join(f"{one.name} {one.store.life}" for one in served))
+    say(
+        f"witness of {', '.join(one.name for one in served)} on {settings.address} port {settings.port}; lives: "
+        + ", ".join(f"{one.name} {one.store.life}" for one in served)
+    )
     await over.wait()
     await server.close()
     return OK
@@ -78,13 +85,19 @@ def refused(settings: Settings) -> Optional[OSError]:
 
 def unheard(settings: Settings, path: str, error: OSError) -> Problem:
     """`refused`, at its place in the file at `path`."""
-    return Problem(ERROR, path, settings.listen_at, f"listen: {settings.address} port {settings.port} cannot be "
-                   f"listened on: {error.strerror}", REMEDIES.get(error.errno or 0, NOT_HERE))
+    return Problem(
+        ERROR,
+        path,
+        settings.listen_at,
+        f"listen: {settings.address} port {settings.port} cannot be listened on: {error.strerror}",
+        REMEDIES.get(error.errno or 0, NOT_HERE),
+    )
 
 
 def check(path: str, as_json: bool) -> int:
     """Say everything that is wrong with the file, its address and its keys."""
     import json
+
     wrong = problems(path)
     if as_json:
         sys.stdout.write(json.dumps({"ok": not wrong, "problems": [one.plain() for one in wrong]}) + "\n")

@@ -4,6 +4,7 @@ It decides nothing and knows no node: a name and the cluster's key are enough. W
 answer leaves. A node has one connection; a newer one ends the older, so that nothing written late on the older one
 counts.
 """
+
 import asyncio
 import os
 import socket
@@ -24,7 +25,7 @@ from sundog.witness.store import MOST_WRITERS, StoreFailed, WitnessStore
 _SILENT_FOR_S = 300.0
 #: A folder that could not be opened is tried again.
 _AGAIN_S = 30.0
-_MOST_REQUEST = 80 * 1024               # a block and what stands around it
+_MOST_REQUEST = 80 * 1024  # a block and what stands around it
 
 Say = Callable[[str], None]
 
@@ -50,12 +51,12 @@ class WitnessServer:
         self.door = Door()
         self.pool = ThreadPoolExecutor(4, thread_name_prefix="store")
         self.clusters: dict[bytes, Served] = {}
-        self.unusable: set[bytes] = set()               # clusters whose files cannot be used: the others are served
+        self.unusable: set[bytes] = set()  # clusters whose files cannot be used: the others are served
         self._open: set["Connection"] = set()
         self._server: Optional[asyncio.AbstractServer] = None
         self._said: dict[tuple[str, str], float] = {}
         self._trying: list["asyncio.Task[None]"] = []
-        self._unopened: dict[str, bytes] = {}           # key of each cluster whose folder could not be opened
+        self._unopened: dict[str, bytes] = {}  # key of each cluster whose folder could not be opened
         keys = self._keys()
         self._lock = self._alone()
         for name, key in keys.items():
@@ -86,10 +87,16 @@ class WitnessServer:
             os.makedirs(folder, 0o700, exist_ok=True)
             found = os.stat(folder)
             if found.st_uid not in (0, os.geteuid()) or found.st_mode & 0o022:
-                self.say(f"warning: other users can replace the votes in {folder}; to prevent that, run "
-                         f"'chown root {folder}; chmod 700 {folder}'")
-            return OnlyOne(os.path.join(folder, ".witness.lock"), f"another witness serves {folder}",
-                           "end it, or give each witness.yaml a directory of its own", os.path.join(folder, ".lock"))
+                self.say(
+                    f"warning: other users can replace the votes in {folder}; to prevent that, run "
+                    f"'chown root {folder}; chmod 700 {folder}'"
+                )
+            return OnlyOne(
+                os.path.join(folder, ".witness.lock"),
+                f"another witness serves {folder}",
+                "end it, or give each witness.yaml a directory of its own",
+                os.path.join(folder, ".lock"),
+            )
         except OSError as error:
             raise StoreFailed(f"{folder}: {error.strerror}", f"ls -ld {folder} tells what it is, and whose") from None
 
@@ -105,8 +112,9 @@ class WitnessServer:
         self.say(f"cluster {name} is not served: {why}")
 
     async def open(self) -> None:
-        self._server = await asyncio.start_server(self._client, self.settings.address, self.settings.port,
-                                                  limit=_MOST_REQUEST)
+        self._server = await asyncio.start_server(
+            self._client, self.settings.address, self.settings.port, limit=_MOST_REQUEST
+        )
         self._trying = [asyncio.create_task(self._again(name, key)) for name, key in self._unopened.items()]
 
     async def _again(self, name: str, key: bytes) -> None:
@@ -202,13 +210,17 @@ class Connection:
         version, cluster = proof.heard(said)
         served = self.server.clusters.get(cluster)
         if version != proof.VERSION:
-            await self._refuse(f"this witness speaks version {proof.VERSION}, the node version {version}; "
-                               "install the same version of Sundog on both")
+            await self._refuse(
+                f"this witness speaks version {proof.VERSION}, the node version {version}; "
+                "install the same version of Sundog on both"
+            )
         if cluster in self.server.unusable:
             await self._refuse("this witness cannot use its files of that cluster; its log says what to do")
         if served is None:
-            await self._refuse("this witness does not serve that cluster; add it to clusters in witness.yaml, or "
-                               "correct the holder's address")
+            await self._refuse(
+                "this witness does not serve that cluster; add it to clusters in witness.yaml, or "
+                "correct the holder's address"
+            )
         assert served is not None
         challenged = proof.challenge(served.key, said)
         self.writer.write(proof.framed(challenged))
@@ -250,12 +262,17 @@ class Connection:
                 await asyncio.get_running_loop().run_in_executor(self.server.pool, self._write, served, block)
             elif reached == witness_messages.CLEAR | served.store.kept().number:
                 await asyncio.get_running_loop().run_in_executor(self.server.pool, self._clear, served)
-                self.server.say(f"cluster {served.name}: a restore on {self.peer} has cleared its votes; "
-                                f"new life {served.store.life}")
+                self.server.say(
+                    f"cluster {served.name}: a restore on {self.peer} has cleared its votes; "
+                    f"new life {served.store.life}"
+                )
             kept = served.store.kept()
         if kept.number < reached < witness_messages.CLEAR:
-            self.server.refused(self.peer, f"cluster {served.name}: node {self.name} has seen write {reached}, these "
-                                f"files have {kept.number}: they were lost or put back")
+            self.server.refused(
+                self.peer,
+                f"cluster {served.name}: node {self.name} has seen write {reached}, these "
+                f"files have {kept.number}: they were lost or put back",
+            )
         self.writer.write(proof.framed(self._out.seal(witness_messages.answer(kept))))
         await self.writer.drain()
 

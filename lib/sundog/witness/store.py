@@ -4,6 +4,7 @@ Each place has a checksum, and one pwrite and one fdatasync make a write durable
 folder has a random life, made with it. Every write takes the next number over all writers, so that who saw a later
 number knows that the files were put back. Blocks are bytes here. Blocking.
 """
+
 import hashlib
 import os
 import re
@@ -19,8 +20,8 @@ from sundog.link.witness_messages import LIFE, Kept
 PLACE = 64 * 1024
 MOST_WRITERS = 256
 _MAGIC = b"SUNDOGB1"
-_FAMILY = 7                             # bytes of the magic that all versions share
-_HEAD = struct.Struct(">8sQI32s")       # magic, number, length, SHA-256 of number and block
+_FAMILY = 7  # bytes of the magic that all versions share
+_HEAD = struct.Struct(">8sQI32s")  # magic, number, length, SHA-256 of number and block
 _NAME = re.compile(r"[A-Za-z][A-Za-z0-9_-]{0,31}")
 
 
@@ -38,7 +39,7 @@ class WitnessStore:
     def __init__(self, folder: str) -> None:
         self.folder = folder
         self._blocks: dict[str, bytes] = {}
-        self._sides: dict[str, int] = {}                # the place that is written next
+        self._sides: dict[str, int] = {}  # the place that is written next
         self._files: dict[str, int] = {}
         self._number = 0
         try:
@@ -49,11 +50,12 @@ class WitnessStore:
             self.life = self._life()
             for entry in sorted(os.listdir(folder)):
                 if entry.endswith(".block"):
-                    self._load(entry[:-len(".block")])
+                    self._load(entry[: -len(".block")])
         except OSError as error:
             self.close()
-            raise StoreFailed(f"{error.filename or folder}: {error.strerror}",
-                              to_look_at(os.path.dirname(folder))) from None
+            raise StoreFailed(
+                f"{error.filename or folder}: {error.strerror}", to_look_at(os.path.dirname(folder))
+            ) from None
         except ConfigProblem:
             self.close()
             raise
@@ -84,8 +86,11 @@ class WitnessStore:
         self._number = max(self._number, number)
 
     def _damaged(self, what: str) -> ConfigProblem:
-        return ConfigProblem(f"{self.folder}: {what}", f"if the other votes of the cluster are a majority, remove "
-                             f"{self.folder} and start the witness again: it comes back with a new life")
+        return ConfigProblem(
+            f"{self.folder}: {what}",
+            f"if the other votes of the cluster are a majority, remove "
+            f"{self.folder} and start the witness again: it comes back with a new life",
+        )
 
     def _open(self, writer: str) -> int:
         if writer not in self._files:
@@ -101,12 +106,16 @@ class WitnessStore:
         if not _NAME.fullmatch(writer):
             raise StoreFailed("the writer's name is none that a node may have")
         if len(block) > PLACE - _HEAD.size:
-            raise StoreFailed(f"a block of {len(block)} bytes; {PLACE - _HEAD.size} fit",
-                              "make the configuration smaller: fewer groups in one cluster")
+            raise StoreFailed(
+                f"a block of {len(block)} bytes; {PLACE - _HEAD.size} fit",
+                "make the configuration smaller: fewer groups in one cluster",
+            )
         if writer not in self._blocks and len(self._blocks) >= MOST_WRITERS:
-            raise StoreFailed(f"{MOST_WRITERS} nodes have blocks here already",
-                              f"where some are of nodes that are gone: while the other votes are a majority, remove "
-                              f"{self.folder} and start the witness again")
+            raise StoreFailed(
+                f"{MOST_WRITERS} nodes have blocks here already",
+                f"where some are of nodes that are gone: while the other votes are a majority, remove "
+                f"{self.folder} and start the witness again",
+            )
         number = self._number + 1
         side = self._sides.get(writer, 0)
         raw = _HEAD.pack(_MAGIC, number, len(block), _digest(number, block)) + block
@@ -123,7 +132,7 @@ class WitnessStore:
 
     def cleared(self) -> "WitnessStore":
         """An empty store with a new life in place of this one, whose folder is set aside. Raises StoreFailed."""
-        aside = f"{self.folder}.before-restore"         # no cluster has a dot in its name
+        aside = f"{self.folder}.before-restore"  # no cluster has a dot in its name
         self.close()
         try:
             shutil.rmtree(aside, ignore_errors=True)
@@ -153,5 +162,5 @@ def _whole(raw: bytes, name: str) -> Optional[tuple[int, bytes]]:
     magic, number, length, digest = _HEAD.unpack_from(raw)
     if magic[:_FAMILY] == _MAGIC[:_FAMILY] and magic != _MAGIC:
         raise ConfigProblem(f"{name}: written by another version of Sundog", "install that version again")
-    block = raw[_HEAD.size:_HEAD.size + length]
+    block = raw[_HEAD.size : _HEAD.size + length]
     return (number, block) if magic == _MAGIC and _digest(number, block) == digest else None

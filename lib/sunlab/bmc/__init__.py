@@ -2,6 +2,7 @@
 
 It has standby power: it answers while its node is off, and dies only with the plug (`sunlab kill --plug`).
 """
+
 import os
 import signal
 import subprocess
@@ -19,9 +20,15 @@ def start(places: Places, node: str) -> None:
     """Start the node's controller; returns when it answers. Raises RuntimeError when it cannot be started."""
     folder = places.node(node)
     with open(folder / "bmc.log", "ab") as log:
-        board = subprocess.Popen([sys.executable, "-m", "sunlab.bmc.board", places.lab, node], cwd="/",
-                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log, start_new_session=True,
-                                 env={**os.environ, "PYTHONPATH": str(_LIB)})
+        board = subprocess.Popen(
+            [sys.executable, "-m", "sunlab.bmc.board", places.lab, node],
+            cwd="/",
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=log,
+            start_new_session=True,
+            env={**os.environ, "PYTHONPATH": str(_LIB)},
+        )
     assert board.stdout is not None
     with board.stdout as pipe:
         if pipe.readline() != b"ready\n":

@@ -4,6 +4,7 @@ usage: python -m sunlab.bmc.board LAB NODE; prints `ready` when the controller a
 ipmi_sim asks for the chassis by a program that speaks to this daemon's socket, a line each way. What its watchdog does
 comes by the serial line between a virtual machine and its controller (OpenIPMI, lanserv/README.vm).
 """
+
 import os
 import signal
 import socket
@@ -56,8 +57,12 @@ def commands(stream: IO[bytes]) -> Iterator[int]:
 
 def answer(chassis: Chassis, line: str) -> str:
     """To a line of ipmi_sim's chassis program (lanserv's extcmd): `NAME:VALUE` for get, an empty line for set."""
-    doings: dict[str, Callable[[], None]] = {"power 0": chassis.off, "power 1": chassis.on,
-                                             "reset 1": chassis.reset, "shutdown 1": chassis.button}
+    doings: dict[str, Callable[[], None]] = {
+        "power 0": chassis.off,
+        "power 1": chassis.on,
+        "reset 1": chassis.reset,
+        "shutdown 1": chassis.button,
+    }
     verb, _, what = line.partition(" ")
     if (verb, what) == ("get", "power"):
         return f"power:{int(chassis.is_on())}"
@@ -71,7 +76,7 @@ def answer(chassis: Chassis, line: str) -> str:
 
 
 class Asked(socketserver.StreamRequestHandler):
-    chassis: Chassis            # set before the server is made
+    chassis: Chassis  # set before the server is made
 
     def handle(self) -> None:
         line = self.rfile.readline().decode().strip()
@@ -94,7 +99,7 @@ def serial_line(simulation: "subprocess.Popen[bytes]", within_s: float = 20.0) -
         try:
             return socket.create_connection(("127.0.0.1", simulator.BOARD_PORT))
         except ConnectionRefusedError:
-            time.sleep(0.01)        # there is no sign of it but this
+            time.sleep(0.01)  # there is no sign of it but this
     raise RuntimeError(f"ipmi_sim does not answer (its exit status: {simulation.poll()})")
 
 
@@ -123,11 +128,23 @@ def run(lab: str, node: str) -> None:
     name = network.bmc(node)
     listen_for_program(folder / "board", chassis)
     group = cgroups.make(places.client_cgroup(name))
-    cgroups.kill(group)         # of a controller whose board has been killed
+    cgroups.kill(group)  # of a controller whose board has been killed
     netns = f"/run/netns/{places.client_netns(name)}"
-    simulation = subprocess.Popen([*ENTER, str(group / "cgroup.procs"), f"--net={netns}", "--", "/usr/bin/setpriv",
-                                   "--pdeathsig", "KILL", "--", *simulator.prepare(folder, spec.nodes[node], bmc)],
-                                  stdin=subprocess.DEVNULL, stdout=sys.stderr)
+    simulation = subprocess.Popen(
+        [
+            *ENTER,
+            str(group / "cgroup.procs"),
+            f"--net={netns}",
+            "--",
+            "/usr/bin/setpriv",
+            "--pdeathsig",
+            "KILL",
+            "--",
+            *simulator.prepare(folder, spec.nodes[node], bmc),
+        ],
+        stdin=subprocess.DEVNULL,
+        stdout=sys.stderr,
+    )
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
     with linux.in_network(netns):
         line = serial_line(simulation)

@@ -1,4 +1,5 @@
 """What a controller does to its node: power on, off, cycle, reset, and the power button."""
+
 import subprocess
 import sys
 import threading
@@ -57,7 +58,12 @@ class Chassis:
 
     def _sunlab(self, verb: str, *words: str) -> None:
         # A program of its own, for it forks, which a process with threads should not.
-        done = subprocess.run([sys.executable, "-m", "sunlab.cli", "--lab", self.places.lab, verb, self.node, *words],
-                              capture_output=True, text=True, check=False, stdin=subprocess.DEVNULL)
+        done = subprocess.run(
+            [sys.executable, "-m", "sunlab.cli", "--lab", self.places.lab, verb, self.node, *words],
+            capture_output=True,
+            text=True,
+            check=False,
+            stdin=subprocess.DEVNULL,
+        )
         if done.returncode != 0:
             raise Refused(done.stderr.strip() or f"sunlab {verb} {self.node}: exit {done.returncode}")

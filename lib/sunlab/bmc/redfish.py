@@ -1,6 +1,7 @@
 """A node's Redfish service (DMTF DSP0266, schema ComputerSystem): power state and reset, by HTTPS with Basic
 authentication, port 443, a certificate of its own making.
 """
+
 import base64
 import hmac
 import http.server
@@ -23,13 +24,24 @@ RESET = f"{SYSTEM}/Actions/ComputerSystem.Reset"
 
 def resets(chassis: Chassis) -> Mapping[str, Callable[[], None]]:
     """ResetType -> what it does (schema Resource, ResetType)."""
-    return {"On": chassis.on, "ForceOff": chassis.off, "ForceRestart": chassis.reset, "PowerCycle": chassis.cycle,
-            "GracefulShutdown": chassis.button, "PushPowerButton": chassis.button}
+    return {
+        "On": chassis.on,
+        "ForceOff": chassis.off,
+        "ForceRestart": chassis.reset,
+        "PowerCycle": chassis.cycle,
+        "GracefulShutdown": chassis.button,
+        "PushPowerButton": chassis.button,
+    }
 
 
 def _collection(path: str, kind: str, members: tuple[str, ...]) -> dict[str, Any]:
-    return {"@odata.id": path, "@odata.type": f"#{kind}.{kind}", "Name": kind, "Members@odata.count": len(members),
-            "Members": [{"@odata.id": member} for member in members]}
+    return {
+        "@odata.id": path,
+        "@odata.type": f"#{kind}.{kind}",
+        "Name": kind,
+        "Members@odata.count": len(members),
+        "Members": [{"@odata.id": member} for member in members],
+    }
 
 
 def resources(node: str, hostname: str, chassis: Chassis) -> Mapping[str, dict[str, Any]]:
@@ -37,24 +49,44 @@ def resources(node: str, hostname: str, chassis: Chassis) -> Mapping[str, dict[s
     state = "On" if chassis.is_on() else "Off"
     return {
         "/redfish": {"v1": f"{ROOT}/"},
-        ROOT: {"@odata.id": f"{ROOT}/", "@odata.type": "#ServiceRoot.v1_5_0.ServiceRoot", "Id": "RootService",
-               "Name": "Root Service", "RedfishVersion": "1.6.0", "Systems": {"@odata.id": f"{ROOT}/Systems"},
-               "Managers": {"@odata.id": f"{ROOT}/Managers"}},
+        ROOT: {
+            "@odata.id": f"{ROOT}/",
+            "@odata.type": "#ServiceRoot.v1_5_0.ServiceRoot",
+            "Id": "RootService",
+            "Name": "Root Service",
+            "RedfishVersion": "1.6.0",
+            "Systems": {"@odata.id": f"{ROOT}/Systems"},
+            "Managers": {"@odata.id": f"{ROOT}/Managers"},
+        },
         f"{ROOT}/Systems": _collection(f"{ROOT}/Systems", "ComputerSystemCollection", (SYSTEM,)),
         f"{ROOT}/Managers": _collection(f"{ROOT}/Managers", "ManagerCollection", (MANAGER,)),
-        SYSTEM: {"@odata.id": SYSTEM, "@odata.type": "#ComputerSystem.v1_10_0.ComputerSystem", "Id": "1", "Name": node,
-                 "HostName": hostname, "PowerState": state, "Status": {"State": "Enabled", "Health": "OK"},
-                 "Links": {"ManagedBy": [{"@odata.id": MANAGER}]},
-                 "Actions": {"#ComputerSystem.Reset": {
-                     "target": RESET, "ResetType@Redfish.AllowableValues": list(resets(chassis))}}},
-        MANAGER: {"@odata.id": MANAGER, "@odata.type": "#Manager.v1_5_0.Manager", "Id": "1", "Name": f"{node} BMC",
-                  "ManagerType": "BMC", "Links": {"ManagerForServers": [{"@odata.id": SYSTEM}]}},
+        SYSTEM: {
+            "@odata.id": SYSTEM,
+            "@odata.type": "#ComputerSystem.v1_10_0.ComputerSystem",
+            "Id": "1",
+            "Name": node,
+            "HostName": hostname,
+            "PowerState": state,
+            "Status": {"State": "Enabled", "Health": "OK"},
+            "Links": {"ManagedBy": [{"@odata.id": MANAGER}]},
+            "Actions": {
+                "#ComputerSystem.Reset": {"target": RESET, "ResetType@Redfish.AllowableValues": list(resets(chassis))}
+            },
+        },
+        MANAGER: {
+            "@odata.id": MANAGER,
+            "@odata.type": "#Manager.v1_5_0.Manager",
+            "Id": "1",
+            "Name": f"{node} BMC",
+            "ManagerType": "BMC",
+            "Links": {"ManagerForServers": [{"@odata.id": SYSTEM}]},
+        },
     }
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
-    node: str                   # these three are set in a class made for the node
+    node: str  # these three are set in a class made for the node
     bmc: BmcSpec
     chassis: Chassis
 
@@ -94,15 +126,19 @@ class Handler(http.server.BaseHTTPRequestHandler):
         right = "Basic " + base64.b64encode(f"{self.bmc.user}:{self.bmc.password}".encode()).decode()
         if hmac.compare_digest(given.encode(), right.encode()):
             return True
-        self._wrong(HTTPStatus.UNAUTHORIZED, "this needs the controller's user and password (Basic authentication)",
-                    {"WWW-Authenticate": 'Basic realm="bmc"'})
+        self._wrong(
+            HTTPStatus.UNAUTHORIZED,
+            "this needs the controller's user and password (Basic authentication)",
+            {"WWW-Authenticate": 'Basic realm="bmc"'},
+        )
         return False
 
     def _wrong(self, status: HTTPStatus, text: str, headers: Optional[Mapping[str, str]] = None) -> None:
         self._answer(status, {"error": {"code": "Base.1.0.GeneralError", "message": text}}, headers)
 
-    def _answer(self, status: HTTPStatus, body: Optional[dict[str, Any]],
-                headers: Optional[Mapping[str, str]] = None) -> None:
+    def _answer(
+        self, status: HTTPStatus, body: Optional[dict[str, Any]], headers: Optional[Mapping[str, str]] = None
+    ) -> None:
         text = b"" if body is None else json.dumps(body).encode()
         self.send_response(status)
         self.send_header("OData-Version", "4.0")
@@ -138,8 +174,11 @@ def certificate(folder: Path, node: str) -> tuple[Path, Path]:
     cert = folder / "bmc.crt"
     if not cert.exists():
         kind = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "3650"]
-        subprocess.run(["openssl", "req", "-x509", *kind, "-subj", f"/CN={node}-bmc", "-keyout", str(key),
-                        "-out", str(cert)], check=True, capture_output=True)
+        subprocess.run(
+            ["openssl", "req", "-x509", *kind, "-subj", f"/CN={node}-bmc", "-keyout", str(key), "-out", str(cert)],
+            check=True,
+            capture_output=True,
+        )
     return key, cert
 
 

@@ -1,4 +1,5 @@
 """What ipmi_sim is told: its LAN side (ipmi_lan(5)) and the management controller that it plays (ipmi_sim_cmd(5))."""
+
 from pathlib import Path
 from typing import Sequence
 
@@ -21,19 +22,23 @@ mc_enable 0x20
 def lan(node: NodeSpec, bmc: BmcSpec, control: Path) -> str:
     """lan.conf: UDP port 623, RMCP+ (which wants a GUID) for one administrator, the chassis by that program."""
     levels = "".join(f"  allowed_auths_{level} md5\n" for level in ("user", "operator", "admin"))
-    return (f'name "{node.name}"\nset_working_mc 0x20\n'
-            f"startlan 1\n  addr 0.0.0.0 623\n  priv_limit admin\n{levels}  guid {node.hostid:032x}\nendlan\n"
-            f'chassis_control "{control}"\n'
-            f"serial 15 127.0.0.1 {BOARD_PORT} codec VM\n"
-            f'user 2 true "{bmc.user}" "{bmc.password}" admin 10 md5\n')
+    return (
+        f'name "{node.name}"\nset_working_mc 0x20\n'
+        f"startlan 1\n  addr 0.0.0.0 623\n  priv_limit admin\n{levels}  guid {node.hostid:032x}\nendlan\n"
+        f'chassis_control "{control}"\n'
+        f"serial 15 127.0.0.1 {BOARD_PORT} codec VM\n"
+        f'user 2 true "{bmc.user}" "{bmc.password}" admin 10 md5\n'
+    )
 
 
 def control(socket: Path) -> str:
     """A program for ipmi_sim: `get power`, `set power 0|1`, `set reset 1`, `set shutdown 1`, passed to the board."""
-    return ('#!/bin/sh\n'
-            f'answer=$(echo "$*" | socat -t 30 - UNIX-CONNECT:{socket}) || exit 1\n'
-            'case $answer in error*) echo "$answer"; exit 1 ;; esac\n'
-            'echo "$answer"\n')
+    return (
+        "#!/bin/sh\n"
+        f'answer=$(echo "$*" | socat -t 30 - UNIX-CONNECT:{socket}) || exit 1\n'
+        'case $answer in error*) echo "$answer"; exit 1 ;; esac\n'
+        'echo "$answer"\n'
+    )
 
 
 def prepare(folder: Path, node: NodeSpec, bmc: BmcSpec) -> Sequence[str]:

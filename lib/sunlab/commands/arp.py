@@ -1,4 +1,5 @@
 """arp(8): what this host knows of its IPv4 neighbours: `arp HOST`, `arp -an`."""
+
 from __future__ import annotations
 
 import sys
@@ -25,15 +26,19 @@ def own(address: str) -> str:
     present = objects.links()
     for held in netlink.addresses():
         if held.address == address:
-            return next((":".join(f"{byte:x}" for byte in link.mac) for link in present.values()
-                         if link.index == held.index), "")
+            return next(
+                (":".join(f"{byte:x}" for byte in link.mac) for link in present.values() if link.index == held.index),
+                "",
+            )
     return ""
 
 
 def main(argv: list[str]) -> int:
     if argv in (["-a"], ["-an"], ["-na"], ["-a", "-n"]):
-        sys.stdout.write("Net to Media Table: IPv4\nDevice   IP Address               Mask      Flags      Phys Addr\n"
-                         "------ -------------------- --------------- -------- ---------------\n")
+        sys.stdout.write(
+            "Net to Media Table: IPv4\nDevice   IP Address               Mask      Flags      Phys Addr\n"
+            "------ -------------------- --------------- -------- ---------------\n"
+        )
         for address, mac, interface, known in table():
             shown = f"{interface:<6} {address:<20} 255.255.255.255 {'' if known else 'U':<8} {mac if known else ''}"
             sys.stdout.write(shown.rstrip() + "\n")

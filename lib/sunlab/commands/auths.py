@@ -1,4 +1,5 @@
 """auths(1): the authorisations of users."""
+
 import os
 import sys
 

@@ -3,6 +3,7 @@
 Prints the soft and the hard limit on descriptors (0: as it is) and whether the user has net_privaddr (0 or 1). With
 status 1 it prints the module's error message instead.
 """
+
 from __future__ import annotations
 
 import grp

@@ -1,4 +1,5 @@
 """ctstat(1): the process contracts of svc.startd, also those that it has abandoned (cmd/contract/ctstat.c)."""
+
 import os
 import sys
 
@@ -19,7 +20,7 @@ def main(argv: "list[str]", contracts: str = CONTRACTS) -> int:
         try:
             sys.stdout.write(told(f"{contracts}/{number}", number, bool(argv)))
         except OSError:
-            continue                    # it has ended meanwhile
+            continue  # it has ended meanwhile
     return 0
 
 
@@ -32,9 +33,17 @@ def told(folder: str, number: int, verbose: bool) -> str:
     with open(f"{folder}/cgroup.procs") as file:
         members = sorted(int(pid) for pid in file)
     method = os.getxattr(folder, "user.aux").decode()
-    fields = {"cookie": "0x20" if method == "start" else "0x21", "informative event set": "none",
-              "critical event set": "hwerr empty", "fatal event set": "none", "parameter set": "inherit regent",
-              "member processes": " ".join(map(str, members)) or "none", "inherited contracts": "none",
-              "service fmri": os.getxattr(folder, "user.fmri").decode(), "service fmri ctid": str(number),
-              "creator": "svc.startd", "aux": method}
+    fields = {
+        "cookie": "0x20" if method == "start" else "0x21",
+        "informative event set": "none",
+        "critical event set": "hwerr empty",
+        "fatal event set": "none",
+        "parameter set": "inherit regent",
+        "member processes": " ".join(map(str, members)) or "none",
+        "inherited contracts": "none",
+        "service fmri": os.getxattr(folder, "user.fmri").decode(),
+        "service fmri ctid": str(number),
+        "creator": "svc.startd",
+        "aux": method,
+    }
     return line + "".join(f"\t{name + ':':<23}{value}\n" for name, value in fields.items())

@@ -1,4 +1,5 @@
 """df(8): free space of what is mounted, with -F -h -k -l -n -t -b -e -a -Z; the other options are not modelled."""
+
 from __future__ import annotations
 
 import os
@@ -55,8 +56,11 @@ def named(mounts: list[table.Mounted], operand: str) -> table.Mounted | None:
         return None
     place = os.path.realpath(operand)
     held = [one for one in mounts if one.device == device]
-    return max((one for one in held if place == one.place or place.startswith(one.place.rstrip("/") + "/")),
-               key=lambda one: len(one.place), default=held[-1] if held else None)
+    return max(
+        (one for one in held if place == one.place or place.startswith(one.place.rstrip("/") + "/")),
+        key=lambda one: len(one.place),
+        default=held[-1] if held else None,
+    )
 
 
 def unwanted(one: table.Mounted, said: dict[str, str]) -> str:

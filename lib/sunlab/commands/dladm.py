@@ -1,4 +1,5 @@
 """dladm(8): the links of a lab node: show-link, show-phys, VNICs, etherstubs, rename-link."""
+
 from __future__ import annotations
 
 import sys
@@ -15,7 +16,7 @@ VNIC = {"LINK": 13, "OVER": 13, "SPEED": 7, "MACADDRESS": 18, "MACADDRTYPE": 20,
 
 def data_links(names: list[str]) -> dict[str, netlink.Link]:
     """With those that are lent to zones; loopback is no data link. Raises Refused for a name that is none."""
-    before = loans.read()               # and after: a link may leave or come back meanwhile
+    before = loans.read()  # and after: a link may leave or come back meanwhile
     present = {name: link for name, link in objects.links().items() if name != "lo0"}
     for name, (_, link) in {**before, **loans.read()}.items():
         present.setdefault(name, link)
@@ -44,12 +45,22 @@ def show_link(words: list[str]) -> None:
         raise Refused("sunlab: show-link -P: not modelled in this lab")
     by_index = {link.index: name for name, link in data_links([]).items()}
     here = data_links([])
-    under = {name: here[by_index[link.over]] for name, link in here.items()
-             if link.kind == vnic.KIND and link.over in by_index}
-    rows = [{"LINK": name, "CLASS": CLASSES.get(link.kind, "phys"), "MTU": str(link.mtu),
-             "STATE": state(link, under.get(name)), "BRIDGE": "",
-             "OVER": by_index.get(link.over, "") if link.kind == vnic.KIND else ""}
-            for name, link in data_links(one_at_most(names, "show-link")).items()]
+    under = {
+        name: here[by_index[link.over]]
+        for name, link in here.items()
+        if link.kind == vnic.KIND and link.over in by_index
+    }
+    rows = [
+        {
+            "LINK": name,
+            "CLASS": CLASSES.get(link.kind, "phys"),
+            "MTU": str(link.mtu),
+            "STATE": state(link, under.get(name)),
+            "BRIDGE": "",
+            "OVER": by_index.get(link.over, "") if link.kind == vnic.KIND else "",
+        }
+        for name, link in data_links(one_at_most(names, "show-link")).items()
+    ]
     lent = loans.read() if platform.here().zone_links and not names else {}
     rows += [{**row, "LINK": f"{lent[row['LINK']][0]}/{row['LINK']}"} for row in rows if row["LINK"] in lent]
     show(LINK, platform.here().link_columns, rows, given)
@@ -60,9 +71,18 @@ def show_phys(words: list[str]) -> None:
     here = data_links(one_at_most(names, "show-phys"))
     if names and here[names[0]].kind in CLASSES:
         raise Refused(f"invalid link name '{names[0]}': not a physical link")
-    rows = [{"LINK": name, "MEDIA": "Ethernet", "STATE": state(link), "SPEED": "10000" if link.running else "0",
-             "DUPLEX": "full" if link.running else "unknown", "DEVICE": name}
-            for name, link in here.items() if link.kind not in CLASSES]
+    rows = [
+        {
+            "LINK": name,
+            "MEDIA": "Ethernet",
+            "STATE": state(link),
+            "SPEED": "10000" if link.running else "0",
+            "DUPLEX": "full" if link.running else "unknown",
+            "DEVICE": name,
+        }
+        for name, link in here.items()
+        if link.kind not in CLASSES
+    ]
     show(PHYS, ",".join(PHYS), rows, given)
 
 
@@ -77,10 +97,18 @@ def show_vnic(words: list[str]) -> None:
     if names and here[names[0]].kind != vnic.KIND:
         raise Refused(f"invalid vnic name '{names[0]}': object not found")
     by_index = {link.index: name for name, link in data_links([]).items()}
-    rows = [{"LINK": name, "OVER": by_index.get(link.over, "?"), "SPEED": "10000" if link.running else "0",
-             "MACADDRESS": mac(link.mac), "MACADDRTYPE": "random", "VID": "0"}
-            for name, link in here.items()
-            if link.kind == vnic.KIND and given.get("l", by_index.get(link.over)) == by_index.get(link.over)]
+    rows = [
+        {
+            "LINK": name,
+            "OVER": by_index.get(link.over, "?"),
+            "SPEED": "10000" if link.running else "0",
+            "MACADDRESS": mac(link.mac),
+            "MACADDRTYPE": "random",
+            "VID": "0",
+        }
+        for name, link in here.items()
+        if link.kind == vnic.KIND and given.get("l", by_index.get(link.over)) == by_index.get(link.over)
+    ]
     show(VNIC, ",".join(VNIC), rows, given)
 
 
@@ -102,7 +130,7 @@ def given_mac(text: str) -> bytes:
 
 def against_vnic(lower: netlink.Link, address: bytes, temporary: bool) -> str:
     """Why no VNIC can be made over that link (dladm_vnic_create, i_mac_unicast_add); "" if one can."""
-    if lower.kind == vnic.STUB and not temporary:       # the lab's etherstubs are all temporary
+    if lower.kind == vnic.STUB and not temporary:  # the lab's etherstubs are all temporary
         return "can't create persistent object on top of temporary object"
     if lower.kind == vnic.KIND:
         return "invalid argument"
@@ -141,7 +169,7 @@ def is_busy(name: str) -> bool:
 
 def checked_name(name: str) -> None:
     """dladm_valid_linkname: the name ends with a number without leading zeros. Linux allows 15 characters."""
-    number = name[len(name.rstrip("0123456789")):]
+    number = name[len(name.rstrip("0123456789")) :]
     plain = name.isascii() and name.replace("_", "a").isalnum() and name[0].isalpha()
     if not plain or not number or number != str(int(number)) or len(name) > 15:
         raise Refused(f"invalid link name '{name}'")
@@ -214,9 +242,17 @@ def rename_link(words: list[str]) -> None:
         persistent.put("vnic", names[1], *kept)
 
 
-SUBCOMMANDS = {"show-link": show_link, "show-phys": show_phys, "show-vnic": show_vnic, "create-vnic": create_vnic,
-               "delete-vnic": delete_vnic, "rename-link": rename_link, "show-etherstub": show_etherstub,
-               "create-etherstub": create_etherstub, "delete-etherstub": delete_etherstub}
+SUBCOMMANDS = {
+    "show-link": show_link,
+    "show-phys": show_phys,
+    "show-vnic": show_vnic,
+    "create-vnic": create_vnic,
+    "delete-vnic": delete_vnic,
+    "rename-link": rename_link,
+    "show-etherstub": show_etherstub,
+    "create-etherstub": create_etherstub,
+    "delete-etherstub": delete_etherstub,
+}
 
 
 def main(argv: list[str]) -> int:

@@ -1,4 +1,5 @@
 """dumpadm(8) without options: what a panic leaves, in the words of dconf_print (cmd/dumpadm/dconf.c)."""
+
 import sys
 
 TEXT = """      Dump content: kernel pages

@@ -1,4 +1,5 @@
 """fmadm(8): what is faulty, and that it has been repaired. `fmadm sunlab-inject` puts a fault in (sunlab fault)."""
+
 from __future__ import annotations
 
 import sys
@@ -20,19 +21,29 @@ USAGE = """Usage: fmadm [-P prog] [-q] [cmd [args ... ]]
 """
 RULE = "--------------- ------------------------------------  -------------- ---------\n"
 HEADER = RULE + "TIME            EVENT-ID                              MSG-ID         SEVERITY\n" + RULE
-MODULES = (("cpumem-retire", "1.1", "CPU/Memory Retire Agent"), ("eft", "1.16", "eft diagnosis engine"),
-           ("fmd-self-diagnosis", "1.0", "Fault Manager Self-Diagnosis"),
-           ("io-retire", "2.0", "I/O Retire Agent"), ("software-diagnosis", "0.1", "Software Diagnosis engine"),
-           ("software-response", "0.1", "Software Response Agent"),
-           ("syslog-msgs", "1.1", "Syslog Messaging Agent"), ("zfs-diagnosis", "1.0", "ZFS Diagnosis Engine"),
-           ("zfs-retire", "1.0", "ZFS Retire Agent"))
+MODULES = (
+    ("cpumem-retire", "1.1", "CPU/Memory Retire Agent"),
+    ("eft", "1.16", "eft diagnosis engine"),
+    ("fmd-self-diagnosis", "1.0", "Fault Manager Self-Diagnosis"),
+    ("io-retire", "2.0", "I/O Retire Agent"),
+    ("software-diagnosis", "0.1", "Software Diagnosis engine"),
+    ("software-response", "0.1", "Software Response Agent"),
+    ("syslog-msgs", "1.1", "Syslog Messaging Agent"),
+    ("zfs-diagnosis", "1.0", "ZFS Diagnosis Engine"),
+    ("zfs-retire", "1.0", "ZFS Retire Agent"),
+)
 
 
 def present() -> list[log.Fault]:
     """Injected faults that nobody repaired, and services in maintenance, the newest last."""
     answer = call("svcs", ["-aHo", "fmri,state"]) or []
-    fmris = [line.split()[0] for key, text in answer if key == "out" for line in text.splitlines()
-             if line.split()[1:] == ["maintenance"]]
+    fmris = [
+        line.split()[0]
+        for key, text in answer
+        if key == "out"
+        for line in text.splitlines()
+        if line.split()[1:] == ["maintenance"]
+    ]
     rows = []
     for fmri in fmris:
         told = call("svcprop", ["-p", "restarter/state_timestamp", fmri]) or []
@@ -51,7 +62,7 @@ def faulty(argv: list[str]) -> int:
     if set(letters) - set("afgiprsvun"):
         sys.stderr.write(USAGE)
         return 2
-    wanted = argv[argv.index("-u") + 1:argv.index("-u") + 2] if "-u" in argv else []
+    wanted = argv[argv.index("-u") + 1 : argv.index("-u") + 2] if "-u" in argv else []
     found = [fault for fault in present() if not wanted or fault.uuid in wanted]
     if not found:
         return 0
@@ -68,17 +79,21 @@ def details(fault: log.Fault) -> str:
     smf = fault.kind == log.SMF_CLASS
     resource = fault.resource.replace("svc:/", "svc:///", 1) if smf else fault.resource
     state = "faulted and taken out of service" if smf else "faulted but still in service"
-    response = ("The service has been placed into the maintenance state." if smf
-                else "No automated response will occur.")
+    response = "The service has been placed into the maintenance state." if smf else "No automated response will occur."
     impact = f"{fault.resource} is unavailable." if smf else "The resource may not work as it should."
-    action = (f"Run 'svcs -xv {fault.resource}' to determine the generic reason\n"
-              "              why the service failed, the location of any logfiles, and a list of\n"
-              "              other services impacted." if smf else
-              "Use 'fmadm faulty' to identify the resource, and replace it.")
-    return (f"\nFault class : {fault.kind}\nAffects     : {resource}\n                  {state}\n"
-            f"Problem in  : {resource}\n                  {state}\n\nDescription : {fault.text}\n"
-            f"              Refer to {base}{fault.code} for more\n              information.\n\n"
-            f"Response    : {response}\n\nImpact      : {impact}\n\nAction      : {action}\n\n")
+    action = (
+        f"Run 'svcs -xv {fault.resource}' to determine the generic reason\n"
+        "              why the service failed, the location of any logfiles, and a list of\n"
+        "              other services impacted."
+        if smf
+        else "Use 'fmadm faulty' to identify the resource, and replace it."
+    )
+    return (
+        f"\nFault class : {fault.kind}\nAffects     : {resource}\n                  {state}\n"
+        f"Problem in  : {resource}\n                  {state}\n\nDescription : {fault.text}\n"
+        f"              Refer to {base}{fault.code} for more\n              information.\n\n"
+        f"Response    : {response}\n\nImpact      : {impact}\n\nAction      : {action}\n\n"
+    )
 
 
 def config() -> int:
@@ -96,8 +111,9 @@ def ended(command: str, argv: list[str]) -> int:
     wanted = argv[0].replace("svc:///", "svc:/", 1)
     chosen = [fault for fault in present() if wanted in (fault.resource, fault.uuid)]
     if not chosen:
-        sys.stderr.write(f"fmadm: failed to record {command} to {argv[0]}: "
-                         "specified resource is not known to be faulty\n")
+        sys.stderr.write(
+            f"fmadm: failed to record {command} to {argv[0]}: specified resource is not known to be faulty\n"
+        )
         return 1
     every = log.kept()
     for fault in every:

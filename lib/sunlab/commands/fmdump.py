@@ -1,4 +1,5 @@
 """fmdump(8): the fault log, one line an event; -v with the resource; -u one case."""
+
 from __future__ import annotations
 
 import sys
@@ -14,7 +15,7 @@ def main(argv: list[str]) -> int:
     if set(letters) - set("vu"):
         sys.stderr.write(f"fmdump: -{sorted(set(letters) - set('vu'))[0]}: not modelled in this lab\n{USAGE}")
         return 2
-    wanted = argv[argv.index("-u") + 1:][:1] if "-u" in argv else []
+    wanted = argv[argv.index("-u") + 1 :][:1] if "-u" in argv else []
     found = [fault for fault in log.kept() if not wanted or fault.uuid in wanted]
     if not found:
         sys.stderr.write("fmdump: warning: /var/fm/fmd/fltlog is empty\n")
@@ -25,6 +26,8 @@ def main(argv: list[str]) -> int:
         event = {"faulty": "Diagnosed", "repaired": "Repaired", "acquitted": "Resolved"}[fault.status]
         sys.stdout.write(f"{at:<20} {fault.uuid} {fault.code} {event}\n")
         if "v" in letters:
-            sys.stdout.write(f"  100%  {fault.kind}\n\n        Problem in: {fault.resource}\n"
-                             f"           Affects: {fault.resource}\n               FRU: -\n          Location: -\n\n")
+            sys.stdout.write(
+                f"  100%  {fault.kind}\n\n        Problem in: {fault.resource}\n"
+                f"           Affects: {fault.resource}\n               FRU: -\n          Location: -\n\n"
+            )
     return 0

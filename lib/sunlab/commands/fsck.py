@@ -1,4 +1,5 @@
 """fsck(8): the generic half (cmd/fs.d/fsck.c); type ufs is sunlab.fs.check."""
+
 from __future__ import annotations
 
 import os
@@ -41,8 +42,11 @@ def main(argv: list[str]) -> int:
 
 def listed(kind: str) -> list[tuple[str, str]]:
     """Devices and types that vfstab has as to be checked. Raises OSError."""
-    return [(one.raw, one.kind) for one in vfstab.read()[0]
-            if one.raw and one.fsck_pass.isdigit() and int(one.fsck_pass) >= 1 and kind in ("", one.kind)]
+    return [
+        (one.raw, one.kind)
+        for one in vfstab.read()[0]
+        if one.raw and one.fsck_pass.isdigit() and int(one.fsck_pass) >= 1 and kind in ("", one.kind)
+    ]
 
 
 def named(special: str, kind: str) -> tuple[str, str]:
@@ -60,8 +64,9 @@ def named(special: str, kind: str) -> tuple[str, str]:
 def one_of(special: str, kind: str, names: list[str], suboptions: str) -> int:
     if "-V" in names:
         flags = [name for name in names if name not in ("-F", "-V", "-o")]
-        sys.stdout.write(" ".join(["fsck", "-F", kind, *flags, *(["-o", suboptions] if suboptions else []), special])
-                         + "\n")
+        sys.stdout.write(
+            " ".join(["fsck", "-F", kind, *flags, *(["-o", suboptions] if suboptions else []), special]) + "\n"
+        )
         return 0
     if kind != "ufs":
         sys.stderr.write(f"fsck: operation not applicable to FSType {kind}\n")

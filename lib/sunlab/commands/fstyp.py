@@ -1,4 +1,5 @@
 """fstyp(8): which file system a device has, ufs or zfs. -a and -v are not modelled."""
+
 from __future__ import annotations
 
 import os

@@ -2,6 +2,7 @@
 
 Told by the names that /proc has: nothing is asked of the file system itself, which may hang.
 """
+
 from __future__ import annotations
 
 import os
@@ -54,7 +55,7 @@ def main(argv: list[str]) -> int:
             if int(pid) != os.getpid():
                 users[int(pid)] = uses(pid, mounted), os.stat(f"/proc/{pid}").st_uid
         except OSError:
-            continue                    # it has ended, or is the kernel's
+            continue  # it has ended, or is the kernel's
     status = 0
     for place in argv[1:]:
         sys.stdout.flush()
@@ -66,7 +67,9 @@ def main(argv: list[str]) -> int:
         for pid_, (found, uid) in users.items():
             if place in found:
                 sys.stdout.write(f" {pid_:7d}")
-                sys.stderr.write("".join(letter for letter in ORDER if letter in found[place])
-                                 + (f"({pwd.getpwuid(uid).pw_name})" if "u" in argv[0] else ""))
+                sys.stderr.write(
+                    "".join(letter for letter in ORDER if letter in found[place])
+                    + (f"({pwd.getpwuid(uid).pw_name})" if "u" in argv[0] else "")
+                )
         sys.stderr.write("\n")
     return status

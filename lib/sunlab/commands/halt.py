@@ -1,4 +1,5 @@
 """halt(8), poweroff(8) and reboot(8): processes are killed, disks flushed; no service's stop method runs."""
+
 import os
 import sys
 

@@ -1,4 +1,5 @@
 """hostid(1): the host's identifier, eight hexadecimal digits, from /etc/hostid."""
+
 import sys
 
 

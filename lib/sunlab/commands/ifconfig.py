@@ -2,6 +2,7 @@
 
 Everything is temporary. Not modelled: DHCP, tunnels, groups (use ipadm create-ipmp), ether, mtu, usesrc.
 """
+
 from __future__ import annotations
 
 import sys
@@ -11,14 +12,24 @@ from sunlab.net.columns import Refused, Usage
 from sunlab.net.objects import Address
 
 #: Bits of <net/if.h> in the order that they are printed.
-FLAGS = ((0x1, "UP"), (0x2, "BROADCAST"), (0x8, "LOOPBACK"), (0x40, "RUNNING"), (0x800, "MULTICAST"),
-         (0x40000, "DEPRECATED"), (0x1000000, "IPv4"), (0x2000000, "IPv6"), (0x10000000, "FAILED"),
-         (0x2000000000, "VIRTUAL"))
+FLAGS = (
+    (0x1, "UP"),
+    (0x2, "BROADCAST"),
+    (0x8, "LOOPBACK"),
+    (0x40, "RUNNING"),
+    (0x800, "MULTICAST"),
+    (0x40000, "DEPRECATED"),
+    (0x1000000, "IPv4"),
+    (0x2000000, "IPv6"),
+    (0x10000000, "FAILED"),
+    (0x2000000000, "VIRTUAL"),
+)
 FORM = "ifconfig -a | <interface> [inet|inet6] [plumb|unplumb|addif <address>|removeif <address>|up|down|<address>]"
 
 
 class Logical:
     """A logical interface: net0:1 and its address, if it has one."""
+
     __slots__ = ("name", "family", "one")
 
     def __init__(self, name: str, family: str, one: "Address | None") -> None:
@@ -32,8 +43,11 @@ def logical(present: dict[str, netlink.Link], family: str) -> list[Logical]:
     found = objects.all_addresses(present)
     rows = []
     for name in interfaces.plumbed(present):
-        mine = [one for one in found if one.interface == name and one.state != "disabled"
-                and (":" in one.address) == (family == "inet6")]
+        mine = [
+            one
+            for one in found
+            if one.interface == name and one.state != "disabled" and (":" in one.address) == (family == "inet6")
+        ]
         rows += [Logical(f"{name}:{number}" if number else name, family, one) for number, one in enumerate(mine)]
         if not mine and family == "inet" and name != "lo0":
             rows.append(Logical(name, family, None))
@@ -59,6 +73,7 @@ def show(row: Logical, present: dict[str, netlink.Link]) -> str:
     mtu = (8232 if row.family == "inet" else 8252) if name == "lo0" else link.mtu
     text = f"{row.name}: flags={flags(link, name, row)} mtu {mtu} index {link.index}\n"
     from sunlab.net import apart
+
     zone = apart.read().get(row.one.address) if row.one else None
     text += f"\tzone {zone}\n" if zone else ""
     if row.family == "inet6":
@@ -79,13 +94,14 @@ def mask(prefix: int) -> str:
 
 def broadcast(one: Address) -> str:
     from sunlab.net import properties
+
     return properties.broadcast(one)
 
 
 def prefix_of(netmask: str) -> int:
     """Of 255.255.255.0 or ffffff00. Raises Refused for what is no mask."""
     try:
-        number = (int.from_bytes(netlink.packed(netmask)[1], "big") if "." in netmask else int(netmask, 16))
+        number = int.from_bytes(netlink.packed(netmask)[1], "big") if "." in netmask else int(netmask, 16)
     except (OSError, ValueError):
         raise Refused(f"{netmask}: bad address") from None
     bits = f"{number:032b}"
@@ -172,8 +188,17 @@ def configure(row: Logical, words: list[str], present: dict[str, netlink.Link]) 
         elif word == "removeif" and len(words) > 1:
             address = words[1]
             del words[:2]
-            remove(next((each for each in logical(present, family) if each.one and each.one.address == address
-                         and each.name.partition(":")[0] == interface), Logical(name, family, None)), present)
+            remove(
+                next(
+                    (
+                        each
+                        for each in logical(present, family)
+                        if each.one and each.one.address == address and each.name.partition(":")[0] == interface
+                    ),
+                    Logical(name, family, None),
+                ),
+                present,
+            )
         elif word in ("zone", "-zone") and one is not None and (word == "-zone" or len(words) > 1):
             words.pop(0)
             into_zone(name, one, words.pop(0) if word == "zone" else "")
@@ -203,6 +228,7 @@ def set_state(name: str, one: Address | None, up: bool, present: dict[str, netli
 
 def into_zone(name: str, one: Address, zone: str) -> None:
     from sunlab.net import apart
+
     if zone and not apart.is_up(zone):
         raise Refused(f"unknown zone '{zone}'")
     if zone and ":" not in name and ":" not in one.address:

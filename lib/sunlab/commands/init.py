@@ -1,4 +1,5 @@
 """init(8): asks svc.startd for a run level and returns; 0, 5 and 6 stop all services in order first."""
+
 import sys
 
 from sunlab.smf.client import ask

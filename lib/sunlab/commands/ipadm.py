@@ -2,6 +2,7 @@
 
 What is not modelled (DHCP, VRRP, protocol and most interface properties) says so. Exit status: 0 done; 1 anything else.
 """
+
 from __future__ import annotations
 
 import os
@@ -12,13 +13,21 @@ from sunlab.net.columns import Refused, Usage
 from sunlab.net.netlink import KernelRefused
 
 #: Subcommand -> the module of sunlab.net that has it. Of the others, only what an address needs is loaded.
-ELSEWHERE = {**dict.fromkeys(("show-if", "create-ip", "delete-ip", "enable-if", "disable-if"), "interfaces"),
-             **dict.fromkeys(("create-ipmp", "delete-ipmp", "add-ipmp", "remove-ipmp"), "multipath"),
-             **dict.fromkeys(("set-addrprop", "reset-addrprop", "show-addrprop", "set-ifprop", "show-ifprop"),
-                             "properties")}
-HERE = {"show-addr": addresses.show_addr, "create-addr": addresses.create_addr, "delete-addr": addresses.delete_addr,
-        "up-addr": addresses.up_addr, "down-addr": addresses.down_addr, "refresh-addr": addresses.refresh_addr,
-        "enable-addr": addresses.enable_addr, "disable-addr": addresses.disable_addr}
+ELSEWHERE = {
+    **dict.fromkeys(("show-if", "create-ip", "delete-ip", "enable-if", "disable-if"), "interfaces"),
+    **dict.fromkeys(("create-ipmp", "delete-ipmp", "add-ipmp", "remove-ipmp"), "multipath"),
+    **dict.fromkeys(("set-addrprop", "reset-addrprop", "show-addrprop", "set-ifprop", "show-ifprop"), "properties"),
+}
+HERE = {
+    "show-addr": addresses.show_addr,
+    "create-addr": addresses.create_addr,
+    "delete-addr": addresses.delete_addr,
+    "up-addr": addresses.up_addr,
+    "down-addr": addresses.down_addr,
+    "refresh-addr": addresses.refresh_addr,
+    "enable-addr": addresses.enable_addr,
+    "disable-addr": addresses.disable_addr,
+}
 OLD = {"create-if": "create-ip", "delete-if": "delete-ip"}
 NOT_MODELLED = ("reset-ifprop", "set-prop", "reset-prop", "show-prop", "create-vni", "delete-vni")
 

@@ -1,4 +1,5 @@
 """ipmpstat(8): IPMP groups, their addresses and interfaces. -p and -t show probes, which are not modelled."""
+
 from __future__ import annotations
 
 import sys
@@ -24,8 +25,15 @@ def addresses(present: dict[str, netlink.Link]) -> list[dict[str, str]]:
         up = one.state in ("ok", "inaccessible")
         bound = where.get(one.address, "")
         inbound = bound if up and bound in can else ""
-        rows.append({"ADDRESS": one.address, "STATE": "up" if up else "down", "GROUP": one.interface,
-                     "INBOUND": inbound, "OUTBOUND": " ".join(can) if inbound else ""})
+        rows.append(
+            {
+                "ADDRESS": one.address,
+                "STATE": "up" if up else "down",
+                "GROUP": one.interface,
+                "INBOUND": inbound,
+                "OUTBOUND": " ".join(can) if inbound else "",
+            }
+        )
     return rows
 
 
@@ -35,8 +43,15 @@ def all_groups(present: dict[str, netlink.Link]) -> list[dict[str, str]]:
         can = groups.active(group, present)
         idle = [f"({name})" for name in group.members if name not in can and groups.works(present.get(name))]
         bad = [f"[{name}]" for name in group.members if not groups.works(present.get(name))]
-        rows.append({"GROUP": group.name, "GROUPNAME": group.name, "STATE": groups.state(group, present), "FDT": "",
-                     "INTERFACES": " ".join([*can, *idle, *bad])})
+        rows.append(
+            {
+                "GROUP": group.name,
+                "GROUPNAME": group.name,
+                "STATE": groups.state(group, present),
+                "FDT": "",
+                "INTERFACES": " ".join([*can, *idle, *bad]),
+            }
+        )
     return rows
 
 
@@ -50,9 +65,17 @@ def interfaces(present: dict[str, netlink.Link]) -> list[dict[str, str]]:
             standby = "s" if name in group.standby else "-"
             inactive = "i" if works and name not in can else "-"
             chosen = "mbM" if name in can[:1] else "---"
-            rows.append({"INTERFACE": name, "ACTIVE": "yes" if name in can else "no", "GROUP": group.name,
-                         "FLAGS": f"{inactive}{standby}{chosen}--", "LINK": "up" if works else "down",
-                         "PROBE": "disabled", "STATE": "ok" if works else "failed"})
+            rows.append(
+                {
+                    "INTERFACE": name,
+                    "ACTIVE": "yes" if name in can else "no",
+                    "GROUP": group.name,
+                    "FLAGS": f"{inactive}{standby}{chosen}--",
+                    "LINK": "up" if works else "down",
+                    "PROBE": "disabled",
+                    "STATE": "ok" if works else "failed",
+                }
+            )
     return rows
 
 

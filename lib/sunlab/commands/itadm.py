@@ -1,4 +1,5 @@
 """itadm(8): iSCSI targets, in the sentences of itadm.c of illumos. Its exit status is the error's number."""
+
 from __future__ import annotations
 
 import errno
@@ -8,9 +9,11 @@ import sys
 from sunlab.storage.comstar import Comstar, Refused, options
 
 SERVICE = "svc:/network/iscsi/target:default"
-OFFLINE = ("The iSCSI target service must be online before running this command.\n"
-           f"Use 'svcadm enable -r {SERVICE}'\nto enable the service and its prerequisite services and/or\n"
-           f"'svcs -x {SERVICE}' to determine why it is not online.\n")
+OFFLINE = (
+    "The iSCSI target service must be online before running this command.\n"
+    f"Use 'svcadm enable -r {SERVICE}'\nto enable the service and its prerequisite services and/or\n"
+    f"'svcs -x {SERVICE}' to determine why it is not online.\n"
+)
 #: RFC 7143, 4.2.7; libiscsit.c, validate_iscsi_name.
 NAME = r"iqn\.\d{4}-(0\d|1[0-2])\.[a-z0-9.:-]{1,211}|eui\.[0-9A-Fa-f]{16}"
 
@@ -36,8 +39,9 @@ def delete(host: Comstar, given: dict[str, str], name: str) -> None:
     if name not in host.kept.targets:
         raise Refused(f"Target {name} not found")
     if host.kernel.targets[name] and "f" not in given:
-        raise Refused(f"The target is online or busy. Use the -f (force) option, or 'stmfadm offline-target {name}'",
-                      errno.EBUSY)
+        raise Refused(
+            f"The target is online or busy. Use the -f (force) option, or 'stmfadm offline-target {name}'", errno.EBUSY
+        )
     host.kept.targets.remove(name)
     del host.kernel.targets[name]
 

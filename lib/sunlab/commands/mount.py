@@ -1,4 +1,5 @@
 """mount(8): what is mounted, and the generic half of mounting; types are in sunlab.fs (cmd/fs.d/mount.c)."""
+
 from __future__ import annotations
 
 import os
@@ -83,7 +84,7 @@ def known_entries() -> list[vfstab.Entry]:
     except OSError:
         raise Refused(f"mount: Cannot open {vfstab.FILE}\n") from None
     for special, which in wrong:
-        sys.stderr.write(f"mount: Warning: Line for \"{special}\" in vfstab has too {which} entries\n")
+        sys.stderr.write(f'mount: Warning: Line for "{special}" in vfstab has too {which} entries\n')
     return found
 
 
@@ -100,9 +101,14 @@ def mount_one(said: dict[str, str], operands: list[str]) -> int:
             point = ""
             entry = vfstab.match(found, special, "", kind)
             if entry is None:
-                raise Refused(f"mount: cannot stat {special}\n" if not os.path.exists(special) else
-                              "mount: mount point cannot be determined\n" if special.startswith("/dev/") else
-                              "mount: special cannot be determined\n", 1 if os.path.exists(special) else 2)
+                raise Refused(
+                    f"mount: cannot stat {special}\n"
+                    if not os.path.exists(special)
+                    else "mount: mount point cannot be determined\n"
+                    if special.startswith("/dev/")
+                    else "mount: special cannot be determined\n",
+                    1 if os.path.exists(special) else 2,
+                )
         if entry is not None:
             kind = kind or entry.kind
             special = special or entry.special
@@ -128,21 +134,32 @@ def checked(kind: str, point: str) -> str:
 def of_type(kind: str, special: str, place: str, words: str, said: dict[str, str]) -> int:
     """Raises Refused."""
     if "-V" in said:
-        line = ["mount", "-F", kind, *(flag for flag in ("-m", "-q") if flag in said),
-                *(["-o", words] if words else []), *(flag for flag in ("-O", "-r") if flag in said), special, place]
+        line = [
+            "mount",
+            "-F",
+            kind,
+            *(flag for flag in ("-m", "-q") if flag in said),
+            *(["-o", words] if words else []),
+            *(flag for flag in ("-O", "-r") if flag in said),
+            special,
+            place,
+        ]
         sys.stdout.write(" ".join(line) + "\n")
         return 0
     chosen = options.split(words) + (["ro"] if "-r" in said else [])
     if kind == "ufs":
         from sunlab.fs import ufs
+
         return ufs.mount(special, place, chosen, "-O" in said, "-q" in said)
     if kind == "nfs":
         from sunlab.fs import nfs
+
         return nfs.mount(special, place, chosen, "-O" in said, "-q" in said)
     if kind == "lofs" or kind == "tmpfs":
         return plain(kind, special, place, chosen)
     if kind == "zfs":
         from sunlab.fs import zfs
+
         return zfs.mount(special, place)
     raise Refused(f"mount: Operation not applicable to FSType {kind}\n")
 
@@ -158,9 +175,15 @@ def plain(kind: str, special: str, place: str, chosen: list[str]) -> int:
             linux.mount(special, place, "tmpfs", flags, ",".join(sizes))
         elif flags:
             linux.mount("none", place, "", flags | linux.MS_BIND | linux.MS_REMOUNT)
-        table.note(place, kind, ",".join(["ro" if flags & linux.MS_RDONLY else "rw",
-                                          *(word for word in chosen if word not in ("ro", "rw"))]), int(time.time()),
-                   special if kind == "lofs" else "")
+        table.note(
+            place,
+            kind,
+            ",".join(
+                ["ro" if flags & linux.MS_RDONLY else "rw", *(word for word in chosen if word not in ("ro", "rw"))]
+            ),
+            int(time.time()),
+            special if kind == "lofs" else "",
+        )
     except OSError as problem:
         sys.stderr.write(f"mount: {special}: {os.strerror(problem.errno or 0)}\n")
         return 32
@@ -172,8 +195,14 @@ def mount_all(said: dict[str, str], points: list[str]) -> int:
     kind = "" if points else said.get("-F", "")
     status = 0
     found = known_entries()
-    chosen = [one for one in found if one.point and one.kind != "swap" and kind in ("", one.kind)
-              and (one.point in points if points else one.at_boot == "yes")]
+    chosen = [
+        one
+        for one in found
+        if one.point
+        and one.kind != "swap"
+        and kind in ("", one.kind)
+        and (one.point in points if points else one.at_boot == "yes")
+    ]
     for point in points:
         if not any(one.point == point for one in found):
             sys.stderr.write(f"mount: Warning: {point} not found in {vfstab.FILE}\n")

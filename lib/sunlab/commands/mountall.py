@@ -1,4 +1,5 @@
 """mountall(8): checks and mounts what vfstab has as mounted at boot: -F TYPE, -l (local ones), -r (remote ones)."""
+
 from __future__ import annotations
 
 import sys
@@ -24,14 +25,22 @@ def main(argv: list[str]) -> int:
         sys.stderr.write("mountall: sunlab: another file than /etc/vfstab is not modelled in this lab\n")
         return 1
     remote = vfstab.remote_kinds()
-    found = [one for one in vfstab.read()[0] if one.at_boot == "yes" and one.point
-             and said.get("-F", one.kind) == one.kind
-             and not ("-l" in said and one.kind in remote) and not ("-r" in said and one.kind not in remote)]
+    found = [
+        one
+        for one in vfstab.read()[0]
+        if one.at_boot == "yes"
+        and one.point
+        and said.get("-F", one.kind) == one.kind
+        and not ("-l" in said and one.kind in remote)
+        and not ("-r" in said and one.kind not in remote)
+    ]
     status = 0
     for one in sorted(found, key=lambda entry: entry.point.count("/")):
         if not table.last(table.read(), special=one.special, point=one.point):
-            status = (checked(one) or mount.main(["-F", one.kind, *(["-o", one.options] if one.options else []),
-                                                  one.special, one.point])) or status
+            status = (
+                checked(one)
+                or mount.main(["-F", one.kind, *(["-o", one.options] if one.options else []), one.special, one.point])
+            ) or status
     return status
 
 

@@ -1,4 +1,5 @@
 """netadm(8) of Solaris 11.4: which network profile is active. Under Automatic addresses of ipadm are taken away."""
+
 from __future__ import annotations
 
 import sys
@@ -12,8 +13,12 @@ def main(argv: list[str]) -> int:
         given, names = options(argv[1:], "p", "x")
         if argv[:1] == ["list"] and given == {"p": "ncp"} and not names:
             active = profile.active()
-            sys.stdout.write("TYPE        PROFILE        STATE\n" + "".join(
-                f"ncp         {name:<14} {'online' if name == active else 'disabled'}\n" for name in profile.NAMES))
+            sys.stdout.write(
+                "TYPE        PROFILE        STATE\n"
+                + "".join(
+                    f"ncp         {name:<14} {'online' if name == active else 'disabled'}\n" for name in profile.NAMES
+                )
+            )
         elif argv[:1] == ["enable"] and given == {"p": "ncp"} and len(names) == 1 and names[0] in profile.NAMES:
             profile.enable(names[0])
             sys.stdout.write(f"Enabling ncp '{names[0]}'\n")

@@ -1,12 +1,15 @@
 """netstat(8): -rn (the routing tables), for IPv4. Everything else says that it is not modelled."""
+
 from __future__ import annotations
 
 import sys
 
 from sunlab.net import netlink, objects, routes
 
-HEADER = ("\nRouting Table: IPv4\n  Destination           Gateway           Flags  Ref     Use     Interface\n"
-          "-------------------- -------------------- ----- ----- ---------- ---------\n")
+HEADER = (
+    "\nRouting Table: IPv4\n  Destination           Gateway           Flags  Ref     Use     Interface\n"
+    "-------------------- -------------------- ----- ----- ---------- ---------\n"
+)
 
 
 def main(argv: list[str]) -> int:
@@ -18,8 +21,15 @@ def main(argv: list[str]) -> int:
     by_index = {link.index: name for name, link in objects.links().items()}
     first = {by_index[held.index]: held.address for held in reversed(netlink.addresses()) if ":" not in held.address}
     sys.stdout.write(HEADER)
-    rows = [(one.destination, one.gateway or first.get(one.interface, "--"), ("UG" if one.gateway else "U")
-             + ("H" if one.prefix == 32 else ""), "" if one.gateway else one.interface) for one in routes.table()]
+    rows = [
+        (
+            one.destination,
+            one.gateway or first.get(one.interface, "--"),
+            ("UG" if one.gateway else "U") + ("H" if one.prefix == 32 else ""),
+            "" if one.gateway else one.interface,
+        )
+        for one in routes.table()
+    ]
     rows.append(("127.0.0.1", "127.0.0.1", "UH", "lo0"))
     for destination, gateway, flags, interface in rows:
         line = f"{destination:<20} {gateway:<20} {flags:<5} {2:>5} {0:>10} {interface}"

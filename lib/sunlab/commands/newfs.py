@@ -1,4 +1,5 @@
 """newfs(8): a new UFS on a disk, which in the lab is an ext4. Geometry is shown as of a disk with an EFI label."""
+
 from __future__ import annotations
 
 import os
@@ -95,11 +96,28 @@ def make(device: str, size: int, said: dict[str, str]) -> int:
     inode = said.get("-i", "8192")
     spare = said.get("-m", "10" if size < 1310720 else "1")
     if "-v" in said:
-        sys.stdout.write(f"mkfs -F ufs {'-o N ' if '-N' in said else ''}{device} {size} {SECTORS} {TRACKS} 8192 1024 "
-                         f"{CYLINDERS} {spare} 1 {inode} t 0 -1 1 128 n\n")
+        sys.stdout.write(
+            f"mkfs -F ufs {'-o N ' if '-N' in said else ''}{device} {size} {SECTORS} {TRACKS} 8192 1024 "
+            f"{CYLINDERS} {spare} 1 {inode} t 0 -1 1 128 n\n"
+        )
     if "-N" not in said:
-        status, text = spawn.run(["/usr/sbin/mke2fs", "-q", "-F", "-t", "ext4", "-i", inode, "-m", spare, "-E",
-                                  "lazy_itable_init=0,lazy_journal_init=0,nodiscard", device, f"{size // 2}k"])
+        status, text = spawn.run(
+            [
+                "/usr/sbin/mke2fs",
+                "-q",
+                "-F",
+                "-t",
+                "ext4",
+                "-i",
+                inode,
+                "-m",
+                spare,
+                "-E",
+                "lazy_itable_init=0,lazy_journal_init=0,nodiscard",
+                device,
+                f"{size // 2}k",
+            ]
+        )
         if status != 0:
             sys.stderr.write(text)
             return 32
@@ -114,9 +132,11 @@ def told(device: str, size: int, inodes: int) -> str:
     groups = -(-cylinders // CYLINDERS)
     rest = cylinders * SECTORS * TRACKS - size
     text = f"Warning: {rest} sector(s) in last cylinder unallocated\n" if rest else ""
-    text += (f"{device}:\t{size} sectors in {cylinders} cylinders of {TRACKS} tracks, {SECTORS} sectors\n"
-             f"\t{size * SECTOR / (1 << 20):.1f}MB in {groups} cyl groups ({CYLINDERS} c/g, "
-             f"{CYLINDERS * TRACKS * SECTORS * SECTOR / (1 << 20):.2f}MB/g, {inodes // groups} i/g)\n"
-             "super-block backups (for fsck -F ufs -o b=#) at:\n")
+    text += (
+        f"{device}:\t{size} sectors in {cylinders} cylinders of {TRACKS} tracks, {SECTORS} sectors\n"
+        f"\t{size * SECTOR / (1 << 20):.1f}MB in {groups} cyl groups ({CYLINDERS} c/g, "
+        f"{CYLINDERS * TRACKS * SECTORS * SECTOR / (1 << 20):.2f}MB/g, {inodes // groups} i/g)\n"
+        "super-block backups (for fsck -F ufs -o b=#) at:\n"
+    )
     numbers = [str(FIRST_BACKUP + group * PER_GROUP) for group in range(groups)]
     return text + " " + ", ".join(numbers) + "\n"

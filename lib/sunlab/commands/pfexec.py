@@ -1,4 +1,5 @@
 """pfexec(1): runs a command with the ids that the caller's profiles name for it; pfexecd starts it."""
+
 import array
 import json
 import os
@@ -36,8 +37,9 @@ def main(argv: list[str]) -> int:
     request = json.dumps({"path": path, "argv": argv, "env": dict(os.environ), "folder": os.getcwd()}).encode()
     for number in PASSED_ON:
         signal.signal(number, lambda got, frame: caller.sendall(bytes([got])))
-    caller.sendmsg([struct.pack("<I", len(request))],
-                   [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", [0, 1, 2]))])
+    caller.sendmsg(
+        [struct.pack("<I", len(request))], [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", [0, 1, 2]))]
+    )
     caller.sendall(request)
     said = json.loads(b"".join(iter(lambda: caller.recv(4096), b"")) or b'{"error": "pfexecd has ended"}')
     if "error" in said:

@@ -1,4 +1,5 @@
 """pgrep(1) with -z ZONE, from the global zone. The machine's own pgrep does the matching."""
+
 from __future__ import annotations
 
 import os
@@ -13,9 +14,10 @@ def main(argv: list[str]) -> int:
     import subprocess
 
     from sunlab.zones import registry
+
     at = argv.index("-z")
     zone = argv[at + 1]
-    rest = argv[:at] + argv[at + 2:]
+    rest = argv[:at] + argv[at + 2 :]
     running = [name for name in registry.index() if name != "global" and registry.running(name)]
     if zone not in ("global", *running):
         sys.stderr.write(f"pgrep: invalid zone name -- {zone}\n")

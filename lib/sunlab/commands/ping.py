@@ -1,4 +1,5 @@
 """ping(8) in its plain form, `ping HOST [TIMEOUT]`: alive or no answer. With options it is the host's own ping."""
+
 from __future__ import annotations
 
 import os
@@ -16,8 +17,12 @@ def main(argv: list[str]) -> int:
     host = argv[0]
     timeout = argv[1] if len(argv) == 2 else "20"
     null = os.open("/dev/null", os.O_RDWR)
-    child = os.posix_spawn(REAL, ["ping", "-q", "-n", "-c", "1", "-w", timeout, host], dict(os.environ), file_actions=[
-        (os.POSIX_SPAWN_DUP2, null, 1), (os.POSIX_SPAWN_DUP2, null, 2)])
+    child = os.posix_spawn(
+        REAL,
+        ["ping", "-q", "-n", "-c", "1", "-w", timeout, host],
+        dict(os.environ),
+        file_actions=[(os.POSIX_SPAWN_DUP2, null, 1), (os.POSIX_SPAWN_DUP2, null, 2)],
+    )
     ended = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
     if ended == 0:
         sys.stdout.write(f"{host} is alive\n")

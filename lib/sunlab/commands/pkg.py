@@ -1,4 +1,5 @@
 """pkg(1): install, update, uninstall, list, info, publisher and set-publisher (pkg5, client.py)."""
+
 import fcntl
 import os
 import sys
@@ -29,8 +30,9 @@ def _changing() -> Iterator[Installation]:
         try:
             fcntl.lockf(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError:
-            raise PkgError("The image cannot be modified as it is currently in use by another package client.",
-                           LOCKED) from None
+            raise PkgError(
+                "The image cannot be modified as it is currently in use by another package client.", LOCKED
+            ) from None
         yield Installation()
 
 
@@ -63,8 +65,13 @@ def uninstall(argv: list[str]) -> int:
         return _execute(installation, options, [], plan.to_uninstall(installation, patterns), lambda _: b"")
 
 
-def _execute(installation: Installation, options: Options, install: Sequence[Manifest], remove: Sequence[str],
-             payload: Callable[[str], bytes]) -> int:
+def _execute(
+    installation: Installation,
+    options: Options,
+    install: Sequence[Manifest],
+    remove: Sequence[str],
+    payload: Callable[[str], bytes],
+) -> int:
     updates = sum(manifest.fmri.name in installation.packages for manifest in install)
     for verb, count in (("remove", len(remove)), ("install", len(install) - updates), ("update", updates)):
         if count:
@@ -94,8 +101,11 @@ def _select(patterns: Sequence[str], subcommand: str) -> tuple[list[Manifest], i
     names = sorted({fmri.name for fmris in found.values() for fmri in fmris})
     unmatched = [pattern for pattern, fmris in found.items() if not fmris]
     if unmatched:
-        sys.stderr.write(f"pkg {subcommand}: no packages matching the following patterns are installed:\n  "
-                         + "\n  ".join(unmatched) + "\n")
+        sys.stderr.write(
+            f"pkg {subcommand}: no packages matching the following patterns are installed:\n  "
+            + "\n  ".join(unmatched)
+            + "\n"
+        )
     status = 0 if not unmatched else PARTIAL if names else 1
     return [installation.packages[name] for name in names], status
 
@@ -118,9 +128,16 @@ def info(argv: list[str]) -> int:
     for manifest in manifests:
         fmri = manifest.fmri
         release, _, branch = fmri.version.partition(":")[0].partition("-")
-        for label, value in (("Name", fmri.name), ("Summary", manifest.settings.get("pkg.summary")),
-                             ("Description", manifest.settings.get("pkg.description")), ("State", "Installed"),
-                             ("Publisher", fmri.publisher), ("Version", release), ("Branch", branch), ("FMRI", fmri)):
+        for label, value in (
+            ("Name", fmri.name),
+            ("Summary", manifest.settings.get("pkg.summary")),
+            ("Description", manifest.settings.get("pkg.description")),
+            ("State", "Installed"),
+            ("Publisher", fmri.publisher),
+            ("Version", release),
+            ("Branch", branch),
+            ("FMRI", fmri),
+        ):
             if value:
                 _say(options, f"{label:>17}: {value}")
     return status
@@ -150,8 +167,10 @@ def set_publisher(argv: list[str]) -> int:
         entry = installation.publishers.setdefault(names[0], {"origins": [], "properties": {}})
         # A server is only noted: the attach of a zone asks it, and nothing is installed from it.
         servers = ("http://", "https://") if "--no-refresh" in options else ()
-        added = [origin if origin.startswith(servers) else f"file://{Repository(origin).path}"
-                 for origin in options.get("-g", ())]
+        added = [
+            origin if origin.startswith(servers) else f"file://{Repository(origin).path}"
+            for origin in options.get("-g", ())
+        ]
         entry["origins"] = list(dict.fromkeys([*entry["origins"], *added]))
         entry["properties"].update(setting.split("=", 1) for setting in options.get("--set-property", ()))
         installation.save()
@@ -171,6 +190,17 @@ def unset_publisher(argv: list[str]) -> int:
 
 
 def main(argv: list[str]) -> int:
-    return dispatch("pkg", {"install": partial(install_or_update, False), "update": partial(install_or_update, True),
-                            "uninstall": uninstall, "list": list_packages, "info": info, "publisher": publisher,
-                            "set-publisher": set_publisher, "unset-publisher": unset_publisher}, argv)
+    return dispatch(
+        "pkg",
+        {
+            "install": partial(install_or_update, False),
+            "update": partial(install_or_update, True),
+            "uninstall": uninstall,
+            "list": list_packages,
+            "info": info,
+            "publisher": publisher,
+            "set-publisher": set_publisher,
+            "unset-publisher": unset_publisher,
+        },
+        argv,
+    )

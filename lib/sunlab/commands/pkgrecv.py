@@ -1,4 +1,5 @@
 """pkgrecv(1) with -a: copy packages from a repository into an archive."""
+
 from pathlib import Path
 
 from sunlab.ips.command import USAGE, parse, required, run

@@ -1,4 +1,5 @@
 """pkgsend(1): publish a package from its manifest."""
+
 import sys
 from pathlib import Path
 

@@ -1,4 +1,5 @@
 """pkill(1) with -z ZONE, from the global zone, and with -c CONTRACT. All else is done by the machine's own."""
+
 from __future__ import annotations
 
 import contextlib
@@ -7,12 +8,13 @@ import re
 import signal
 import sys
 
-OWN = "/usr/lib/sunlab/procps/pgrep"    # procps-ng: which of the two it is, it takes from its name
+OWN = "/usr/lib/sunlab/procps/pgrep"  # procps-ng: which of the two it is, it takes from its name
 
 
 def within(zone: str) -> list[int]:
     """The zone's processes, by the node's numbers."""
     from sunlab.zones.zoneadmd import group
+
     found = []
     for folder, _, _ in os.walk(group(zone)):
         with open(f"{folder}/cgroup.procs") as file:
@@ -50,7 +52,7 @@ def main(argv: list[str]) -> int:
         os.execv(OWN, ["pkill", *argv])
     at = argv.index("-z")
     zone = argv[at + 1]
-    rest = argv[:at] + argv[at + 2:]
+    rest = argv[:at] + argv[at + 2 :]
     number = signal.SIGTERM
     if rest[0].startswith("-"):
         number = signal.Signals[f"SIG{rest.pop(0)[1:]}"]

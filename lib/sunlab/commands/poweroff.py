@@ -1,4 +1,5 @@
 """poweroff(8): as halt(8), and the power goes off."""
+
 from sunlab.commands.halt import end
 
 

@@ -1,12 +1,17 @@
 """priocntl(1), -s alone: scheduling parameters of processes, and of the classes RT, TS, FX and FSS."""
+
 import os
 import sys
 
 from sunlab import getopt
 
 #: What each class takes beside -c, -i and -s (priocntl/{rt,ts,fx,fss}priocntl.c), and its class here.
-CLASSES = {"RT": ("p:t:r:q:", os.SCHED_RR), "TS": ("m:p:", os.SCHED_OTHER), "FX": ("m:p:t:r:", os.SCHED_OTHER),
-           "FSS": ("m:p:", os.SCHED_OTHER)}
+CLASSES = {
+    "RT": ("p:t:r:q:", os.SCHED_RR),
+    "TS": ("m:p:", os.SCHED_OTHER),
+    "FX": ("m:p:t:r:", os.SCHED_OTHER),
+    "FSS": ("m:p:", os.SCHED_OTHER),
+}
 USAGE = """usage: priocntl -l
        priocntl -d [-i idtype] [idlist]
        priocntl -s [-c RT] [-p rtpri] [-t tqntm [-r res]] [-q tqsig]

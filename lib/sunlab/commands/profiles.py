@@ -1,4 +1,5 @@
 """profiles(1): the profiles of users; with -l their commands."""
+
 import getopt
 import os
 import sys
@@ -6,7 +7,7 @@ import sys
 from sunlab.rbac.database import has_account, load, user_named
 from sunlab.rbac.rights import Database, commands_of, profiles_of
 
-COLUMN = 37     # of a command's attributes
+COLUMN = 37  # of a command's attributes
 
 
 def main(argv: list[str]) -> int:

@@ -1,4 +1,5 @@
 """reboot(8): as halt(8), and the host boots again."""
+
 from sunlab.commands.halt import end
 
 

@@ -1,4 +1,5 @@
 """route(8): add|delete [-net|-host] DESTINATION GATEWAY, get and -p show for IPv4 through a gateway; monitor."""
+
 from __future__ import annotations
 
 import sys
@@ -6,8 +7,9 @@ import sys
 from sunlab.net import netlink, routes
 from sunlab.net.columns import Refused
 
-FORM = ("route [-n] [-p] add|delete [-net|-host] destination gateway; route get destination; route -p show; "
-        "route monitor")
+FORM = (
+    "route [-n] [-p] add|delete [-net|-host] destination gateway; route get destination; route -p show; route monitor"
+)
 FAMILIES = {(): (2, 10), ("-inet",): (2,), ("-inet6",): (10,)}
 
 
@@ -83,6 +85,7 @@ def main(argv: list[str]) -> int:
             return get(words[0])
         if verb == "monitor" and tuple(words) in FAMILIES:
             from sunlab.net import listening
+
             return listening.run(FAMILIES[tuple(words)])
         if verb == "show" and persistent and not words:
             for line in routes.kept():

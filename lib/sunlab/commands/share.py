@@ -1,4 +1,5 @@
 """share and unshare(8) for NFS and SMB: rows of sharetab (sharemgr, sa_legacy_share). Nothing is served."""
+
 from __future__ import annotations
 
 import os
@@ -30,7 +31,7 @@ def main(argv: list[str]) -> int:
         return FAILED
     if not operands:
         for place, name, _, options, *about in (row for row in shares.rows() if row[2] == kind):
-            sys.stdout.write(f"{name:<14.14}  {place}   {options or 'rw'}   \"{''.join(about)}\"  \n")
+            sys.stdout.write(f'{name:<14.14}  {place}   {options or "rw"}   "{"".join(about)}"  \n')
         return 0
     place = os.path.realpath(operands[0])
     name = (operands[1:] or ["-"])[0]
@@ -48,8 +49,10 @@ def main(argv: list[str]) -> int:
                 return 0
             name = "-@smb"
         options = said.get("-o", "rw" if kind == "nfs" else "")
-        table[:] = [*(row for row in table if row[:3] != [place, name, kind]),
-                    [place, name, kind, options, said.get("-d", "")]]
+        table[:] = [
+            *(row for row in table if row[:3] != [place, name, kind]),
+            [place, name, kind, options, said.get("-d", "")],
+        ]
     return 0
 
 

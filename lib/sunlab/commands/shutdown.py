@@ -1,13 +1,14 @@
 """shutdown(8): warns, waits, and asks init for the run level (/usr/sbin/shutdown)."""
+
 import os
 import sys
 import time
 
 from sunlab.smf.client import ask
 
-USAGE = 'Usage: shutdown [ -y ] [ -g<grace> ] [ -i<initstate> ] [ message ]\n'
+USAGE = "Usage: shutdown [ -y ] [ -g<grace> ] [ -i<initstate> ] [ message ]\n"
 LEVELS = "0123456sS"
-LAST_S = 60         # before the end the warning comes again
+LAST_S = 60  # before the end the warning comes again
 
 
 def main(argv: "list[str]") -> int:
@@ -63,6 +64,8 @@ def come_down(grace: int, level: str, asks: bool, message: str) -> int:
 def warn(seconds: int, message: str) -> None:
     span = f"{seconds // 60} minute{'s' if seconds // 60 != 1 else ''}" if seconds % 60 == 0 else f"{seconds} seconds"
     host = os.uname().nodename
-    sys.stdout.write(f"Broadcast Message from root on {host} {time.strftime('%a %b %e %H:%M:%S')}...\n"
-                     f"The system {host} will be shut down in {span}\n{message}\n")
+    sys.stdout.write(
+        f"Broadcast Message from root on {host} {time.strftime('%a %b %e %H:%M:%S')}...\n"
+        f"The system {host} will be shut down in {span}\n{message}\n"
+    )
     sys.stdout.flush()

@@ -1,4 +1,5 @@
 """stmfadm(8): logical units, groups, views and the state of targets, in the sentences of stmfadm.c of illumos."""
+
 from __future__ import annotations
 
 import sys
@@ -75,15 +76,35 @@ def list_units(host: Comstar, call: Call) -> None:
             continue
         views = len(host.kept.views.get(guid, ()))
         if guid not in host.kernel.units:
-            show({"Operational Status": "unregistered", "Provider Name": "unregistered", "Alias": "-",
-                  "View Entry Count": views})
+            show(
+                {
+                    "Operational Status": "unregistered",
+                    "Provider Name": "unregistered",
+                    "Alias": "-",
+                    "View Entry Count": views,
+                }
+            )
             continue
         device, size = host.kernel.units[guid]
-        show({"Operational Status": "Online" if host.kernel.stmf and guid not in host.kernel.offline else "Offline",
-              "Provider Name": "sbd", "Alias": device, "View Entry Count": views, "Data File": device,
-              "Meta File": "not set", "Size": size, "Block Size": 512, "Management URL": "not set",
-              "Vendor ID": "SUN     ", "Product ID": "COMSTAR         ", "Serial Num": "not set",
-              "Write Protect": "Disabled", "Writeback Cache": "Enabled", "Access State": "Active"})
+        show(
+            {
+                "Operational Status": "Online" if host.kernel.stmf and guid not in host.kernel.offline else "Offline",
+                "Provider Name": "sbd",
+                "Alias": device,
+                "View Entry Count": views,
+                "Data File": device,
+                "Meta File": "not set",
+                "Size": size,
+                "Block Size": 512,
+                "Management URL": "not set",
+                "Vendor ID": "SUN     ",
+                "Product ID": "COMSTAR         ",
+                "Serial Num": "not set",
+                "Write Protect": "Disabled",
+                "Writeback Cache": "Enabled",
+                "Access State": "Active",
+            }
+        )
 
 
 def switch(host: Comstar, call: Call) -> None:
@@ -105,8 +126,15 @@ def list_targets(host: Comstar, call: Call) -> None:
     for name in chosen(list(host.kernel.targets), call.operand):
         print(f"Target: {name}")
         if "v" in call.given:
-            show({"Operational Status": "Online" if host.kernel.targets[name] else "Offline",
-                  "Provider Name": "iscsit", "Alias": "-", "Protocol": "iSCSI", "Sessions": 0})
+            show(
+                {
+                    "Operational Status": "Online" if host.kernel.targets[name] else "Offline",
+                    "Provider Name": "iscsit",
+                    "Alias": "-",
+                    "Protocol": "iSCSI",
+                    "Sessions": 0,
+                }
+            )
 
 
 # --- groups
@@ -163,8 +191,12 @@ def add_view(host: Comstar, call: Call) -> None:
     for kind, group in (("hg", hosts), ("tg", targets)):
         if group != ALL and group not in host.kept.groups[kind]:
             raise Refused(f"invalid {TITLES[kind].lower()} group")
-    met = {(unit, lun) for unit, views in host.kept.views.items() for hg, tg, lun in views.values()
-           if (hg == hosts or ALL in (hg, hosts)) and (tg == targets or ALL in (tg, targets))}
+    met = {
+        (unit, lun)
+        for unit, views in host.kept.views.items()
+        for hg, tg, lun in views.values()
+        if (hg == hosts or ALL in (hg, hosts)) and (tg == targets or ALL in (tg, targets))
+    }
     taken = {lun for _, lun in met}
     wanted = call.given.get("n", str(first_free(taken)))
     number = int(wanted) if wanted.isdigit() else 0
@@ -211,10 +243,14 @@ def remove_views(host: Comstar, call: Call) -> None:
 
 #: Subcommand -> what does it, its flags, its options with a value; must it have an operand?
 SUBCOMMANDS = {
-    "create-lu": (add_unit, "", "", True), "import-lu": (add_unit, "", "", True),
-    "delete-lu": (delete_unit, "k", "", True), "list-lu": (list_units, "v", "", False),
-    "list-target": (list_targets, "v", "", False), "add-view": (add_view, "", "nth", True),
-    "list-view": (list_views, "", "l", False), "remove-view": (remove_views, "a", "l", False),
+    "create-lu": (add_unit, "", "", True),
+    "import-lu": (add_unit, "", "", True),
+    "delete-lu": (delete_unit, "k", "", True),
+    "list-lu": (list_units, "v", "", False),
+    "list-target": (list_targets, "v", "", False),
+    "add-view": (add_view, "", "nth", True),
+    "list-view": (list_views, "", "l", False),
+    "remove-view": (remove_views, "a", "l", False),
     **{f"{verb}-{kind}": (switch, "", "", True) for verb in ("online", "offline") for kind in ("lu", "target")},
     **{f"{verb}-{kind}-member": (change_member, "", "g", True) for verb in ("add", "remove") for kind in TITLES},
     **{f"create-{kind}": (create_group, "", "", True) for kind in TITLES},

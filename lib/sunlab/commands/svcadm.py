@@ -1,12 +1,13 @@
 """svcadm: asks svc.startd over its door; with -s it looks again every 3 seconds until the instances are there."""
+
 import sys
 import time
 
 from sunlab.smf.client import ask, call, door_of
 
 WAIT_INTERVAL_S = 3.0
-TIMED_OUT = 5           # Solaris 11.4, -T
-WAITED_FOR = ("enable", "disable", "restart", "refresh", "clear", "mark", "goals")      # all but the first two: 11.4
+TIMED_OUT = 5  # Solaris 11.4, -T
+WAITED_FOR = ("enable", "disable", "restart", "refresh", "clear", "mark", "goals")  # all but the first two: 11.4
 
 
 def main(argv: list[str]) -> int:
@@ -14,7 +15,7 @@ def main(argv: list[str]) -> int:
     words = [a for a in argv if a in WAITED_FOR]
     if status or not words:
         return status
-    after = argv[argv.index(words[0]) + 1:]
+    after = argv[argv.index(words[0]) + 1 :]
     letters = ""
     limit = None
     while after and after[0][:1] == "-":
@@ -23,7 +24,7 @@ def main(argv: list[str]) -> int:
         with_value = next((at for at, letter in enumerate(option) if letter in valued), None)
         letters += option if with_value is None else option[:with_value]
         if with_value is not None:
-            value = option[with_value + 1:] or after.pop(0)
+            value = option[with_value + 1 :] or after.pop(0)
             limit = float(value) if option[with_value] == "T" else limit
     if "s" not in letters:
         return status

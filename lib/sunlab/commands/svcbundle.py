@@ -1,4 +1,5 @@
 """svcbundle(8) of Solaris 11: a manifest or a profile made of name=value pairs, printed, put in a file or installed."""
+
 from __future__ import annotations
 
 import getopt
@@ -8,16 +9,20 @@ import sys
 import time
 from xml.sax.saxutils import escape, quoteattr
 
-NAMES = {"bundle-type": "manifest (the default) or profile", "duration": "another name of model",
-         "enabled": "true (the default) or false", "instance-name": "the name of the instance; default if not given",
-         "instance-property": "group:property:type:value, for the instance; may be repeated",
-         "model": "contract (or daemon), child (or wait), or transient, the default",
-         "rc-script": "script:runlevel, in place of start-method",
-         "refresh-method": "the command to refresh; else :true",
-         "service-name": "the name of the service; required",
-         "service-property": "group:property:type:value, for the service; may be repeated",
-         "start-method": "the command to start; required for a manifest",
-         "stop-method": "the command to stop; else :true for transient services, :kill for others"}
+NAMES = {
+    "bundle-type": "manifest (the default) or profile",
+    "duration": "another name of model",
+    "enabled": "true (the default) or false",
+    "instance-name": "the name of the instance; default if not given",
+    "instance-property": "group:property:type:value, for the instance; may be repeated",
+    "model": "contract (or daemon), child (or wait), or transient, the default",
+    "rc-script": "script:runlevel, in place of start-method",
+    "refresh-method": "the command to refresh; else :true",
+    "service-name": "the name of the service; required",
+    "service-property": "group:property:type:value, for the service; may be repeated",
+    "start-method": "the command to start; required for a manifest",
+    "stop-method": "the command to stop; else :true for transient services, :kill for others",
+}
 SEVERAL = ("instance-property", "service-property")
 MODELS = {"contract": "contract", "daemon": "contract", "child": "child", "wait": "child", "transient": "transient"}
 RUN_LEVELS = {"1": "single-user", "s": "single-user", "S": "single-user", "2": "multi-user", "3": "multi-user-server"}
@@ -106,15 +111,28 @@ def manifest(pairs: dict[str, list[str]]) -> str:
         start = f"{path} start"
         stop = one(pairs, "stop-method") or f"{path} stop"
         needs = dependent(name.replace("/", "_"), f"svc:/milestone/{RUN_LEVELS[level]}")
-    methods = [line for kind, command in (("start", start), ("stop", stop),
-                                          ("refresh", one(pairs, "refresh-method") or ":true"))
-               for line in method(kind, command)]
+    methods = [
+        line
+        for kind, command in (("start", start), ("stop", stop), ("refresh", one(pairs, "refresh-method") or ":true"))
+        for line in method(kind, command)
+    ]
     duration = groups(["startd:duration:astring:" + model], 8, "framework") if model != "contract" else []
-    return wrap("manifest", name, [
-        *needs, *methods, *duration, *groups(pairs.get("service-property", []), 8), *instance(pairs),
-        "        <template>", "            <common_name>",
-        f'                <loctext xml:lang="C">{escape(name)}</loctext>', "            </common_name>",
-        "        </template>"])
+    return wrap(
+        "manifest",
+        name,
+        [
+            *needs,
+            *methods,
+            *duration,
+            *groups(pairs.get("service-property", []), 8),
+            *instance(pairs),
+            "        <template>",
+            "            <common_name>",
+            f'                <loctext xml:lang="C">{escape(name)}</loctext>',
+            "            </common_name>",
+            "        </template>",
+        ],
+    )
 
 
 def profile(pairs: dict[str, list[str]]) -> str:
@@ -126,27 +144,45 @@ def profile(pairs: dict[str, list[str]]) -> str:
 
 def wrap(kind: str, name: str, lines: list[str]) -> str:
     made = time.strftime("%Y-%b-%d %H:%M:%S%z")
-    return "\n".join([
-        '<?xml version="1.0" ?>', "<!DOCTYPE service_bundle", "  SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>",
-        "<!--", f"    {kind.capitalize()} created by svcbundle ({made})", "-->",
-        f'<service_bundle type="{kind}" name={quoteattr(name)}>',
-        f'    <service version="1" type="service" name={quoteattr(name)}>',
-        *lines, "    </service>", "</service_bundle>", ""])
+    return "\n".join(
+        [
+            '<?xml version="1.0" ?>',
+            "<!DOCTYPE service_bundle",
+            "  SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>",
+            "<!--",
+            f"    {kind.capitalize()} created by svcbundle ({made})",
+            "-->",
+            f'<service_bundle type="{kind}" name={quoteattr(name)}>',
+            f'    <service version="1" type="service" name={quoteattr(name)}>',
+            *lines,
+            "    </service>",
+            "</service_bundle>",
+            "",
+        ]
+    )
 
 
 def dependency(name: str, fmri: str) -> list[str]:
-    return [f'        <dependency restart_on="none" type="service" name="{name}" grouping="require_all">',
-            f'            <service_fmri value="{fmri}"/>', "        </dependency>"]
+    return [
+        f'        <dependency restart_on="none" type="service" name="{name}" grouping="require_all">',
+        f'            <service_fmri value="{fmri}"/>',
+        "        </dependency>",
+    ]
 
 
 def dependent(name: str, fmri: str) -> list[str]:
-    return [f'        <dependent restart_on="none" name={quoteattr(name)} grouping="optional_all">',
-            f'            <service_fmri value="{fmri}"/>', "        </dependent>"]
+    return [
+        f'        <dependent restart_on="none" name={quoteattr(name)} grouping="optional_all">',
+        f'            <service_fmri value="{fmri}"/>',
+        "        </dependent>",
+    ]
 
 
 def method(name: str, command: str) -> list[str]:
-    return [f'        <exec_method timeout_seconds="60" type="method" name="{name}"',
-            f"            exec={quoteattr(command)}/>"]
+    return [
+        f'        <exec_method timeout_seconds="60" type="method" name="{name}"',
+        f"            exec={quoteattr(command)}/>",
+    ]
 
 
 def instance(pairs: dict[str, list[str]]) -> list[str]:
@@ -167,8 +203,10 @@ def groups(texts: list[str], indent: int, kind: str = "application") -> list[str
     space = " " * indent
     for group, properties in sorted_.items():
         lines.append(f'{space}<property_group type="{kind}" name={quoteattr(group)}>')
-        lines += [f"{space}    <propval type={quoteattr(type_)} name={quoteattr(name)} value={quoteattr(value)}/>"
-                  for name, type_, value in properties]
+        lines += [
+            f"{space}    <propval type={quoteattr(type_)} name={quoteattr(name)} value={quoteattr(value)}/>"
+            for name, type_, value in properties
+        ]
         lines.append(f"{space}</property_group>")
     return lines
 

@@ -1,4 +1,5 @@
 """svccfg: asks svc.startd over its door; commands from -f FILE or standard input are read here."""
+
 import os
 import sys
 

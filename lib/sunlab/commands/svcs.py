@@ -1,4 +1,5 @@
 """svcs: asks svc.startd over its door; with -Z each running zone's in turn."""
+
 import sys
 
 from sunlab.platform import here
@@ -30,6 +31,7 @@ def every_zone(argv: list[str], letters: str) -> int:
     """One table of all zones. What does not match in one zone is no error unless it does in none."""
     from sunlab.zones import door
     from sunlab.zones.registry import index, inside, running
+
     if inside():
         sys.stderr.write("svcs: svcs -Z may only be used from the global zone\n")
         return 1
@@ -39,8 +41,11 @@ def every_zone(argv: list[str], letters: str) -> int:
         return 1
     up = {name: at.number for name in index() if (at := running(name)) is not None and at.state == "running"}
     # The default sort begins with the zone's name; without it they come as the kernel lists them.
-    named = sorted(["global", *up]) if table and ("o" not in letters or here().sorts_chosen_columns) else (
-        ["global", *sorted(up, key=up.__getitem__)])
+    named = (
+        sorted(["global", *up])
+        if table and ("o" not in letters or here().sorts_chosen_columns)
+        else (["global", *sorted(up, key=up.__getitem__)])
+    )
     missing = True
     for number, name in enumerate(named):
         path = DOOR if name == "global" else door(name)

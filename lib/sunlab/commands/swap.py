@@ -1,4 +1,5 @@
 """swap(8) with -s. Virtual swap is the machine's memory and swap devices; Linux reserves nothing ahead."""
+
 from __future__ import annotations
 
 import sys

@@ -2,6 +2,7 @@
 
 Options are not modelled. As on Solaris a file that does not exist is not made.
 """
+
 from __future__ import annotations
 
 import _signal  # type: ignore[import-not-found]
@@ -30,7 +31,7 @@ def main(argv: list[str]) -> int:
     door.bind(DOOR)
     os.chmod(DOOR, 0o666)
     if os.fork():
-        os._exit(0)             # the start method is done: messages are taken
+        os._exit(0)  # the start method is done: messages are taken
     with open(PID, "w") as file:
         file.write(f"{os.getpid()}\n")
     serve(door)

@@ -1,6 +1,7 @@
 """uadmin(8): A_DUMP (5) at once, A_REBOOT (1) when no device is being attached, A_SHUTDOWN (2) after the processes are
 killed and disks flushed (uadmin.c, kadmin()). standin/libc.c decides what is refused, such as A_DUMP in a zone.
 """
+
 import ctypes
 import errno
 import os
@@ -10,7 +11,7 @@ from sunlab import ending
 
 #: AD_HALT, AD_BOOT, AD_POWEROFF, AD_FASTREBOOT
 FUNCTIONS = {"0": "halt", "1": "reboot", "6": "power off", "8": "reboot"}
-NOSYNC = ["5", "7"]         # A_DUMP, AD_NOSYNC: only for the next panic
+NOSYNC = ["5", "7"]  # A_DUMP, AD_NOSYNC: only for the next panic
 REFUSALS = {errno.EPERM: "Not owner", errno.ENOTSUP: "Operation not supported", errno.EINVAL: "Invalid argument"}
 NOT_MODELLED = ("3", "4", "7", "15", "16", "23", "25")
 
@@ -29,8 +30,11 @@ def main(argv: "list[str]") -> int:
         os.close(os.open(ending.NOSYNC, os.O_WRONLY | os.O_CREAT, 0o600))
         return 0
     if command not in ("1", "2", "5") or function not in FUNCTIONS:
-        sys.stderr.write("uadmin: Invalid argument\n" if command not in NOT_MODELLED
-                         else f"uadmin: {command} {function}: not modelled in this lab\n")
+        sys.stderr.write(
+            "uadmin: Invalid argument\n"
+            if command not in NOT_MODELLED
+            else f"uadmin: {command} {function}: not modelled in this lab\n"
+        )
         return 1
     if command == "5":
         ending.panic()

@@ -1,4 +1,5 @@
 """umount(8) (cmd/fs.d/umount.c): by mount point or by what is mounted, the newest first."""
+
 from __future__ import annotations
 
 import errno
@@ -17,11 +18,27 @@ umount [-f] [-V] [-o specific_options] {special | mount-point}
 umount -a [-f] [-V] [-o specific_options] [mount_point ...]
 """
 #: What -a without operands leaves mounted.
-KEPT = ("/", "/dev", "/dev/fd", "/devices", "/etc/mnttab", "/etc/svc/volatile", "/lib", "/proc", "/sbin",
-        "/system/contract", "/system/object", "/tmp", "/usr", "/var", "/var/adm", "/var/run")
+KEPT = (
+    "/",
+    "/dev",
+    "/dev/fd",
+    "/devices",
+    "/etc/mnttab",
+    "/etc/svc/volatile",
+    "/lib",
+    "/proc",
+    "/sbin",
+    "/system/contract",
+    "/system/object",
+    "/tmp",
+    "/usr",
+    "/var",
+    "/var/adm",
+    "/var/run",
+)
 #: zfs-fuse's commands unmount by force with umount -l of Linux, where Solaris has umount2(2).
 ZFS = ("/usr/lib/sunlab/zfs-fuse/zfs", "/usr/lib/sunlab/zfs-fuse/zpool")
-SHUTDOWN = 0x8004587D       # FS_IOC_SHUTDOWN (linux/fs.h): what is not on the disk yet gets there, then nothing more
+SHUTDOWN = 0x8004587D  # FS_IOC_SHUTDOWN (linux/fs.h): what is not on the disk yet gets there, then nothing more
 
 
 def main(argv: list[str]) -> int:
@@ -97,7 +114,7 @@ def leave_zfs(found: table.Mounted, by_force: bool) -> None:
     except OSError as problem:
         if not by_force or problem.errno != errno.EBUSY:
             raise
-        linux.umount(found.place, linux.MNT_DETACH)     # whoever has a file of it keeps it for zfs-fuse, too
+        linux.umount(found.place, linux.MNT_DETACH)  # whoever has a file of it keeps it for zfs-fuse, too
         return
     if all(one.device != found.device for one in table.read()):
         served.await_fewer(1)
@@ -120,9 +137,14 @@ def unlisted(name: str) -> int:
 
 
 def tell(number: int, name: str) -> int:
-    texts = {errno.EPERM: "permission denied", errno.ENXIO: f"{name} no device",
-             errno.ENOENT: f"{name} no such file or directory", errno.EINVAL: f"{name} not mounted",
-             errno.EBUSY: f"{name} busy", errno.ENOTBLK: f"{name} block device required"}
+    texts = {
+        errno.EPERM: "permission denied",
+        errno.ENXIO: f"{name} no device",
+        errno.ENOENT: f"{name} no such file or directory",
+        errno.EINVAL: f"{name} not mounted",
+        errno.EBUSY: f"{name} busy",
+        errno.ENOTBLK: f"{name} block device required",
+    }
     text = texts.get(number) or f"{os.strerror(number)}\numount: cannot unmount {name}"
     sys.stderr.write(f"umount: {text}\n")
     return 1

@@ -1,4 +1,5 @@
 """useradd, usermod, roleadd, rolemod(8): accounts with their profiles, authorisations and roles."""
+
 from __future__ import annotations
 
 import sys

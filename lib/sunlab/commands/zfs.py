@@ -1,4 +1,5 @@
 """zfs share and unshare (zfs(8)): what zfs-fuse has no use for. The other subcommands never come here."""
+
 from __future__ import annotations
 
 import sys

@@ -1,4 +1,5 @@
 """zlogin(1): enter a zone, for a command, a session at a terminal, or its console. Sentences and statuses: zlogin.c."""
+
 from __future__ import annotations
 
 import os
@@ -75,8 +76,10 @@ def enter(zone: str, init: int, given: dict[str, str], command: list[str]) -> in
     from sunlab.zones import zoneadmd
     from sunlab.zones.boot import birth
     from sunlab.zones.login import Login
-    login = Login(given.get("l", "root"), " ".join(command) if command else None, os.environ.get("TERM", "dumb"),
-                  "S" in given)
+
+    login = Login(
+        given.get("l", "root"), " ".join(command) if command else None, os.environ.get("TERM", "dumb"), "S" in given
+    )
     group = zoneadmd.group(zone, "init")
     if command or not os.isatty(0):
         if "n" in given:
@@ -84,13 +87,14 @@ def enter(zone: str, init: int, given: dict[str, str], command: list[str]) -> in
         # WEXITSTATUS, whatever ended it: a command that was killed counts as done (zlogin.c).
         return birth.run_in(init, group, login) >> 8 & 0xFF
     from sunlab.zones import terminal
-    master, slave, name = birth.open_terminal(init)     # both stay open until the session has ended
+
+    master, slave, name = birth.open_terminal(init)  # both stay open until the session has ended
     say(given, f"[Connected to zone '{zone}' {name.removeprefix('/dev/')}]\n")
     with terminal.Raw(0, master):
         child = birth.begin_in(init, group, login, name)
         terminal.relay(0, 1, master, escape(given), os.pidfd_open(child))
     os.close(slave)
-    os.close(master)                    # hangs up on what is left of the session
+    os.close(master)  # hangs up on what is left of the session
     os.waitpid(child, 0)
     say(given, f"\n[Connection to zone '{zone}' {name.removeprefix('/dev/')} closed]\n", sys.stderr.fileno())
     return 0
@@ -106,6 +110,7 @@ def at_console(zone: str, given: dict[str, str]) -> int:
 
     from sunlab.zones import calls, terminal
     from sunlab.zones.boot import console
+
     if not os.isatty(0):
         return fail("failed to get user terminal settings: Inappropriate ioctl for device")
     calls.ensure(zone)

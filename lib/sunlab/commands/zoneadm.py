@@ -1,4 +1,5 @@
 """zoneadm(8): list zones, and take one from state to state. Sentences and states: zoneadm.c, zoneadmd.c of illumos."""
+
 from __future__ import annotations
 
 import os
@@ -7,13 +8,23 @@ import sys
 from sunlab.zones import listing, registry
 from sunlab.zones.registry import Zone
 
-SHORT = {"help": "help", "boot": "boot [-- boot_arguments]", "halt": "halt", "ready": "ready",
-         "shutdown": "shutdown [-r [-- boot_arguments]]", "reboot": "reboot [-- boot_arguments]",
-         "list": "list [-cipv]", "verify": "verify", "install": "install [brand-specific args]",
-         "uninstall": "uninstall [-F] [brand-specific args]",
-         "clone": "clone [-m method] [-s <ZFS snapshot>] [brand-specific args] zonename", "move": "move zonepath",
-         "detach": "detach [-n] [brand-specific args]", "attach": "attach [-F] [-n <path>] [brand-specific args]",
-         "mark": "mark incomplete"}
+SHORT = {
+    "help": "help",
+    "boot": "boot [-- boot_arguments]",
+    "halt": "halt",
+    "ready": "ready",
+    "shutdown": "shutdown [-r [-- boot_arguments]]",
+    "reboot": "reboot [-- boot_arguments]",
+    "list": "list [-cipv]",
+    "verify": "verify",
+    "install": "install [brand-specific args]",
+    "uninstall": "uninstall [-F] [brand-specific args]",
+    "clone": "clone [-m method] [-s <ZFS snapshot>] [brand-specific args] zonename",
+    "move": "move zonepath",
+    "detach": "detach [-n] [brand-specific args]",
+    "attach": "attach [-F] [-n <path>] [brand-specific args]",
+    "mark": "mark incomplete",
+}
 PRIVATE = ("mount", "unmount", "apply", "sysboot")
 
 
@@ -21,9 +32,12 @@ def usage(verb: str = "") -> int:
     if verb:
         sys.stderr.write(f"usage:\t{SHORT[verb]}\n")
     else:
-        sys.stderr.write("usage:\tzoneadm help\n\tzoneadm [-z <zone>] [-u <uuid-match>] list\n"
-                         "\tzoneadm {-z <zone>|-u <uuid-match>} <subcommand>\n\nSubcommands:\n\n"
-                         + "".join(f"{text}\n" for text in SHORT.values()) + "\n")
+        sys.stderr.write(
+            "usage:\tzoneadm help\n\tzoneadm [-z <zone>] [-u <uuid-match>] list\n"
+            "\tzoneadm {-z <zone>|-u <uuid-match>} <subcommand>\n\nSubcommands:\n\n"
+            + "".join(f"{text}\n" for text in SHORT.values())
+            + "\n"
+        )
     return 2
 
 
@@ -78,6 +92,7 @@ def act(zone: Zone, verb: str, words: list[str]) -> int:
     from sunlab.zones.changes import Misused
     from sunlab.zones.install.brandhooks import Refused
     from sunlab.zones.install.environment import NoRoot
+
     if verb == "apply":
         sys.stderr.write(f"sunlab: zoneadm {verb}: not modelled in this lab\n")
         return 1
@@ -109,8 +124,10 @@ def within(own: str, name: str, verb: str, words: list[str]) -> int:
         return listing.show([listing.itself(own)], "v" in flags, "p" in flags)
     who = f"zone '{name}': " if name else ""
     instead = {"halt": "halt", "shutdown": "shutdown", "reboot": "reboot"}.get(verb)
-    sys.stderr.write(f"zoneadm: {who}" + (f"use {instead}(8) to {verb} this zone.\n" if instead else
-                                          f"must be in the global zone to {verb} a zone.\n"))
+    sys.stderr.write(
+        f"zoneadm: {who}"
+        + (f"use {instead}(8) to {verb} this zone.\n" if instead else f"must be in the global zone to {verb} a zone.\n")
+    )
     return 1
 
 
@@ -129,6 +146,7 @@ def list_zones(name: str, words: list[str]) -> int:
             sys.stderr.write(f"zoneadm: {name}: No such zone configured\n")
             return 1
     else:
-        rows = [row for row in rows if row.shown("c" in flags, "i" in flags)
-                and not (row.name == "global" and "n" in flags)]
+        rows = [
+            row for row in rows if row.shown("c" in flags, "i" in flags) and not (row.name == "global" and "n" in flags)
+        ]
     return listing.show(rows, "v" in flags, "p" in flags)

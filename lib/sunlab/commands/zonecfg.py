@@ -1,4 +1,5 @@
 """zonecfg(8): create, change, show, export and delete a zone's configuration; from operands, a file or a terminal."""
+
 from __future__ import annotations
 
 import os
@@ -10,10 +11,14 @@ from sunlab.zones.editor.editing import Leave, Wrong
 from sunlab.zones.editor.language import VERBS, SyntaxWrong, statement, words_of
 from sunlab.zones.editor.session import Session
 
-USAGE = ("usage:\tzonecfg help\n\tzonecfg -z <zone>\t\t\t(interactive)\n\tzonecfg -z <zone> <command>\n"
-         "\tzonecfg -z <zone> -f <command-file>\n")
-NAMES = ("\n<zone> := [A-Za-z0-9][A-Za-z0-9_.-]*\n\t(except the reserved words 'global' and anything starting with "
-         "'SUNW')\n\tName must be less than 64 characters.\n")
+USAGE = (
+    "usage:\tzonecfg help\n\tzonecfg -z <zone>\t\t\t(interactive)\n\tzonecfg -z <zone> <command>\n"
+    "\tzonecfg -z <zone> -f <command-file>\n"
+)
+NAMES = (
+    "\n<zone> := [A-Za-z0-9][A-Za-z0-9_.-]*\n\t(except the reserved words 'global' and anything starting with "
+    "'SUNW')\n\tName must be less than 64 characters.\n"
+)
 
 
 class Reader:
@@ -40,8 +45,9 @@ class Reader:
                 sys.stderr.write(f"syntax error{where}{'' if self.file == '-' else f' of {self.file}'}\n")
             sys.stderr.write(f"usage:\n{VERBS[wrong.usage]}\n")
             return
-        sys.stderr.write(f"syntax error{where} at '{wrong.token}'\nCommands:\n\n" + "".join(
-            f"{text}\n" for text in VERBS.values()))
+        sys.stderr.write(
+            f"syntax error{where} at '{wrong.token}'\nCommands:\n\n" + "".join(f"{text}\n" for text in VERBS.values())
+        )
 
     def feed(self, text: str, ended: bool = True) -> None:
         """Carry out a line, without its last statement unless that is `ended`. Raises Leave."""
@@ -65,7 +71,7 @@ class Reader:
 
     def lines(self, text: str) -> None:
         """Only a newline or a semicolon ends a statement: what follows the last one is dropped (zonecfg_grammar.y)."""
-        *whole, last = text.split("\n")                 # a carriage return is part of a word (zonecfg_lex.l)
+        *whole, last = text.split("\n")  # a carriage return is part of a word (zonecfg_lex.l)
         for number, line in enumerate([*whole, last] if last else whole):
             if self.session.leaving or self.failed and self.file and not self.session.interactive:
                 return

@@ -1,4 +1,5 @@
 """zonename(1): the zone that this runs in."""
+
 from __future__ import annotations
 
 import sys

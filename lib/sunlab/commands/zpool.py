@@ -1,4 +1,5 @@
 """zpool(8): zfs-fuse's own command, in the words of this node's system and with what it lacks (storage/)."""
+
 from __future__ import annotations
 
 import os
@@ -53,7 +54,7 @@ def options(argv: list[str], flags: str, valued: str) -> tuple[dict[str, list[st
 def usage(command: str, why: str) -> int:
     """zfs-fuse's own usage text of the command, behind what is wrong."""
     told = run(command, "-!").err
-    sys.stderr.write(why + "\n" + told[told.index("usage:"):])
+    sys.stderr.write(why + "\n" + told[told.index("usage:") :])
     return 2
 
 
@@ -71,8 +72,13 @@ def import_(argv: list[str]) -> int:
     if lacking:
         sys.stderr.write(f"zpool: sunlab: import -{lacking[0]}: not modelled in this lab\n")
         return 1
-    passed = [w for letter in found if letter != "N" for value in found[letter]
-              for w in ([f"-{letter}", value] if letter in "cdoR" else [f"-{letter}"])]
+    passed = [
+        w
+        for letter in found
+        if letter != "N"
+        for value in found[letter]
+        for w in ([f"-{letter}", value] if letter in "cdoR" else [f"-{letter}"])
+    ]
     if not {"c", "d"} & set(found):
         passed = ["-d", multihost.DISKS, *passed]
     if "a" in found:
@@ -86,8 +92,9 @@ def import_one(name: str, rest: list[str], passed: list[str], found: dict[str, l
     here = platform.here()
     record = multihost.of_pool(name) if here.multihost else {}
     if record.get("multihost") == "on" and not multihost.hostid():
-        sys.stderr.write(f"Cannot import '{name}': pool has the multihost property on and the\n"
-                         "system's hostid is not set.\n")
+        sys.stderr.write(
+            f"Cannot import '{name}': pool has the multihost property on and the\nsystem's hostid is not set.\n"
+        )
         return 1
     if multihost.checked(record) and not imported(name) and multihost.active(record):
         sys.stderr.write(multihost.refused(name, record, "f" in found))
@@ -110,8 +117,9 @@ def import_one(name: str, rest: list[str], passed: list[str], found: dict[str, l
     # The result of the mounts is lost (libzfs_mount.c, zpool_enable_datasets).
     done.status = 0
     # zfs-fuse has tried to share through Linux's exportfs.
-    done.out, done.err = ("".join(line for line in text.splitlines(True) if "exportfs" not in line)
-                          for text in (done.out, done.err))
+    done.out, done.err = (
+        "".join(line for line in text.splitlines(True) if "exportfs" not in line) for text in (done.out, done.err)
+    )
     if record.get("multihost") == "on":
         where = disks_of(pool)
         multihost.mark(pool, record["guid"], True, False, where)
@@ -168,11 +176,13 @@ def with_activity(block: str) -> str:
     if not multihost.checked(record) or not multihost.active(record):
         return block
     head, _, tail = block.partition("  state: ")
-    config = tail[tail.index(" config:"):].split("\n")
+    config = tail[tail.index(" config:") :].split("\n")
     config[2] = f"\t{name}  UNAVAIL  currently in use"
-    return (f"{head}  state: UNAVAIL\n status: The pool is currently imported by another system.\n"
-            f" action: The pool must be exported from {record['host']} (hostid={record['hostid']})\n"
-            f"\tbefore it can be safely imported.\n   see: {platform.here().messages}ZFS-8000-EY\n" + "\n".join(config))
+    return (
+        f"{head}  state: UNAVAIL\n status: The pool is currently imported by another system.\n"
+        f" action: The pool must be exported from {record['host']} (hostid={record['hostid']})\n"
+        f"\tbefore it can be safely imported.\n   see: {platform.here().messages}ZFS-8000-EY\n" + "\n".join(config)
+    )
 
 
 # --- export, destroy
@@ -187,6 +197,7 @@ def leave(argv: list[str]) -> int:
         return 1
     if os.path.exists(OPEN_VOLUMES):
         from sunlab.storage import comstar  # here: few hosts serve a volume
+
         for pool in filter(comstar.open_in, pools):
             sys.stderr.write(f"cannot {argv[0]} '{pool}': pool is busy\n")
             return 1
@@ -364,7 +375,7 @@ def create(argv: list[str]) -> int:
     if not wanted or not platform.here().multihost:
         return with_devices(["create", *argv]).tell()
     setting = argv[wanted[0] + 1]
-    rest = argv[:wanted[0]] + argv[wanted[0] + 2:]
+    rest = argv[: wanted[0]] + argv[wanted[0] + 2 :]
     done = with_devices(["create", *rest])
     given = options(rest, "dfn", "oOmRt")
     if done.status or isinstance(given, str):

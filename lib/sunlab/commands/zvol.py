@@ -1,4 +1,5 @@
 """zfs(8) for volumes (storage/volumes.py): create -V, the property sync, and whether one may be destroyed."""
+
 from __future__ import annotations
 
 import os

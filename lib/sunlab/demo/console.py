@@ -1,4 +1,5 @@
 """`bin/demo --console`: a console on a host outside the cluster, so that every host of the cluster may lose power."""
+
 import secrets
 import socket
 import subprocess
@@ -76,8 +77,11 @@ def start_consoles(lab: Lab, cluster: str, nodes: Sequence[str]) -> None:
 
 
 def wait_online(lab: Lab, node: str) -> None:
-    wait_for(f"the console of {node} is online",
-             lambda: lab.exec(node, ["svcs", "-Ho", "state", "sundog/console"]).stdout.strip() == "online", 120)
+    wait_for(
+        f"the console of {node} is online",
+        lambda: lab.exec(node, ["svcs", "-Ho", "state", "sundog/console"]).stdout.strip() == "online",
+        120,
+    )
 
 
 def forward(lab: Lab, address: str, port: int = 0) -> int:
@@ -87,8 +91,14 @@ def forward(lab: Lab, address: str, port: int = 0) -> int:
     except OSError:
         listener = socket.create_server(("127.0.0.1", 0))
     with listener:
-        lab.popen("client", [sys.executable, "-I", str(Path(__file__).with_name("forward.py")), address, str(PORT)],
-                  stdin=listener, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, cwd="/").wait()
+        lab.popen(
+            "client",
+            [sys.executable, "-I", str(Path(__file__).with_name("forward.py")), address, str(PORT)],
+            stdin=listener,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            cwd="/",
+        ).wait()
         return int(listener.getsockname()[1])
 
 
@@ -99,5 +109,6 @@ def open_for_play(lab: Lab, address: str) -> str:
     for node in (*NODES, OFFICE):
         lab.exec(node, ["useradd", "-P", "Sundog Configuration", USER])
     set_password(lab, OFFICE, USER, password)
-    return INVITATION.format(port=forward(lab, address, PORT), user=USER, password=password,
-                             sunlab="sunlab" if INSTALLED else "bin/sunlab")
+    return INVITATION.format(
+        port=forward(lab, address, PORT), user=USER, password=password, sunlab="sunlab" if INSTALLED else "bin/sunlab"
+    )

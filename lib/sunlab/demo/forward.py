@@ -2,6 +2,7 @@
 
 The socket belongs to the machine's network, this process to that of a lab's client. It goes into the background.
 """
+
 import asyncio
 import os
 import socket

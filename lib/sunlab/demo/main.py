@@ -2,6 +2,7 @@
 
 Exit status: 0 all was as it should be; 1 something was not (printed last); 2 usage; 3 the lab could not be built.
 """
+
 import argparse
 import json
 import shutil
@@ -21,7 +22,7 @@ from sunlab.lab import Lab, LabError
 from sunlab.measure import answers
 from sunlab.measure.observer import Observer
 
-SETTLE_S = 2.0          # of steady polling before and after each event, so that a gap has two ends
+SETTLE_S = 2.0  # of steady polling before and after each event, so that a gap has two ends
 
 
 def say(text: str) -> None:
@@ -59,8 +60,9 @@ class Demo:
     def begin_polling(self) -> None:
         say("a client polls both addresses every 10 ms; every fifth poll is a write")
         services = [f"{group}={ADDRESSES[group]}:{PORTS[group]}" for group in ADDRESSES]
-        self.client = self.lab.popen("client", [sys.executable, "-m", "sunlab.measure.poller", "--out",
-                                                str(self.polls), *services], cwd="/")
+        self.client = self.lab.popen(
+            "client", [sys.executable, "-m", "sunlab.measure.poller", "--out", str(self.polls), *services], cwd="/"
+        )
         shop.wait_for("first answers", lambda: all(self.answered_since(group, 0.0) for group in ADDRESSES), 30)
         self.observer.start()
         time.sleep(SETTLE_S)
@@ -76,8 +78,9 @@ class Demo:
         others = [node for node in NODES if node != dead]
         say(f"cutting the power of {dead}, which owns web")
         cut, answered = self.outage(dead)
-        shop.wait_for("web is online elsewhere",
-                      lambda: shop.groups_online(self.lab, others[0]).get("web", dead) != dead, 30)
+        shop.wait_for(
+            "web is online elsewhere", lambda: shop.groups_online(self.lab, others[0]).get("web", dead) != dead, 30
+        )
         owner = shop.groups_online(self.lab, others[0])["web"]
         self.report.first_answer_s = answered - cut
         self.report.failover = self.timeline(owner, dead, cut) + [("first answer", answered - cut)]
@@ -90,7 +93,7 @@ class Demo:
         """Cut the power of web's owner. Returns when, and when web answered again, in seconds since the epoch."""
         cut = time.time()
         self.lab.kill(owner)
-        dark = time.time()          # the owner may have answered a poll that was sent between these two moments
+        dark = time.time()  # the owner may have answered a poll that was sent between these two moments
         shop.wait_for("web answers again", lambda: self.answered_since("web", dark) is not None, 30)
         answered = self.answered_since("web", dark)
         assert answered is not None
@@ -144,14 +147,19 @@ class Demo:
         before = shop.groups_online(self.lab, alive)
         self.lab.boot(dead)
         self.lab.wait_booted(dead, 60)
-        shop.wait_for(f"{dead} is back in the cluster",
-                      lambda: shop.status(self.lab, alive).get("nodes", {}).get(dead, {}).get("state") == "up", 30)
+        shop.wait_for(
+            f"{dead} is back in the cluster",
+            lambda: shop.status(self.lab, alive).get("nodes", {}).get(dead, {}).get("state") == "up",
+            30,
+        )
         time.sleep(SETTLE_S)
         after = shop.groups_online(self.lab, alive)
         carried = [g for g in MOUNTS if MOUNTS[g] in self.lab.exec(dead, ["cat", "/proc/mounts"]).stdout]
         self.report.rejoined = before == after and not carried
-        say(f"{dead} is up and carries {', '.join(carried) or 'nothing'}; web and db stayed where they were: "
-            f"{'yes' if before == after else 'NO'}")
+        say(
+            f"{dead} is up and carries {', '.join(carried) or 'nothing'}; web and db stayed where they were: "
+            f"{'yes' if before == after else 'NO'}"
+        )
 
     def end_polling(self) -> None:
         if self.client:

@@ -1,4 +1,5 @@
 """What the demonstration measured, as a timeline to read and as data."""
+
 import json
 from dataclasses import dataclass, field
 from typing import Any, Optional
@@ -8,12 +9,12 @@ from sunlab.demo.shop import TIMEOUT_S
 
 @dataclass
 class Report:
-    detected_s: Optional[float] = None          # from the power cut to the cluster's own notice of it
-    first_answer_s: Optional[float] = None      # from the power cut to the first poll answered
-    downtime_s: Optional[float] = None          # of the orderly move, between two answers
+    detected_s: Optional[float] = None  # from the power cut to the cluster's own notice of it
+    first_answer_s: Optional[float] = None  # from the power cut to the first poll answered
+    downtime_s: Optional[float] = None  # of the orderly move, between two answers
     rejoined: bool = False
-    double_active: int = -1                     # moments at which two hosts held the same thing; -1: not looked
-    lost_writes: int = -1                       # acknowledged writes that are not there; -1: not looked
+    double_active: int = -1  # moments at which two hosts held the same thing; -1: not looked
+    lost_writes: int = -1  # acknowledged writes that are not there; -1: not looked
     acknowledged: int = 0
     answers: int = 0
     samples: int = 0
@@ -27,9 +28,12 @@ class Report:
     def data(self) -> dict[str, Any]:
         return {
             "timeout_s": TIMEOUT_S,
-            "failover": {"detected_s": rounded(self.detected_s), "first_answer_s": rounded(self.first_answer_s),
-                         "beyond_timeout_s": rounded(self.beyond_timeout_s),
-                         "timeline": {what: rounded(at) for what, at in self.failover}},
+            "failover": {
+                "detected_s": rounded(self.detected_s),
+                "first_answer_s": rounded(self.first_answer_s),
+                "beyond_timeout_s": rounded(self.beyond_timeout_s),
+                "timeline": {what: rounded(at) for what, at in self.failover},
+            },
             "move": {"downtime_s": rounded(self.downtime_s)},
             "rejoined": self.rejoined,
             "double_active": self.double_active,
@@ -62,7 +66,8 @@ class Report:
         rows = [f"  {'power cut':<28} 0.000 s"]
         rows += [f"  {what:<28} {seconds(at)}" for what, at in self.failover]
         return [
-            "failover of web, from the power cut of its owner:", *rows,
+            "failover of web, from the power cut of its owner:",
+            *rows,
             f"  beyond the timeout of {TIMEOUT_S:g} s: {seconds(self.beyond_timeout_s)}",
             f"orderly move of db: {seconds(self.downtime_s)} without an answer",
             f"the dead host rejoined clean: {'yes' if self.rejoined else 'NO'}",

@@ -2,6 +2,7 @@
 
 Everything is done with the commands an operator would type on the hosts.
 """
+
 import base64
 import json
 import secrets
@@ -56,8 +57,9 @@ def make_pools(lab: Lab) -> None:
 
 def start_cluster(lab: Lab) -> None:
     for node in NODES:
-        lab.exec(node, ["svcadm", "enable", "svc:/system/sundog/failfast:default",
-                        "svc:/system/sundog/coordinator:default"])
+        lab.exec(
+            node, ["svcadm", "enable", "svc:/system/sundog/failfast:default", "svc:/system/sundog/coordinator:default"]
+        )
 
 
 def status(lab: Lab, node: str) -> dict[str, Any]:

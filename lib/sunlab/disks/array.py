@@ -3,6 +3,7 @@
 One target for each array; its logical units are numbered from 1 in the order of the lab file. It keeps persistent
 reservations in memory, and knows no PREEMPT AND ABORT, no READ FULL STATUS and no keys that outlast a loss of power.
 """
+
 import contextlib
 import os
 import shutil
@@ -55,9 +56,26 @@ def start(spec: Spec, places: Places, array: str) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     procs = cgroups.make(places.client_cgroup(array)) / "cgroup.procs"
     with (folder / "log").open("a") as log:
-        subprocess.run([*ENTER, str(procs), "nsenter", f"--net=/run/netns/{places.client_netns(array)}", "--", TGTD,
-                        "-f", "-C", "0", "--iscsi", f"portal=0.0.0.0:{PORT}"], check=True, stdin=subprocess.DEVNULL,
-                       stdout=log, stderr=log, env=_environment(folder))
+        subprocess.run(
+            [
+                *ENTER,
+                str(procs),
+                "nsenter",
+                f"--net=/run/netns/{places.client_netns(array)}",
+                "--",
+                TGTD,
+                "-f",
+                "-C",
+                "0",
+                "--iscsi",
+                f"portal=0.0.0.0:{PORT}",
+            ],
+            check=True,
+            stdin=subprocess.DEVNULL,
+            stdout=log,
+            stderr=log,
+            env=_environment(folder),
+        )
     deadline = time.monotonic() + READY_S
     while True:
         with contextlib.suppress(ArrayFailed):
@@ -68,8 +86,19 @@ def start(spec: Spec, places: Places, array: str) -> None:
         time.sleep(0.01)
     _admin(folder, "--op", "new", "--mode", "target", "--tid", "1", "-T", f"{NAME}:{array}")
     for number, disk in enumerate(disks_of(spec, array), 1):
-        _admin(folder, "--op", "new", "--mode", "logicalunit", "--tid", "1", "--lun", str(number),
-               "-b", str(places.disks / disk))
+        _admin(
+            folder,
+            "--op",
+            "new",
+            "--mode",
+            "logicalunit",
+            "--tid",
+            "1",
+            "--lun",
+            str(number),
+            "-b",
+            str(places.disks / disk),
+        )
     _admin(folder, "--op", "bind", "--mode", "target", "--tid", "1", "-I", "ALL")
 
 
@@ -82,7 +111,12 @@ def _environment(folder: Path) -> dict[str, str]:
 
 
 def _admin(folder: Path, *words: str) -> None:
-    done = subprocess.run([TGTADM, "-C", "0", "--lld", "iscsi", *words], capture_output=True, text=True, check=False,
-                          env=_environment(folder))
+    done = subprocess.run(
+        [TGTADM, "-C", "0", "--lld", "iscsi", *words],
+        capture_output=True,
+        text=True,
+        check=False,
+        env=_environment(folder),
+    )
     if done.returncode != 0:
         raise ArrayFailed(f"tgtadm {' '.join(words)}: {done.stderr.strip()}")

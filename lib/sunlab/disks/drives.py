@@ -1,4 +1,5 @@
 """A node's disk driver from the host's side: starting it with the node, and what is wrong with its disks."""
+
 import contextlib
 import os
 import time
@@ -19,18 +20,21 @@ class DriverFailed(RuntimeError):
 def start(spec: Spec, places: Places, node: NodeSpec, root: str) -> None:
     """Called by the node's first process, in its namespaces; a node without disks has no driver."""
     if node.disks:
-        server.start(root, {node.seen(name): str(places.disks / name) for name in node.disks},
-                     {node.seen(name): fault for name, fault in faults(places, node.name).items()},
-                     tuple(node.seen(name) for name in node.disks if name in spec.faulty),
-                     places.driver_cgroup(node.name),
-                     {node.seen(name): unit for name, unit in array.units(spec, node.name).items()})
+        server.start(
+            root,
+            {node.seen(name): str(places.disks / name) for name in node.disks},
+            {node.seen(name): fault for name, fault in faults(places, node.name).items()},
+            tuple(node.seen(name) for name in node.disks if name in spec.faulty),
+            places.driver_cgroup(node.name),
+            {node.seen(name): unit for name, unit in array.units(spec, node.name).items()},
+        )
 
 
 def faults(places: Places, node: str) -> dict[str, str]:
     """Disk -> its fault, of those that have one."""
     found = {}
     for path in sorted(places.faults(node).glob("*")):
-        with contextlib.suppress(FileNotFoundError):        # healed meanwhile
+        with contextlib.suppress(FileNotFoundError):  # healed meanwhile
             found[path.name] = path.read_text()
     return found
 
@@ -47,7 +51,7 @@ def set_fault(places: Places, node: str, disk: str, fault: str, pid: int, seen: 
     else:
         fresh = mark.parent.with_name(f"fault.{os.getpid()}")
         fresh.write_text(fault)
-        os.replace(fresh, mark)         # a node that boots meanwhile must not find half of it
+        os.replace(fresh, mark)  # a node that boots meanwhile must not find half of it
     wrong = _ask(pid, f"fault {seen or disk} {fault}") if pid else ""
     if wrong:
         raise DriverFailed(f"node {node}: {wrong}")

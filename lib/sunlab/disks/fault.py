@@ -1,4 +1,5 @@
 """What is wrong with a disk, as one node sees it, and when a request to it is carried out. Pure."""
+
 from __future__ import annotations
 
 import math
@@ -24,8 +25,13 @@ class Fault:
 
 
 OK = Fault()
-NAMED = {"ok": OK, "hang": Fault(math.inf), "fail": Fault(fails=True),
-         "volatile": Fault(volatile=True), "lose": Fault(loses=True)}
+NAMED = {
+    "ok": OK,
+    "hang": Fault(math.inf),
+    "fail": Fault(fails=True),
+    "volatile": Fault(volatile=True),
+    "lose": Fault(loses=True),
+}
 
 
 def fault_of(text: str) -> Fault:

@@ -3,6 +3,7 @@
 What may be sent is sent at once, answers are called back. Source: RFC 7143; one connection, no digests, no
 authentication, error recovery level 0: a session that fails fails what was under way.
 """
+
 from __future__ import annotations
 
 import errno
@@ -35,9 +36,19 @@ HEADER = 48
 #: What a target takes in one PDU unless it says more, and what it may send us.
 SEGMENT = 8192
 ROOM = 1 << 18
-KEYS = {"SessionType": "Normal", "HeaderDigest": "None", "DataDigest": "None", "InitialR2T": "Yes",
-        "ImmediateData": "Yes", "MaxRecvDataSegmentLength": str(ROOM), "FirstBurstLength": str(SEGMENT),
-        "MaxBurstLength": str(ROOM), "MaxConnections": "1", "MaxOutstandingR2T": "1", "ErrorRecoveryLevel": "0"}
+KEYS = {
+    "SessionType": "Normal",
+    "HeaderDigest": "None",
+    "DataDigest": "None",
+    "InitialR2T": "Yes",
+    "ImmediateData": "Yes",
+    "MaxRecvDataSegmentLength": str(ROOM),
+    "FirstBurstLength": str(SEGMENT),
+    "MaxBurstLength": str(ROOM),
+    "MaxConnections": "1",
+    "MaxOutstandingR2T": "1",
+    "ErrorRecoveryLevel": "0",
+}
 
 
 class Answer:
@@ -68,9 +79,9 @@ class Session:
         self.name = name
         self.poll = poll
         self.socket: Optional[socket.socket] = None
-        self.ready = False                              # in the full feature phase
+        self.ready = False  # in the full feature phase
         self._tags = itertools.count(1)
-        self._waiting: list[Command] = []               # for the login
+        self._waiting: list[Command] = []  # for the login
         self._running: dict[int, Command] = {}
         self._in = bytearray()
         self._out = bytearray()
@@ -114,8 +125,21 @@ class Session:
         words = {"InitiatorName": self.name, "TargetName": self.target, **KEYS}
         text = b"".join(f"{key}={value}\0".encode() for key, value in words.items())
         # Bytes 8 to 13 are the ISID: the same after every boot, as the port's name has to be.
-        header = struct.pack(">BBBBI6sHIHHII", LOGIN | IMMEDIATE, TRANSIT, 0, 0, len(text), b"\x80sundg", 0,
-                             next(self._tags), 0, 0, self._command_sn, self._status_sn)
+        header = struct.pack(
+            ">BBBBI6sHIHHII",
+            LOGIN | IMMEDIATE,
+            TRANSIT,
+            0,
+            0,
+            len(text),
+            b"\x80sundg",
+            0,
+            next(self._tags),
+            0,
+            0,
+            self._command_sn,
+            self._status_sn,
+        )
         self._put(header, text)
 
     def _fail(self) -> None:
@@ -124,7 +148,7 @@ class Session:
             try:
                 self.poll.unregister(self.socket)
             except KeyError:
-                pass                    # nothing was waited for yet
+                pass  # nothing was waited for yet
             self.socket.close()
         self.socket = None
         self.ready = False
@@ -148,7 +172,7 @@ class Session:
         assert self.socket is not None
         if self._out:
             try:
-                del self._out[:self.socket.send(self._out)]
+                del self._out[: self.socket.send(self._out)]
             except (BlockingIOError, InterruptedError):
                 pass
             except OSError as problem:
@@ -166,8 +190,19 @@ class Session:
         self._running[tag] = command
         flags = FINAL | SIMPLE | (WRITES if command.out else READS if command.room else 0)
         now = command.out[:SEGMENT]
-        header = struct.pack(">BBHIQIIII16s", COMMAND, flags, 0, len(now), command.lun << 48, tag,
-                             len(command.out) or command.room, self._command_sn, self._status_sn, command.cdb)
+        header = struct.pack(
+            ">BBHIQIIII16s",
+            COMMAND,
+            flags,
+            0,
+            len(now),
+            command.lun << 48,
+            tag,
+            len(command.out) or command.room,
+            self._command_sn,
+            self._status_sn,
+            command.cdb,
+        )
         self._command_sn += 1
         self._put(header, now)
 
@@ -177,10 +212,26 @@ class Session:
         offset, length = struct.unpack_from(">II", packet, 40)
         command = self._running[tag]
         for number, start in enumerate(range(offset, offset + length, SEGMENT)):
-            part = command.out[start:min(start + SEGMENT, offset + length)]
+            part = command.out[start : min(start + SEGMENT, offset + length)]
             last = FINAL if start + SEGMENT >= offset + length else 0
-            self._put(struct.pack(">BBHI8sIIIIIII", DATA_OUT, last, 0, len(part), packet[8:16], tag, transfer, 0,
-                                  self._status_sn, 0, number, start), part)
+            self._put(
+                struct.pack(
+                    ">BBHI8sIIIIIII",
+                    DATA_OUT,
+                    last,
+                    0,
+                    len(part),
+                    packet[8:16],
+                    tag,
+                    transfer,
+                    0,
+                    self._status_sn,
+                    0,
+                    number,
+                    start,
+                ),
+                part,
+            )
 
     # ---- what we hear
 
@@ -196,7 +247,7 @@ class Session:
             if len(self._in) < end:
                 return
             packet = bytes(self._in[:HEADER])
-            data = bytes(self._in[HEADER:HEADER + length])
+            data = bytes(self._in[HEADER : HEADER + length])
             del self._in[:end]
             self._take(packet, data)
             if self.socket is None:
@@ -213,7 +264,7 @@ class Session:
             self._count(packet)
             size = int.from_bytes(data[:2], "big")
             failed = packet[2] != 0
-            self._end(tag, None if failed else packet[3], data[2:2 + size])
+            self._end(tag, None if failed else packet[3], data[2 : 2 + size])
         elif kind == LOGIN_RESPONSE:
             self._logged_in(packet)
         elif kind == NOP_IN:
@@ -234,15 +285,27 @@ class Session:
     def _take_data(self, packet: bytes, tag: int, data: bytes) -> None:
         command = self._running[tag]
         offset = int.from_bytes(packet[40:44], "big")
-        command.data[offset:offset + len(data)] = data
+        command.data[offset : offset + len(data)] = data
         if packet[1] & HAS_STATUS:
             self._count(packet)
             self._end(tag, packet[3], b"")
 
     def _answer_nop(self, packet: bytes) -> None:
         if packet[20:24] != b"\xff" * 4:
-            self._put(struct.pack(">BBHI8sI4sII", NOP_OUT | IMMEDIATE, FINAL, 0, 0, packet[8:16], NOBODY,
-                                  packet[20:24], self._command_sn, self._status_sn))
+            self._put(
+                struct.pack(
+                    ">BBHI8sI4sII",
+                    NOP_OUT | IMMEDIATE,
+                    FINAL,
+                    0,
+                    0,
+                    packet[8:16],
+                    NOBODY,
+                    packet[20:24],
+                    self._command_sn,
+                    self._status_sn,
+                )
+            )
 
     def _count(self, packet: bytes) -> None:
         self._status_sn = (int.from_bytes(packet[24:28], "big") + 1) & 0xFFFFFFFF

@@ -3,6 +3,7 @@
 SCSI commands of programs in the node come by the socket of sgio.c, over the same session (one I_T nexus for the host,
 as with a real adapter), so a persistent reservation counts for both.
 """
+
 from __future__ import annotations
 
 import errno
@@ -35,13 +36,14 @@ LARGEST = 1 << 16
 
 class Lun(NamedTuple):
     """Where a disk is: number `number` of `target` at `address`; `initiator` is what the node calls itself."""
+
     address: str
     target: str
     number: int
     initiator: str
 
 
-Reply = Callable[[bytes, int], None]    # what a request gives, or an errno
+Reply = Callable[[bytes, int], None]  # what a request gives, or an errno
 
 
 class Unit:
@@ -61,14 +63,13 @@ class Unit:
         if request.opcode == wire.READ:
             self._read(offset, min(size, max(0, self.size - offset)), reply)
             return
-        data = request.body[wire.IO.size:wire.IO.size + size]
+        data = request.body[wire.IO.size : wire.IO.size + size]
         if offset % BLOCK or size % BLOCK:
             reply(b"", errno.EINVAL)
         elif offset + size > self.size:
             reply(b"", errno.ENXIO)
         else:
-            self._block(moving(WRITE_16, offset, size), data, 0,
-                        lambda _: reply(struct.pack("<II", size, 0), 0), reply)
+            self._block(moving(WRITE_16, offset, size), data, 0, lambda _: reply(struct.pack("<II", size, 0), 0), reply)
 
     def _read(self, offset: int, size: int, reply: Reply) -> None:
         if not size:
@@ -76,11 +77,17 @@ class Unit:
             return
         before = offset % BLOCK
         room = before + size + -(before + size) % BLOCK
-        self._block(moving(READ_16, offset - before, room), b"", room,
-                    lambda data: reply(data[before:before + size], 0), reply)
+        self._block(
+            moving(READ_16, offset - before, room),
+            b"",
+            room,
+            lambda data: reply(data[before : before + size], 0),
+            reply,
+        )
 
     def _block(self, cdb: bytes, out: bytes, room: int, done: Callable[[bytes], None], reply: Reply) -> None:
         """A command of the disk driver: what a unit attention has kept from being done is done again."""
+
         def ended(answer: Answer) -> None:
             if answer.status == CHECK_CONDITION and answer.sense[2:3] == bytes([UNIT_ATTENTION]):
                 self._block(cdb, out, room, done, reply)
@@ -114,7 +121,7 @@ class Caller:
             return None
         name, cdb, _, writes, _, length = ASKED.unpack_from(packet)
         disk = os.path.basename(name.rstrip(b"\0").decode("ascii", "replace"))
-        return disk, cdb, packet[ASKED.size:] if writes else b"", 0 if writes else min(length, LARGEST)
+        return disk, cdb, packet[ASKED.size :] if writes else b"", 0 if writes else min(length, LARGEST)
 
     def tell(self, answer: Answer) -> None:
         status = LOST if answer.status is None else answer.status
@@ -123,7 +130,7 @@ class Caller:
         try:
             self.connection.send(TOLD.pack(status, len(sense), 0, len(data)) + sense + data)
         except OSError:
-            return                      # it has gone away meanwhile
+            return  # it has gone away meanwhile
 
 
 def sessions(luns: dict[str, Lun], poll: "select.poll") -> dict[tuple[str, str], Session]:

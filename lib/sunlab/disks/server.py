@@ -4,6 +4,7 @@ It is in the node's pid namespace, so a power cut ends it: the kernel then fails
 that was not on a disk by then gets there. It is in no control group of the node's own: a frozen node's disks go on.
 A process that waits for a disk cannot be killed, as on Solaris; the node it is in can.
 """
+
 from __future__ import annotations
 
 import ctypes
@@ -74,8 +75,14 @@ class Waiting:
 
 
 class Server:
-    def __init__(self, disks: dict[str, Disk], door: socket.socket, poll: select.poll,
-                 commands: socket.socket | None = None, sessions: Collection[Session] = ()) -> None:
+    def __init__(
+        self,
+        disks: dict[str, Disk],
+        door: socket.socket,
+        poll: select.poll,
+        commands: socket.socket | None = None,
+        sessions: Collection[Session] = (),
+    ) -> None:
         self.disks = disks
         self.door = door
         self.commands = commands
@@ -150,8 +157,11 @@ class Server:
         if disk is None or disk.unit is None:
             caller.tell(Answer(None))
         elif disk.fault.delay_s:
-            self.waiting.append(Waiting(disk, None, lambda: command(disk, caller, cdb, out, room),
-                                        time.monotonic() + disk.fault.delay_s))
+            self.waiting.append(
+                Waiting(
+                    disk, None, lambda: command(disk, caller, cdb, out, room), time.monotonic() + disk.fault.delay_s
+                )
+            )
         else:
             command(disk, caller, cdb, out, room)
 
@@ -173,7 +183,7 @@ class Server:
     def on_message(self) -> None:
         caller, _ = self.door.accept()
         with caller:
-            caller.settimeout(5.0)      # or who connects and says nothing would hold up the disks
+            caller.settimeout(5.0)  # or who connects and says nothing would hold up the disks
             try:
                 text, passed, _, _ = socket.recv_fds(caller, 4096, 1)
                 caller.send(self.order(text.decode().split(" ", 2), passed).encode())
@@ -248,7 +258,7 @@ def outcome(disk: Disk, request: wire.Request) -> bytes:
                 moved(disk, request)
             raise OSError(errno.EIO, "the lab says so")
         return moved(disk, request)
-    if request.opcode in (wire.GETATTR, wire.SETATTR):      # nobody truncates a disk
+    if request.opcode in (wire.GETATTR, wire.SETATTR):  # nobody truncates a disk
         return struct.pack("<QII", ATTRIBUTES_LAST_S, 0, 0) + wire.attributes(os.fstat(disk.descriptor), 1)
     if request.opcode == wire.OPEN:
         return OPENED
@@ -270,7 +280,7 @@ def moved(disk: Disk, request: wire.Request) -> bytes:
     end = os.fstat(descriptor).st_size
     if offset >= end:
         raise OSError(errno.ENXIO, "beyond the end of the disk")
-    data = memoryview(request.body)[wire.IO.size:wire.IO.size + min(size, end - offset)]
+    data = memoryview(request.body)[wire.IO.size : wire.IO.size + min(size, end - offset)]
     return struct.pack("<II", disk.write(data, offset), 0)
 
 
@@ -282,8 +292,14 @@ def listening(place: str) -> socket.socket:
     return door
 
 
-def start(root: str, images: dict[str, str], faults: dict[str, str], shimmed: tuple[str, ...],
-          group: Path, units: dict[str, luns.Lun]) -> None:
+def start(
+    root: str,
+    images: dict[str, str],
+    faults: dict[str, str],
+    shimmed: tuple[str, ...],
+    group: Path,
+    units: dict[str, luns.Lun],
+) -> None:
     """Fork the driver of a node whose root (not yet its own) is `root`. Those of `shimmed` are then at /dev/dsk/NAME.
 
     `faults`: disk -> what is wrong with it from the start. `units`: those of `shimmed` that an array has.
@@ -295,8 +311,10 @@ def start(root: str, images: dict[str, str], faults: dict[str, str], shimmed: tu
     procs = os.open(cgroups.make(group) / "cgroup.procs", os.O_WRONLY)
     poll = select.poll()
     sessions = luns.sessions(units, poll)
-    disks = {name: Disk(image, fault_of(faults.get(name, "ok")), unit_of(name, image, units, sessions))
-             for name, image in images.items()}
+    disks = {
+        name: Disk(image, fault_of(faults.get(name, "ok")), unit_of(name, image, units, sessions))
+        for name, image in images.items()
+    }
     server = Server(disks, door, poll, commands, tuple(sessions.values()))
     if os.fork() == 0:
         try:
@@ -308,17 +326,31 @@ def start(root: str, images: dict[str, str], faults: dict[str, str], shimmed: tu
             for name, descriptor in served.items():
                 server.serve(name, descriptor)
             os.chdir("/")
-            keep_open({0, 1, 2, door.fileno(), *([commands.fileno()] if commands else []), *served.values(),
-                       *(disk.descriptor for disk in disks.values())})
-            if not units:               # with an array it would still wait for tgtd
+            keep_open(
+                {
+                    0,
+                    1,
+                    2,
+                    door.fileno(),
+                    *([commands.fileno()] if commands else []),
+                    *served.values(),
+                    *(disk.descriptor for disk in disks.values()),
+                }
+            )
+            if not units:  # with an array it would still wait for tgtd
                 linux.enter_real_time_class()
             server.run()
         except Exception:  # noqa: BLE001 - the end of a daemon: all there is to say goes to its log
             os.write(2, traceback.format_exc().encode())
         finally:
             os._exit(1)
-    for descriptor in (procs, door.detach(), *([commands.detach()] if commands else []), *served.values(),
-                       *(disk.descriptor for disk in disks.values())):
+    for descriptor in (
+        procs,
+        door.detach(),
+        *([commands.detach()] if commands else []),
+        *served.values(),
+        *(disk.descriptor for disk in disks.values()),
+    ):
         os.close(descriptor)
 
 
@@ -331,8 +363,9 @@ def shim(root: str, name: str) -> int:
     return descriptor
 
 
-def unit_of(name: str, image: str, units: dict[str, luns.Lun],
-            sessions: dict[tuple[str, str], Session]) -> luns.Unit | None:
+def unit_of(
+    name: str, image: str, units: dict[str, luns.Lun], sessions: dict[tuple[str, str], Session]
+) -> luns.Unit | None:
     if name not in units:
         return None
     lun = units[name]
@@ -346,7 +379,7 @@ def keep_open(wanted: set[int]) -> None:
             try:
                 os.close(int(name))
             except OSError:
-                pass        # the one that listed the folder
+                pass  # the one that listed the folder
 
 
 def ask(place: str, message: str, descriptor: int | None = None, within_s: float = 10.0) -> str:

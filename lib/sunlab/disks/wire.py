@@ -3,6 +3,7 @@ thread serves a disk that hangs as well as one that does not.
 
 Source: linux/fuse.h, minor version 31; every kernel that is newer speaks it.
 """
+
 from __future__ import annotations
 
 import errno
@@ -69,7 +70,7 @@ class Request:
 
     def __init__(self, packet: bytes) -> None:
         (_, self.opcode, self.unique, self.node, self.uid, self.gid, self.pid, _, _) = HEADER.unpack_from(packet)
-        self.body = packet[HEADER.size:]
+        self.body = packet[HEADER.size :]
 
 
 class Mount:
@@ -117,8 +118,13 @@ def attach(target: str, source: str, mode: int, kind: str = "fuse", options: str
     """
     descriptor = os.open("/dev/fuse", os.O_RDWR | os.O_CLOEXEC)
     try:
-        linux.mount(source, target, kind, flags, f"fd={descriptor},rootmode={mode:o},user_id=0,group_id=0,"
-                    f"default_permissions,allow_other{options}")
+        linux.mount(
+            source,
+            target,
+            kind,
+            flags,
+            f"fd={descriptor},rootmode={mode:o},user_id=0,group_id=0,default_permissions,allow_other{options}",
+        )
     except OSError:
         os.close(descriptor)
         raise
@@ -129,5 +135,17 @@ def attributes(found: os.stat_result, inode: int) -> bytes:
     """struct fuse_attr of a file."""
     times = [int(moment) for moment in (found.st_atime, found.st_mtime, found.st_ctime)]
     rests = [moment % 1_000_000_000 for moment in (found.st_atime_ns, found.st_mtime_ns, found.st_ctime_ns)]
-    return ATTR.pack(inode, found.st_size, found.st_blocks, *times, *rests, found.st_mode, found.st_nlink,
-                     found.st_uid, found.st_gid, 0, found.st_blksize, 0)
+    return ATTR.pack(
+        inode,
+        found.st_size,
+        found.st_blocks,
+        *times,
+        *rests,
+        found.st_mode,
+        found.st_nlink,
+        found.st_uid,
+        found.st_gid,
+        0,
+        found.st_blksize,
+        0,
+    )

@@ -3,6 +3,7 @@
 Services in maintenance are among them as long as they are, as software-diagnosis has it; nothing watches hardware:
 what is wrong with it is put in from outside.
 """
+
 from __future__ import annotations
 
 import os
@@ -22,8 +23,21 @@ class Fault:
         self.at = float(at)
 
     def line(self) -> str:
-        return "\t".join((self.uuid, f"{self.at:.4f}", self.code, self.severity, self.kind, self.resource, self.text,
-                          self.status)) + "\n"
+        return (
+            "\t".join(
+                (
+                    self.uuid,
+                    f"{self.at:.4f}",
+                    self.code,
+                    self.severity,
+                    self.kind,
+                    self.resource,
+                    self.text,
+                    self.status,
+                )
+            )
+            + "\n"
+        )
 
 
 def uuid_of(resource: str, at: float) -> str:
@@ -56,5 +70,16 @@ def add(kind: str, code: str, severity: str, resource: str, text: str) -> Fault:
 
 def in_maintenance(rows: list[tuple[str, float]]) -> list[Fault]:
     """The defects of services in maintenance since then."""
-    return [Fault(uuid_of(fmri, at), str(at), SMF_CODE, "major", SMF_CLASS, fmri,
-                  "A service failed - a start, stop or refresh method failed.", "faulty") for fmri, at in rows]
+    return [
+        Fault(
+            uuid_of(fmri, at),
+            str(at),
+            SMF_CODE,
+            "major",
+            SMF_CLASS,
+            fmri,
+            "A service failed - a start, stop or refresh method failed.",
+            "faulty",
+        )
+        for fmri, at in rows
+    ]

@@ -1,6 +1,7 @@
 """fsck of type ufs (fsck_ufs(8); its sentences and statuses are those of ufs/fsck/main.c and setup.c). e2fsck does the
 work, and its own lines stand between the phases and the sums. Where UFS's asks about each problem, this asks once.
 """
+
 from __future__ import annotations
 
 import os
@@ -19,11 +20,19 @@ FATAL = 39
 DSK = "/dev/dsk/"
 RDSK = "/dev/rdsk/"
 E2FSCK = "/usr/sbin/e2fsck"
-PHASES = ("1 - Check Blocks and Sizes", "2 - Check Pathnames", "3a - Check Connectivity", "3b - Verify Shadows/ACLs",
-          "4 - Check Reference Counts", "5 - Check Cylinder Groups")
-ALTERNATE = ("SEARCH FOR ALTERNATE SUPERBLOCKS FAILED. YOU MUST USE THE -o b OPTION\n"
-             "TO FSCK TO SPECIFY THE LOCATION OF A VALID ALTERNATE SUPERBLOCK TO\n"
-             "SUPPLY NEEDED INFORMATION; SEE fsck(8).\n")
+PHASES = (
+    "1 - Check Blocks and Sizes",
+    "2 - Check Pathnames",
+    "3a - Check Connectivity",
+    "3b - Verify Shadows/ACLs",
+    "4 - Check Reference Counts",
+    "5 - Check Cylinder Groups",
+)
+ALTERNATE = (
+    "SEARCH FOR ALTERNATE SUPERBLOCKS FAILED. YOU MUST USE THE -o b OPTION\n"
+    "TO FSCK TO SPECIFY THE LOCATION OF A VALID ALTERNATE SUPERBLOCK TO\n"
+    "SUPPLY NEEDED INFORMATION; SEE fsck(8).\n"
+)
 USAGE = "ufs usage: fsck [-F ufs] [-m] [-n] [-V] [-v] [-y] [-o p,b=#,w,f] [special ....]\n"
 
 
@@ -96,7 +105,7 @@ class Check:
                 raise self.end(BAD_USE, f"fsck: could not find mountpoint {self.given} in mnttab nor vfstab")
             self.device = held.special if held else entry.special if entry else ""
         if self.device.startswith(DSK):
-            self.device = RDSK + self.device[len(DSK):]
+            self.device = RDSK + self.device[len(DSK) :]
         if not os.path.exists(self.device):
             raise self.end(NO_STAT, f"fsck: could not stat {self.device}: No such file or directory")
 
@@ -111,8 +120,11 @@ class Check:
         write = "ONLY" if held.read_only else "WRITE"
         if self.preen:
             only = "" if held.read_only else " READ/WRITE"
-            raise self.end(MOUNTED, f"{held.special}: {held.special} IS CURRENTLY MOUNTED{only}.\n"
-                           f"{held.special}: UNEXPECTED INCONSISTENCY; RUN fsck MANUALLY.")
+            raise self.end(
+                MOUNTED,
+                f"{held.special}: {held.special} IS CURRENTLY MOUNTED{only}.\n"
+                f"{held.special}: UNEXPECTED INCONSISTENCY; RUN fsck MANUALLY.",
+            )
         say(f"{held.special} IS CURRENTLY MOUNTED READ/{write}.")
         if self.ask("CONTINUE"):
             sys.stderr.write("fsck: sunlab: the check of a mounted file system is not modelled in this lab\n")
@@ -136,10 +148,13 @@ class Check:
         """The superblock is no superblock: another, if it may be looked for and there is one. Raises End."""
         say(f"{self.device + ': ' if self.preen else ''}BAD SUPERBLOCK AT BLOCK 16: MAGIC NUMBER WRONG\n")
         if self.preen:
-            raise self.end(FATAL, f"{self.device}: USE AN ALTERNATE SUPERBLOCK TO SUPPLY NEEDED INFORMATION;\n"
-                           f"{self.device}: e.g. fsck [-F ufs] -o b=# [special ...] \n"
-                           f"{self.device}: where # is the alternate super block. SEE fsck_ufs(8). \n\n"
-                           f"{self.device}: UNEXPECTED INCONSISTENCY; RUN fsck MANUALLY.")
+            raise self.end(
+                FATAL,
+                f"{self.device}: USE AN ALTERNATE SUPERBLOCK TO SUPPLY NEEDED INFORMATION;\n"
+                f"{self.device}: e.g. fsck [-F ufs] -o b=# [special ...] \n"
+                f"{self.device}: where # is the alternate super block. SEE fsck_ufs(8). \n\n"
+                f"{self.device}: UNEXPECTED INCONSISTENCY; RUN fsck MANUALLY.",
+            )
         if self.ask("LOOK FOR ALTERNATE SUPERBLOCKS WITH MKFS") and spawn.run([E2FSCK, "-fy", self.device])[0] < 4:
             found = superblock.read(self.device)
             if found is not None:
@@ -203,12 +218,20 @@ def sums_of(said: str, block_kb: int) -> str:
     blocks = words[4].split("/")
     used = int(blocks[0]) * block_kb
     free = int(blocks[1]) * block_kb - used
-    return (f"{max(int(files) - 9, 0)} files, {used} used, {free} free "
-            f"({free % 8} frags, {free // 8} blocks, {words[2].lstrip('(')} fragmentation)\n")
+    return (
+        f"{max(int(files) - 9, 0)} files, {used} used, {free} free "
+        f"({free % 8} frags, {free // 8} blocks, {words[2].lstrip('(')} fragmentation)\n"
+    )
 
 
 def own_words(said: str, device: str) -> list[str]:
     """What e2fsck found, without its passes and sums. Pure."""
     noise = ("e2fsck ", "Pass ", "\t", "Warning!  Running e2fsck")
-    return [line for line in said.splitlines() if line.strip() and not line.startswith(noise)
-            and not line.startswith(f"{device}: ***") and " files (" not in line]
+    return [
+        line
+        for line in said.splitlines()
+        if line.strip()
+        and not line.startswith(noise)
+        and not line.startswith(f"{device}: ***")
+        and " files (" not in line
+    ]

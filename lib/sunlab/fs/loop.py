@@ -4,6 +4,7 @@ device away with its last user.
 
 Sources: linux/loop.h; mount(2) keeps the name that the device has where it is called, hence the root of its own.
 """
+
 from __future__ import annotations
 
 import errno
@@ -24,7 +25,7 @@ SECTOR = 512
 #: struct loop_config up to the file's name: fd, block size; five numbers of loop_info64; three more and its flags.
 CONFIG = struct.Struct("<IIQQQQQIIII64s")
 CONFIG_SIZE = 304
-TRIES = 100             # others take free devices at the same time
+TRIES = 100  # others take free devices at the same time
 
 
 def mount(disk: str, place: str, kind: str, flags: int, options: str) -> None:
@@ -76,8 +77,9 @@ def attach(disk: str, path: str, node: str, read_only: bool) -> int:
         for _ in range(TRIES):
             number = control(node)
             held = opened(node, stat.S_IFBLK, os.makedev(7, number))
-            config = CONFIG.pack(file, SECTOR, 0, 0, 0, 0, 0, 0, 0, 0, AUTOCLEAR | (READ_ONLY if read_only else 0),
-                                 name.encode()[:63])
+            config = CONFIG.pack(
+                file, SECTOR, 0, 0, 0, 0, 0, 0, 0, 0, AUTOCLEAR | (READ_ONLY if read_only else 0), name.encode()[:63]
+            )
             try:
                 fcntl.ioctl(held, CONFIGURE, config.ljust(CONFIG_SIZE, b"\0"))
                 return held

@@ -2,6 +2,7 @@
 
 The kernel here has no NFS client: a process of the node serves it through FUSE and speaks with the server (sunlab.nfs).
 """
+
 from __future__ import annotations
 
 import ctypes
@@ -25,11 +26,44 @@ FAILED = 33
 AGAIN = 32
 FIRST_DELAY_S = 5
 LAST_DELAY_S = 120
-PLAIN = ("quota", "noquota", "soft", "hard", "semisoft", "grpid", "nosub", "intr", "nointr", "bg", "fg", "noac",
-         "nocto", "llock", "posix", "noprint", "largefiles", "public", "forcedirectio", "noforcedirectio", "xattr",
-         "noxattr")
-COUNTED = ("port", "rsize", "wsize", "timeo", "retrans", "actimeo", "acregmin", "acregmax", "acdirmin", "acdirmax",
-           "retry", "vers")
+PLAIN = (
+    "quota",
+    "noquota",
+    "soft",
+    "hard",
+    "semisoft",
+    "grpid",
+    "nosub",
+    "intr",
+    "nointr",
+    "bg",
+    "fg",
+    "noac",
+    "nocto",
+    "llock",
+    "posix",
+    "noprint",
+    "largefiles",
+    "public",
+    "forcedirectio",
+    "noforcedirectio",
+    "xattr",
+    "noxattr",
+)
+COUNTED = (
+    "port",
+    "rsize",
+    "wsize",
+    "timeo",
+    "retrans",
+    "actimeo",
+    "acregmin",
+    "acregmax",
+    "acdirmin",
+    "acdirmax",
+    "retry",
+    "vers",
+)
 TIMEOUT_TENTHS = 600
 RETRANSMISSIONS = 5
 RETRIES = 10000
@@ -58,6 +92,7 @@ def mount(special: str, place: str, words: list[str], overlay: bool, quiet: bool
     except Failed as failed:
         say(str(failed))
         return failed.status
+
     def once() -> int:
         try:
             attach(special, host, path, place, kept, counts, overlay)
@@ -95,8 +130,11 @@ def split(special: str) -> tuple[str, str]:
     """HOST:PATH or [IPv6]:PATH. Raises Failed."""
     host, colon, path = special.partition("]:") if special.startswith("[") else special.partition(":")
     if not colon or not host or "," in host or host == "nfs" and path.startswith("//"):
-        raise Failed("nfs file system; use [host:]path" if not colon else
-                     "sunlab: replicas and URLs are not modelled in this lab")
+        raise Failed(
+            "nfs file system; use [host:]path"
+            if not colon
+            else "sunlab: replicas and URLs are not modelled in this lab"
+        )
     return host.lstrip("["), path or "/"
 
 
@@ -141,8 +179,9 @@ def patience(words: list[str], counts: dict[str, int]) -> float:
     return math.inf
 
 
-def attach(special: str, host: str, path: str, place: str, kept: list[str], counts: dict[str, int],
-           overlay: bool) -> None:
+def attach(
+    special: str, host: str, path: str, place: str, kept: list[str], counts: dict[str, int], overlay: bool
+) -> None:
     """Raises Failed."""
     try:
         address = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)[0][4][0]

@@ -1,14 +1,36 @@
 """Options of mount(8): a comma-separated list, in which later ones win over earlier ones of their pair. Pure."""
+
 from __future__ import annotations
 
 from sunlab import linux
 
 #: Of every type (mount(8), fslib.c).
-GENERIC = ("ro", "rw", "suid", "nosuid", "setuid", "nosetuid", "devices", "nodevices", "nbmand", "nonbmand", "exec",
-           "noexec", "remount", "m", "f")
-FLAGS = {"ro": linux.MS_RDONLY, "nosuid": linux.MS_NOSUID | linux.MS_NODEV, "nosetuid": linux.MS_NOSUID,
-         "nodevices": linux.MS_NODEV, "noexec": linux.MS_NOEXEC, "noatime": linux.MS_NOATIME,
-         "remount": linux.MS_REMOUNT}
+GENERIC = (
+    "ro",
+    "rw",
+    "suid",
+    "nosuid",
+    "setuid",
+    "nosetuid",
+    "devices",
+    "nodevices",
+    "nbmand",
+    "nonbmand",
+    "exec",
+    "noexec",
+    "remount",
+    "m",
+    "f",
+)
+FLAGS = {
+    "ro": linux.MS_RDONLY,
+    "nosuid": linux.MS_NOSUID | linux.MS_NODEV,
+    "nosetuid": linux.MS_NOSUID,
+    "nodevices": linux.MS_NODEV,
+    "noexec": linux.MS_NOEXEC,
+    "noatime": linux.MS_NOATIME,
+    "remount": linux.MS_REMOUNT,
+}
 SHOWN = {"ro": "", "rw": "", "suid": "", "nosuid": "", "setuid": "", "nosetuid": "", "devices": "", "nodevices": ""}
 
 

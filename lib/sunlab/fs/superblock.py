@@ -1,6 +1,7 @@
 """What the superblock of a UFS says. In the lab a UFS is an ext4 (linux, Documentation/filesystems/ext4/super.rst):
 its journal is the log, its flag of a clean unmount is fs_clean. Pure but for read().
 """
+
 from __future__ import annotations
 
 import os

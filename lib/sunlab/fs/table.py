@@ -2,14 +2,21 @@
 
 A mount of the lab's own (devices, programs) is not shown. What is not told by a note has the time of the boot.
 """
+
 from __future__ import annotations
 
 import os
 
 NOTES = "/run/sunlab-mounts"
 #: Mount point -> special and type, of what Solaris has too; where the special is nothing the kernel here knows.
-OWN = {"/": ("sunlab", "lofs"), "/proc": ("proc", "proc"), "/dev": ("/devices", "dev"),
-       "/system/contract": ("ctfs", "ctfs"), "/run": ("swap", "tmpfs"), "/tmp": ("swap", "tmpfs")}
+OWN = {
+    "/": ("sunlab", "lofs"),
+    "/proc": ("proc", "proc"),
+    "/dev": ("/devices", "dev"),
+    "/system/contract": ("ctfs", "ctfs"),
+    "/run": ("swap", "tmpfs"),
+    "/tmp": ("swap", "tmpfs"),
+}
 SHOWN_AS = {"/run": "/var/run"}
 ZFS_OPTIONS = "devices,setuid,nonbmand,exec,xattr,atime"
 ESCAPES = (("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\134", "\\"))
@@ -18,8 +25,9 @@ ESCAPES = (("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\134", "\\"))
 class Mounted:
     """`options`: comma-separated, as in mnttab; `device`: st_dev; `place`: where the kernel has it."""
 
-    def __init__(self, special: str, point: str, kind: str, options: str, time: int, device: int, place: str,
-                 number: str) -> None:
+    def __init__(
+        self, special: str, point: str, kind: str, options: str, time: int, device: int, place: str, number: str
+    ) -> None:
         self.special = special
         self.point = point
         self.kind = kind
@@ -112,6 +120,7 @@ def read() -> list[Mounted]:
 def in_zones() -> set[int]:
     """The devices of what running zones have mounted: their roots, and what they see of this node by lofs."""
     from sunlab.zones import registry
+
     found: set[int] = set()
     for name in registry.index():
         at = registry.running(name)
@@ -119,7 +128,7 @@ def in_zones() -> set[int]:
             with open(f"/proc/{at.init if at else 0}/mountinfo", encoding="utf-8") as file:
                 numbers = [line.split(" ")[2].split(":") for line in file]
         except OSError:
-            continue                    # no process yet, or none any more
+            continue  # no process yet, or none any more
         found.update(os.makedev(int(major), int(minor)) for major, minor in numbers)
     return found
 

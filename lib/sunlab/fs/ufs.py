@@ -3,6 +3,7 @@
 A UFS is an ext4 on a loop device in the lab; the log of one is the journal of the other. Options that change nothing
 here are kept and shown: forcedirectio, largefiles, quota, onerror and their like.
 """
+
 from __future__ import annotations
 
 import errno
@@ -16,9 +17,29 @@ from sunlab.fs import loop, options, superblock, table
 DSK = "/dev/dsk/"
 RDSK = "/dev/rdsk/"
 REFUSED = 32
-KNOWN = ("dfratime", "nodfratime", "forcedirectio", "noforcedirectio", "global", "noglobal", "intr", "nointr",
-         "largefiles", "nolargefiles", "logging", "nologging", "noatime", "nosec", "quota", "noquota", "rq", "xattr",
-         "noxattr", "syncdir", "toosoon")
+KNOWN = (
+    "dfratime",
+    "nodfratime",
+    "forcedirectio",
+    "noforcedirectio",
+    "global",
+    "noglobal",
+    "intr",
+    "nointr",
+    "largefiles",
+    "nolargefiles",
+    "logging",
+    "nologging",
+    "noatime",
+    "nosec",
+    "quota",
+    "noquota",
+    "rq",
+    "xattr",
+    "noxattr",
+    "syncdir",
+    "toosoon",
+)
 USAGE = """ufs usage:
 mount [-F ufs] [generic options] [-o suboptions] {special | mount_point}
 \tsuboptions are: \n\t\tro,rw,nosuid,remount,f,m,
@@ -44,11 +65,15 @@ def kept(words: list[str], logs: bool) -> str:
     """The options of such a mount in mnttab. Pure."""
     only = options.last_of(words, "ro", "rw") == "ro"
     found = ["ro" if only else "rw"]
-    found += [word for word in ("nosuid", "nosetuid", "nodevices", "noexec", "noatime", "forcedirectio", "quota")
-              if word in words]
+    found += [
+        word
+        for word in ("nosuid", "nosetuid", "nodevices", "noexec", "noatime", "forcedirectio", "quota")
+        if word in words
+    ]
     found.append("nointr" if options.last_of(words, "intr", "nointr") == "nointr" else "intr")
-    found.append("nolargefiles" if options.last_of(words, "largefiles", "nolargefiles") == "nolargefiles"
-                 else "largefiles")
+    found.append(
+        "nolargefiles" if options.last_of(words, "largefiles", "nolargefiles") == "nolargefiles" else "largefiles"
+    )
     found += ["logging"] if logs and not only else []
     found.append("xattr")
     return ",".join([*found, next((word for word in words if word.startswith("onerror=")), "onerror=panic")])
@@ -57,14 +82,20 @@ def kept(words: list[str], logs: bool) -> str:
 def sentences(number: int, special: str, place: str) -> tuple[str, str]:
     """What a failed mount says, on standard error and on standard output (rpterr()). Pure."""
     if number == errno.ENOSPC:
-        return (f"mount: The state of {special} is not okay\n\tand it was attempted to be mounted read/write\n",
-                "mount: Please run fsck and try again\n")
-    texts = {errno.EPERM: "Insufficient privileges", errno.ENXIO: f"{special} no such device",
-             errno.ENOTDIR: f"{place} not a directory\n\tor a component of {special} is not a directory",
-             errno.ENOENT: f"{special} or {place}, no such file or directory",
-             errno.EINVAL: f"{special} is not this fstype",
-             errno.EBUSY: f"{special} is already mounted or {place} is busy",
-             errno.ENOTBLK: f"{special} not a block device", errno.EROFS: f"{special} write-protected"}
+        return (
+            f"mount: The state of {special} is not okay\n\tand it was attempted to be mounted read/write\n",
+            "mount: Please run fsck and try again\n",
+        )
+    texts = {
+        errno.EPERM: "Insufficient privileges",
+        errno.ENXIO: f"{special} no such device",
+        errno.ENOTDIR: f"{place} not a directory\n\tor a component of {special} is not a directory",
+        errno.ENOENT: f"{special} or {place}, no such file or directory",
+        errno.EINVAL: f"{special} is not this fstype",
+        errno.EBUSY: f"{special} is already mounted or {place} is busy",
+        errno.ENOTBLK: f"{special} not a block device",
+        errno.EROFS: f"{special} write-protected",
+    }
     return f"mount: {texts.get(number, os.strerror(number) + chr(10) + f'mount: Cannot mount {special}')}\n", ""
 
 
@@ -88,7 +119,7 @@ def mount(special: str, place: str, words: list[str], overlay: bool, quiet: bool
         sys.stderr.write(f"{place}: No space left on device\nCould not enable logging for {place} on {special}.\n")
     for word in () if quiet else words:
         if not known(word):
-            sys.stderr.write(f"mount: {special} on {place} - WARNING ignoring option \"{word.partition('=')[0]}\"\n")
+            sys.stderr.write(f'mount: {special} on {place} - WARNING ignoring option "{word.partition("=")[0]}"\n')
     return 0
 
 
@@ -115,8 +146,13 @@ def attach(special: str, place: str, words: list[str], overlay: bool) -> bool | 
     logs = found.logs if read_only else log_as_asked(special, found, options.last_of(words, "logging", "nologging"))
     flags = options.flags(words)
     # A dirty file system may be read; its log, if there is one, stays as it is.
-    loop.mount(os.path.basename(special), place, "ext4", flags,
-               "errors=continue" + (",noload" if read_only and found.unrolled else ""))
+    loop.mount(
+        os.path.basename(special),
+        place,
+        "ext4",
+        flags,
+        "errors=continue" + (",noload" if read_only and found.unrolled else ""),
+    )
     table.note(place, "ufs", kept(words, bool(logs)), int(time.time()))
     return logs
 

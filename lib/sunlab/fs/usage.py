@@ -1,4 +1,5 @@
 """Numbers and columns of df(8) (cmd/fs.d/df.c). Pure. XPG4's are those of Solaris 11.4."""
+
 from __future__ import annotations
 
 SPECIAL = 20
@@ -52,15 +53,17 @@ def scaled(number: int, unit: int) -> str:
 
 def header_k(posix: bool) -> str:
     if posix:
-        return (f"{'Filesystem':<{SPECIAL}} {'1024-blocks':>11} {'Used':>11} {'Available':>10} {'Capacity':<9} "
-                "Mounted on\n")
+        return (
+            f"{'Filesystem':<{SPECIAL}} {'1024-blocks':>11} {'Used':>11} {'Available':>10} {'Capacity':<9} Mounted on\n"
+        )
     return f"{'Filesystem':<{SPECIAL}} {'kbytes':>7} {'used':>7} {'avail':>6} {'capacity':<{CAPACITY}} Mounted on\n"
 
 
 def header_h(posix: bool) -> str:
     if posix:
-        return (f"{'Filesystem':<{SPECIAL}} {'Size':>6} {'Used':>6} {'Available':>10} {'Capacity':<{CAPACITY}} "
-                "Mounted on\n")
+        return (
+            f"{'Filesystem':<{SPECIAL}} {'Size':>6} {'Used':>6} {'Available':>10} {'Capacity':<{CAPACITY}} Mounted on\n"
+        )
     return f"{'Filesystem':<{SPECIAL}} {'size':>6} {'used':>6} {'avail':>6} {'capacity':<{CAPACITY}} Mounted on\n"
 
 
@@ -78,11 +81,15 @@ def row_h(special: str, point: str, space: Space, posix: bool) -> str:
 
 def row(special: str, point: str, space: Space) -> str:
     """Without options."""
-    return (f"{point:<{POINT}}({special:<{DEVICE}}):{space.sectors(space.free):>{BLOCKS}} blocks "
-            f"{space.free_files:>{BLOCKS}} files\n")
+    return (
+        f"{point:<{POINT}}({special:<{DEVICE}}):{space.sectors(space.free):>{BLOCKS}} blocks "
+        f"{space.free_files:>{BLOCKS}} files\n"
+    )
 
 
 def rows_t(special: str, point: str, space: Space) -> str:
-    return (f"{point:<{POINT}}({special:<{DEVICE}}): {space.sectors(space.free):>{BLOCKS}} blocks "
-            f"{space.free_files:>{BLOCKS}} files\n{'total':>{POINT + DEVICE + 2}}: "
-            f"{space.sectors(space.blocks):>{BLOCKS}} blocks {space.files:>{BLOCKS}} files\n")
+    return (
+        f"{point:<{POINT}}({special:<{DEVICE}}): {space.sectors(space.free):>{BLOCKS}} blocks "
+        f"{space.free_files:>{BLOCKS}} files\n{'total':>{POINT + DEVICE + 2}}: "
+        f"{space.sectors(space.blocks):>{BLOCKS}} blocks {space.files:>{BLOCKS}} files\n"
+    )

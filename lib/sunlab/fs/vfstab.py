@@ -1,4 +1,5 @@
 """/etc/vfstab (vfstab(5)): seven fields a line, - for none. Pure but for read()."""
+
 from __future__ import annotations
 
 FILE = "/etc/vfstab"
@@ -9,8 +10,9 @@ LOCAL = "/etc/default/fs"
 class Entry:
     """`raw`: the device to fsck; "" stands for a field that is -."""
 
-    def __init__(self, special: str, raw: str, point: str, kind: str, fsck_pass: str, at_boot: str,
-                 options: str) -> None:
+    def __init__(
+        self, special: str, raw: str, point: str, kind: str, fsck_pass: str, at_boot: str, options: str
+    ) -> None:
         self.special = special
         self.raw = raw
         self.point = point
@@ -37,8 +39,17 @@ def entries(text: str) -> tuple[list[Entry], list[tuple[str, str]]]:
 
 def match(found: list[Entry], special: str = "", point: str = "", kind: str = "", raw: str = "") -> Entry | None:
     """The first that agrees with all that is given (getvfsany(3C))."""
-    return next((one for one in found if special in ("", one.special) and point in ("", one.point)
-                 and kind in ("", one.kind) and raw in ("", one.raw)), None)
+    return next(
+        (
+            one
+            for one in found
+            if special in ("", one.special)
+            and point in ("", one.point)
+            and kind in ("", one.kind)
+            and raw in ("", one.raw)
+        ),
+        None,
+    )
 
 
 def read(path: str = FILE) -> tuple[list[Entry], list[tuple[str, str]]]:

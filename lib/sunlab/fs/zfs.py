@@ -2,6 +2,7 @@
 
 zfs(8) asks zfs-fuse by its socket to mount a file system; what is asked here is the same (zfsfuse_socket.h).
 """
+
 from __future__ import annotations
 
 import os
@@ -11,7 +12,7 @@ import sys
 from sunlab.spawn import run
 
 SOCKET = "/run/zfs/zfs_socket"
-MOUNT = 6                       # MOUNT_REQ of zfsfuse_cmdtype_t
+MOUNT = 6  # MOUNT_REQ of zfsfuse_cmdtype_t
 REFUSED = """filesystem '{name}' cannot be mounted using 'mount -F zfs'
 Use 'zfs set mountpoint={place}' instead.
 If you must use 'mount -F zfs' or /etc/vfstab, use 'zfs set mountpoint=legacy'.
@@ -39,6 +40,7 @@ def mount(name: str, place: str) -> int:
 def ask(name: str, place: str) -> int:
     """0 or an errno. Raises OSError."""
     import _socket
+
     server = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
     server.connect(SOCKET)
     spec = name.encode()

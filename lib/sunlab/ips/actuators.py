@@ -1,4 +1,5 @@
 """What pkg does to services before and after it changes files (pkg5, client/actuator.py and smf.py)."""
+
 import subprocess
 from typing import Iterable
 
@@ -7,7 +8,7 @@ from sunlab.ips.manifest import Action, PkgError
 
 
 def _enabled(fmri: str) -> str:
-    """"permanently", "temporarily", or "" for an instance that is disabled, in maintenance or unknown."""
+    """ "permanently", "temporarily", or "" for an instance that is disabled, in maintenance or unknown."""
     done = subprocess.run(["/usr/bin/svcprop", "-c", fmri], capture_output=True, text=True, check=False)
     values = {line.split()[0]: line.split()[-1] for line in done.stdout.splitlines() if line.strip()}
     if values.get("restarter/state") == "maintenance":

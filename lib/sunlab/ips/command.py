@@ -1,4 +1,5 @@
 """What the commands of IPS share: their options, and how they fail."""
+
 import getopt
 import sys
 from typing import Callable, Mapping, Sequence

@@ -1,4 +1,5 @@
 """The installed packages of a host, and the changes to its files (pkg5 calls this an image)."""
+
 import grp
 import json
 import os
@@ -25,7 +26,7 @@ class Difference(NamedTuple):
 
     removed: list[Action]
     added: list[Action]
-    updated: list[tuple[Action, Action]]            # old, new
+    updated: list[tuple[Action, Action]]  # old, new
 
 
 class Installation:
@@ -50,17 +51,22 @@ class Installation:
         replaced = [*remove, *(manifest.fmri.name for manifest in install)]
         old = _by_key(self.packages[name] for name in replaced if name in self.packages)
         new = _by_key(install)
-        return Difference([old[key] for key in old if key not in new], [new[key] for key in new if key not in old],
-                          [(old[key], new[key]) for key in new if key in old and old[key] != new[key]])
+        return Difference(
+            [old[key] for key in old if key not in new],
+            [new[key] for key in new if key not in old],
+            [(old[key], new[key]) for key in new if key in old and old[key] != new[key]],
+        )
 
-    def change(self, install: Sequence[Manifest], remove: Sequence[str],
-               payload: Callable[[str], bytes]) -> list[tuple[str, Path]]:
+    def change(
+        self, install: Sequence[Manifest], remove: Sequence[str], payload: Callable[[str], bytes]
+    ) -> list[tuple[str, Path]]:
         """Install or replace some packages and remove others. Returns what was salvaged, and where it is now."""
         difference = self.difference(install, remove)
         for action in difference.removed:
             self._remove(action)
-        for action in sorted([*difference.added, *(new for _, new in difference.updated)],
-                             key=lambda one: one.kind != "user"):
+        for action in sorted(
+            [*difference.added, *(new for _, new in difference.updated)], key=lambda one: one.kind != "user"
+        ):
             self._install(action, payload)
         (self.folder / "installed").mkdir(parents=True, exist_ok=True)
         for name in remove:
@@ -69,7 +75,7 @@ class Installation:
         for manifest in install:
             self.packages[manifest.fmri.name] = manifest
             (self.folder / "installed" / quote(manifest.fmri.name, safe="")).write_text(str(manifest), encoding="utf-8")
-            if manifest.fmri.publisher:     # that of a temporary origin stays, without the origin (client/image.py)
+            if manifest.fmri.publisher:  # that of a temporary origin stays, without the origin (client/image.py)
                 self.publishers.setdefault(manifest.fmri.publisher, {"origins": [], "properties": {}})
         salvaged = self._remove_unused_folders() if difference.removed else []
         self.save()
@@ -154,8 +160,15 @@ class Installation:
         lines = self._accounts_without(action.get("username"))
         taken = {line.split(":")[2] for line in lines if line.count(":") > 2}
         uid = action.get("uid") or next(str(uid) for uid in range(1, 100) if str(uid) not in taken)
-        fields = (action.get("username"), "*", uid, str(_gid(action.get("group"))), action.get("gcos-field"),
-                  action.get("home-dir", "/"), action.get("login-shell"))
+        fields = (
+            action.get("username"),
+            "*",
+            uid,
+            str(_gid(action.get("group"))),
+            action.get("gcos-field"),
+            action.get("home-dir", "/"),
+            action.get("login-shell"),
+        )
         self._write_accounts([*lines, ":".join(fields)])
 
 
@@ -164,5 +177,9 @@ def _gid(group: str) -> int:
 
 
 def _by_key(manifests: Iterable[Manifest]) -> dict[tuple[str, str], Action]:
-    return {action.key: action for manifest in manifests for action in manifest.actions
-            if action.kind in ("file", "dir", "link", "user")}
+    return {
+        action.key: action
+        for manifest in manifests
+        for action in manifest.actions
+        if action.kind in ("file", "dir", "link", "user")
+    }

@@ -1,4 +1,5 @@
 """Package manifests, and the names and versions in them (pkg(7))."""
+
 import re
 from fnmatch import fnmatchcase
 from typing import Iterable, NamedTuple
@@ -7,9 +8,15 @@ _WORD = re.compile(r'(?:[^\s"]+|"[^"]*")+')
 _NUMBERS = r"(?:0|[1-9]\d*)(?:\.(?:0|[1-9]\d*))*"
 _VERSION = re.compile(rf"({_NUMBERS})(?:,{_NUMBERS})?(?:-({_NUMBERS}))?(?::(\d{{8}}T\d{{6}}Z))?")
 #: What an action cannot do without.
-_REQUIRED = {"set": ("name", "value"), "file": ("path", "mode", "owner", "group"), "link": ("path", "target"),
-             "dir": ("path", "mode", "owner", "group"), "user": ("username", "group"), "license": ("license",),
-             "depend": ("type", "fmri")}
+_REQUIRED = {
+    "set": ("name", "value"),
+    "file": ("path", "mode", "owner", "group"),
+    "link": ("path", "target"),
+    "dir": ("path", "mode", "owner", "group"),
+    "user": ("username", "group"),
+    "license": ("license",),
+    "depend": ("type", "fmri"),
+}
 
 
 class PkgError(Exception):
@@ -76,7 +83,7 @@ class Fmri(NamedTuple):
             return False
         if wanted.version in ("", "latest"):
             return True
-        return all(own[:len(part)] == part for own, part in zip(self.order, wanted.order))
+        return all(own[: len(part)] == part for own, part in zip(self.order, wanted.order))
 
 
 class Manifest:

@@ -1,4 +1,5 @@
 """Which packages an install, update or uninstall changes, and when pkg refuses it."""
+
 import glob
 import subprocess
 from typing import Sequence
@@ -23,14 +24,21 @@ def check_children(installation: Installation, has_temporary_origins: bool) -> N
     """The refusals that -I avoids (client/linkedimage/common.py: api_recurse_init, pubcheck)."""
     zones = linked_zones()
     if zones and has_temporary_origins:
-        raise PkgError("The proposed operation on this parent image can not be performed because\n"
-                       "temporary origins were specified and this image has children.")
+        raise PkgError(
+            "The proposed operation on this parent image can not be performed because\n"
+            "temporary origins were specified and this image has children."
+        )
     # A zone of Solaris gets its publishers from the system repository. One of illumos has only the system's own.
-    missing = [name for name, publisher in installation.publishers.items()
-               if publisher["properties"].get("nochild", "").lower() != "true"]
+    missing = [
+        name
+        for name, publisher in installation.publishers.items()
+        if publisher["properties"].get("nochild", "").lower() != "true"
+    ]
     if zones and missing and platform.here() is platform.ILLUMOS:
-        raise PkgError(f"Invalid child image publisher configuration: zone:{zones[0]} lacks the publishers "
-                       f"{', '.join(missing)} of the parent image.")
+        raise PkgError(
+            f"Invalid child image publisher configuration: zone:{zones[0]} lacks the publishers "
+            f"{', '.join(missing)} of the parent image."
+        )
 
 
 def system_packages() -> list[str]:
@@ -47,8 +55,11 @@ class Planner:
     def __init__(self, installation: Installation, temporary_origins: Sequence[str]) -> None:
         self.installation = installation
         origins = [origin for publisher in installation.publishers.values() for origin in publisher["origins"]]
-        self.sources = {fmri: repository for repository in map(Repository, [*origins, *temporary_origins])
-                        for fmri in repository.fmris()}
+        self.sources = {
+            fmri: repository
+            for repository in map(Repository, [*origins, *temporary_origins])
+            for fmri in repository.fmris()
+        }
         self.chosen: dict[str, Manifest] = {}
 
     def install(self, pattern: str) -> None:
@@ -61,8 +72,10 @@ class Planner:
         for fmri in found:
             installed = self.installation.packages.get(fmri.name)
             if installed and fmri.order < installed.fmri.order:
-                raise PkgError(f"No matching version of {fmri.name} can be installed:\n  Reject:  {fmri}\n"
-                               f"  Reason:  Newer version {installed.fmri} is already installed")
+                raise PkgError(
+                    f"No matching version of {fmri.name} can be installed:\n  Reject:  {fmri}\n"
+                    f"  Reason:  Newer version {installed.fmri} is already installed"
+                )
             self._choose(fmri)
 
     def update(self, pattern: str) -> None:
@@ -90,9 +103,11 @@ class Planner:
                 continue
             found = [one for name in names for one in newest(self.sources, f"/{name}")]
             if not found:
-                raise PkgError(f"No matching version of {fmri.name} can be installed:\n  Reject:  {fmri}\n"
-                               f"  Reason:  No version for '{dependency.get('type')}' dependency on "
-                               f"{', '.join(names)} can be found")
+                raise PkgError(
+                    f"No matching version of {fmri.name} can be installed:\n  Reject:  {fmri}\n"
+                    f"  Reason:  No version for '{dependency.get('type')}' dependency on "
+                    f"{', '.join(names)} can be found"
+                )
             self._choose(found[0])
 
     def payload(self, digest: str) -> bytes:
@@ -114,6 +129,8 @@ def to_uninstall(installation: Installation, patterns: Sequence[str]) -> list[st
     for name, manifest in installation.packages.items():
         required = {Fmri.parse(one.get("fmri")).name for one in manifest.of("depend") if one.get("type") == "require"}
         if name not in names and required & names:
-            raise PkgError(f"Unable to remove '{min(required & names)}' due to the following packages that depend "
-                           f"on it:\n  {manifest.fmri}")
+            raise PkgError(
+                f"Unable to remove '{min(required & names)}' due to the following packages that depend "
+                f"on it:\n  {manifest.fmri}"
+            )
     return sorted(names)

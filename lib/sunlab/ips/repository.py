@@ -1,4 +1,5 @@
 """Package repositories: a folder, or an archive of one (p5p). The format inside is the lab's own."""
+
 import hashlib
 import io
 import tarfile
@@ -47,7 +48,7 @@ class Repository:
         (self.path / CONFIGURATION).write_text(prefix)
 
     def fmris(self) -> list[Fmri]:
-        names = [name[len("pkg/"):] for name in self._archived if name.startswith("pkg/")]
+        names = [name[len("pkg/") :] for name in self._archived if name.startswith("pkg/")]
         return [Fmri.parse(unquote(name)) for name in names or (path.name for path in self.path.glob("pkg/*"))]
 
     def manifest(self, fmri: Fmri) -> Manifest:
@@ -60,11 +61,13 @@ class Repository:
         """Store the package with a time stamp. Each payload comes from the first of `folders` that has it."""
         publisher = manifest.fmri.publisher or self._read(CONFIGURATION).decode()
         if not publisher:
-            raise PkgError("The requested operation could not be completed as a default publisher has not been "
-                           "configured for this repository.")
+            raise PkgError(
+                "The requested operation could not be completed as a default publisher has not been "
+                "configured for this repository."
+            )
         stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
         fmri = Fmri(publisher, manifest.fmri.name, f"{manifest.fmri.version.partition(':')[0]}:{stamp}")
-        _ = fmri.order                  # refuses a bad version
+        _ = fmri.order  # refuses a bad version
         paths = [action.get("path") for action in manifest.of("file")]
         if len(set(paths)) < len(paths):
             raise PkgError(f"{fmri} delivers a path twice")
@@ -79,8 +82,10 @@ class Repository:
         name = action.payload or action.get("path")
         source = next((folder / name for folder in folders if (folder / name).is_file()), None)
         if source is None:
-            raise PkgError(f"Action payload '{name}' was not found in any of the provided locations:\n"
-                           + "\n".join(map(str, folders)))
+            raise PkgError(
+                f"Action payload '{name}' was not found in any of the provided locations:\n"
+                + "\n".join(map(str, folders))
+            )
         content = source.read_bytes()
         digest = hashlib.sha1(content).hexdigest()
         stored = self.path / "file" / digest

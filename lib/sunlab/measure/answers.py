@@ -1,4 +1,5 @@
 """What a poller's answers mean: when a service stopped, when it was back, which writes it acknowledged."""
+
 import json
 from dataclasses import dataclass
 from pathlib import Path
@@ -7,12 +8,12 @@ from typing import Optional
 
 @dataclass(frozen=True)
 class Answer:
-    at: float               # sent, seconds since the epoch
-    done: float             # answered or given up
+    at: float  # sent, seconds since the epoch
+    done: float  # answered or given up
     service: str
-    number: Optional[int]   # of the write; None: a read
+    number: Optional[int]  # of the write; None: a read
     ok: bool
-    by: str                 # who answered, or why nobody did
+    by: str  # who answered, or why nobody did
 
 
 def read(path: Path) -> list[Answer]:

@@ -1,4 +1,5 @@
 """What a process costs, as the kernel counts it (proc(5)): seconds of CPU time, and MB of memory."""
+
 import os
 from pathlib import Path
 

@@ -3,6 +3,7 @@
 It reads the kernel's own view of each node (/proc/PID of the node's init: mounts, net/fib_trie), asks nobody, and so
 cannot be told a lie by what it watches.
 """
+
 import re
 import threading
 import time
@@ -28,11 +29,12 @@ def holdings(pid: int, watched: set[str]) -> Optional[Holdings]:
 @dataclass
 class Observer:
     """Samples every `every_s` seconds in a thread of its own, from start() to stop()."""
-    pids: Callable[[], Mapping[str, int]]       # node -> pid of its init, of the nodes that are up now
-    watched: set[str]                           # mount points and IPv4 addresses
+
+    pids: Callable[[], Mapping[str, int]]  # node -> pid of its init, of the nodes that are up now
+    watched: set[str]  # mount points and IPv4 addresses
     every_s: float = 0.01
-    doubles: list[tuple[float, str, list[str]]] = field(default_factory=list)   # when, what, on which nodes
-    changes: list[tuple[float, str, str, bool]] = field(default_factory=list)   # when, node, what, gained
+    doubles: list[tuple[float, str, list[str]]] = field(default_factory=list)  # when, what, on which nodes
+    changes: list[tuple[float, str, str, bool]] = field(default_factory=list)  # when, node, what, gained
     samples: int = 0
     stopping: threading.Event = field(default_factory=threading.Event)
     thread: Optional[threading.Thread] = None
@@ -72,5 +74,6 @@ class Observer:
 
     def gained(self, node: str, what: str, after: float) -> Optional[float]:
         """When `node` was first seen to have `what` after `after`."""
-        return next((at for at, who, thing, gain in self.changes
-                     if gain and who == node and thing == what and at > after), None)
+        return next(
+            (at for at, who, thing, gain in self.changes if gain and who == node and thing == what and at > after), None
+        )

@@ -6,6 +6,7 @@ it work at that moment. Every `--write-each`-th poll is a write that the server 
 Output, one JSON object a line: {"at": seconds since the epoch when the poll was sent, "done": when it was answered,
 "service", "n": number of the write or null, "ok": bool, "by": who answered}. It ends on SIGTERM.
 """
+
 import argparse
 import asyncio
 import json
@@ -13,7 +14,7 @@ import signal
 import time
 from typing import IO, Optional
 
-PATIENCE_S = 0.5        # an answer later than this counts as none
+PATIENCE_S = 0.5  # an answer later than this counts as none
 
 
 async def ask(host: str, port: int, number: Optional[int]) -> str:

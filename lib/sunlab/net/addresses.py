@@ -1,4 +1,5 @@
 """The subcommands of ipadm(8) about address objects. Formats and messages: ipadm.c and libipadm of illumos."""
+
 from __future__ import annotations
 
 import sys
@@ -10,7 +11,7 @@ from sunlab.net.objects import Address
 from sunlab.platform import Platform
 
 COLUMNS = {"ADDROBJ": 18, "TYPE": 9, "STATE": 13, "CURRENT": 8, "PERSISTENT": 11, "ADDR": 46}
-CREATE = ("create-addr [-t] -T static [-d] -a{local|remote}=addr[/prefixlen] <addrobj>")
+CREATE = "create-addr [-t] -T static [-d] -a{local|remote}=addr[/prefixlen] <addrobj>"
 TEMPORARY = "Persistent operation on temporary object"
 
 
@@ -40,12 +41,19 @@ def show_addr(words: list[str]) -> None:
 
 def there(interface: str, present: dict[str, netlink.Link]) -> bool:
     from sunlab.net import interfaces
+
     return interfaces.exists(interface, present)
 
 
 def row(one: Address) -> dict[str, str]:
-    return {"ADDROBJ": one.name, "TYPE": one.kind, "STATE": one.state, "ADDR": one.cidr, "CURRENT": one.current,
-            "PERSISTENT": "---" if one.up_at_boot is None else one.at_boot}
+    return {
+        "ADDROBJ": one.name,
+        "TYPE": one.kind,
+        "STATE": one.state,
+        "ADDR": one.cidr,
+        "CURRENT": one.current,
+        "PERSISTENT": "---" if one.up_at_boot is None else one.at_boot,
+    }
 
 
 def free_name(interface: str, address: str, taken: set[str]) -> str:
@@ -70,8 +78,7 @@ def create_addr(words: list[str]) -> None:
         raise Usage(CREATE, f"invalid address object name: {name}")
     if kind not in ("static", "dhcp", "addrconf", *(["vrrp"] if system.guesses_address else [])):
         raise Refused(f"Invalid address type {kind}")
-    if kind in ("dhcp", "vrrp") or any(letter in given for letter in "iwh1") \
-            or kind == "static" and "p" in given:
+    if kind in ("dhcp", "vrrp") or any(letter in given for letter in "iwh1") or kind == "static" and "p" in given:
         raise Refused(f"sunlab: create-addr -T {kind}: not modelled in this lab")
     if kind == "static" and "a" not in given or kind == "addrconf" and ("a" in given or "d" in given):
         raise Usage(CREATE, f"Invalid arguments for type {kind}")
@@ -86,8 +93,12 @@ def create_addr(words: list[str]) -> None:
     member = any(interface in group.members for group in groups.read().values())
     if member and not system.test_addresses:
         raise Refused("Could not create address: Operation not supported")
-    if kind == "static" and ":" in address and interface != "lo0" and not any(
-            one.interface == interface and ":" in one.address for one in found):
+    if (
+        kind == "static"
+        and ":" in address
+        and interface != "lo0"
+        and not any(one.interface == interface and ":" in one.address for one in found)
+    ):
         # The first logical interface takes the link-local address only (ip_if.c, ip_sioctl_addr).
         raise Refused("Could not create address: Can't assign requested address")
     if any(one.name == name for one in [*found, *objects.gone()]):
@@ -102,8 +113,9 @@ def create_addr(words: list[str]) -> None:
     if "t" not in given:
         persistent.put_address(name, kind, one.cidr, "d" not in given)
     from sunlab.net import profile
+
     if profile.active() != "DefaultFixed":
-        delete_addr([name])             # nwamd sees it come, and does not know it
+        delete_addr([name])  # nwamd sees it come, and does not know it
     if not own:
         sys.stdout.write(f"{name}\n")
 
@@ -111,6 +123,7 @@ def create_addr(words: list[str]) -> None:
 def ready(interface: str, present: dict[str, netlink.Link], may_plumb: bool) -> None:
     """The IP interface is there, or is made where create-addr does that. Raises Refused."""
     from sunlab.net import interfaces
+
     if interfaces.exists(interface, present):
         return
     if not may_plumb:
@@ -141,6 +154,7 @@ def read_address(text: str) -> tuple[str, int]:
     if not 0 <= bits <= longest:
         raise Refused("Error in setting local address: Invalid address")
     from _socket import inet_ntop
+
     return inet_ntop(family, raw), bits
 
 
@@ -158,7 +172,7 @@ def delete_addr(words: list[str]) -> None:
     present = objects.links()
     one = the_object("could not delete address", names[0], present)
     if "r" in given:
-        raise Refused("could not delete address: Operation not supported")      # there is no lease to release
+        raise Refused("could not delete address: Operation not supported")  # there is no lease to release
     if one.state not in ("duplicate", "disabled", "down", objects.GONE):
         objects.put_down(one, present)
     objects.forget(one.name)
@@ -170,6 +184,7 @@ def delete_addr(words: list[str]) -> None:
 def in_zone(address: str, zone: str) -> None:
     """The address is that zone's from now on; "" gives it back."""
     from sunlab.net import apart  # here: few addresses are in a zone
+
     if zone or address in apart.read():
         apart.place(zone, address)
 
@@ -177,6 +192,7 @@ def in_zone(address: str, zone: str) -> None:
 def chosen(words: list[str], verb: str, text: str, only_temporary: bool = False) -> tuple[bool, Address]:
     """Is -t there, and the object that the words name. Raises Usage, Refused."""
     from sunlab.net import interfaces
+
     temporary, name = interfaces.one_name(words, f"{verb} [-t] <addrobj>")
     if only_temporary and not temporary:
         raise Refused(f"persistent operation not supported for {verb}")
@@ -256,13 +272,24 @@ def refresh_addr(words: list[str]) -> None:
 def tree() -> None:
     """A bare `ipadm` on Solaris 11.4: every interface, its addresses below it."""
     from sunlab.net import interfaces
+
     columns = {"NAME": 18, "CLASS/TYPE": 11, "STATE": 13, "UNDER": 11, "ADDR": 46}
     found = objects.all_addresses(objects.links())
     above = {name: group.name for group in groups.read().values() for name in group.members}
     rows = []
     for each in interfaces.all_interfaces():
-        rows.append({"NAME": each.name, "CLASS/TYPE": each.kind, "STATE": each.state,
-                     "UNDER": above.get(each.name, ""), "ADDR": ""})
-        rows += [{"NAME": f"   {one.name}", "CLASS/TYPE": one.kind, "STATE": one.state, "UNDER": "", "ADDR": one.cidr}
-                 for one in found if one.interface == each.name]
+        rows.append(
+            {
+                "NAME": each.name,
+                "CLASS/TYPE": each.kind,
+                "STATE": each.state,
+                "UNDER": above.get(each.name, ""),
+                "ADDR": "",
+            }
+        )
+        rows += [
+            {"NAME": f"   {one.name}", "CLASS/TYPE": one.kind, "STATE": one.state, "UNDER": "", "ADDR": one.cidr}
+            for one in found
+            if one.interface == each.name
+        ]
     show(columns, ",".join(columns), rows, {})

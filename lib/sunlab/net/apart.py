@@ -4,6 +4,7 @@ ip.c of illumos: each logical interface is in one zone (SIOCSLIFZONE), and a con
 itself answers ping for all of them. Here the zones share a network namespace, and the kernel's packet filter knows by
 its control group in which zone a process listens. Modelled for TCP.
 """
+
 from __future__ import annotations
 
 import os
@@ -74,6 +75,7 @@ def enforce() -> None:
 def _filter() -> None:
     rules = table(read(), [name[5:] for name in os.listdir(CONTRACTS) if name.startswith("zone.")], depth())
     from sunlab import linux
+
     child = os.fork()
     if child == 0:
         status = 1
@@ -81,7 +83,7 @@ def _filter() -> None:
             linux.unshare(linux.CLONE_NEWNS)
             linux.mount("none", "/", flags=linux.MS_REC | linux.MS_PRIVATE)
             linux.mount("tmpfs", "/sys", "tmpfs")
-            os.makedirs("/sys/fs/cgroup")       # where nft looks control groups up
+            os.makedirs("/sys/fs/cgroup")  # where nft looks control groups up
             linux.mount(CONTRACTS, "/sys/fs/cgroup", flags=linux.MS_BIND)
             status, said = run([NFT, rules])
             os.write(2, said.encode())
@@ -101,11 +103,18 @@ def depth() -> int:
 
 def table(known: dict[str, str], zones: list[str], level: int) -> str:
     """Of a connection that begins: one within a zone is accepted; then no listener and no address of a zone is left."""
-    lines = ["meta l4proto != tcp accept", "tcp flags & (syn | ack) != syn accept", "ip daddr 127.0.0.0/8 accept",
-             "ip6 daddr ::1 accept"]
+    lines = [
+        "meta l4proto != tcp accept",
+        "tcp flags & (syn | ack) != syn accept",
+        "ip daddr 127.0.0.0/8 accept",
+        "ip6 daddr ::1 accept",
+    ]
     for zone in zones:
-        lines += [f"{kind(address)} daddr {address} {within(zone, level)} accept"
-                  for address, owner in known.items() if owner == zone]
+        lines += [
+            f"{kind(address)} daddr {address} {within(zone, level)} accept"
+            for address, owner in known.items()
+            if owner == zone
+        ]
     lines += [f"{within(zone, level)} reject with tcp reset" for zone in zones]
     lines += [f"{kind(address)} daddr {address} reject with tcp reset" for address in known]
     chain = "; ".join(["type filter hook input priority 0", *lines])

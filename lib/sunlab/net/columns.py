@@ -1,4 +1,5 @@
 """Options and tables of ipadm(8) and dladm(8): getopt(3C), and libofmt's columns and -p output."""
+
 from __future__ import annotations
 
 import sys
@@ -25,8 +26,12 @@ def options(words: list[str], with_value: str, flags: str) -> tuple[dict[str, st
     try:
         pairs, rest = getopt.getopt(words, flags + "".join(f"{letter}:" for letter in with_value))
     except getopt.GetoptError as wrong:
-        raise Usage(FORM, f"option '-{wrong.opt}' requires a value" if wrong.opt in with_value
-                    else f"unrecognized option '-{wrong.opt}'") from None
+        raise Usage(
+            FORM,
+            f"option '-{wrong.opt}' requires a value"
+            if wrong.opt in with_value
+            else f"unrecognized option '-{wrong.opt}'",
+        ) from None
     return {option[1]: value for option, value in pairs}, rest
 
 
@@ -37,8 +42,9 @@ def escaped(values: list[str]) -> str:
     return ":".join(values)
 
 
-def show(columns: dict[str, int], default: str, rows: list[dict[str, str]], given: dict[str, str],
-         letter: str = "p") -> None:
+def show(
+    columns: dict[str, int], default: str, rows: list[dict[str, str]], given: dict[str, str], letter: str = "p"
+) -> None:
     """Print rows as -p (or -`letter`) and -o ask. `columns`: each field and its width. Raises Refused."""
     parsable = letter in given
     if parsable and "o" not in given:

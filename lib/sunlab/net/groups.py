@@ -3,6 +3,7 @@
 After ipmp.c of illumos: an address is bound to the active interface with the fewest; a standby interface is used while
 another has failed.
 """
+
 from __future__ import annotations
 
 import os

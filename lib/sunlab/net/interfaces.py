@@ -1,4 +1,5 @@
 """IP interfaces of a node: which links have one, of what class, in what state (ipadm_if.c of illumos)."""
+
 from __future__ import annotations
 
 import os
@@ -23,13 +24,18 @@ class Interface:
         self.current = current
         self.at_boot = at_boot
         self.over = over
-        self.kind = kind                    # loopback | ip | ipmp
+        self.kind = kind  # loopback | ip | ipmp
 
 
 def plumbed(present: dict[str, netlink.Link]) -> list[str]:
     """The links with an IP interface: those that are up, and those that were not deleted."""
-    return [name for name in present if not os.path.exists(f"{UNPLUMBED}/{name}")
-            and present[name].kind != vnic.STUB and (present[name].kind != vnic.KIND or present[name].up)]
+    return [
+        name
+        for name in present
+        if not os.path.exists(f"{UNPLUMBED}/{name}")
+        and present[name].kind != vnic.STUB
+        and (present[name].kind != vnic.KIND or present[name].up)
+    ]
 
 
 def exists(name: str, present: dict[str, netlink.Link]) -> bool:
@@ -66,16 +72,35 @@ def all_interfaces() -> list[Interface]:
         inactive = "i" if group and name not in groups.active(group, present) and groups.works(link) else "-"
         current = "-m-v------46" if name == "lo0" else f"bm---{standby}{inactive}---46"
         at_boot = f"{standby}46" if name in kept else "---"
-        found.append(Interface(name, "loopback" if name == "lo0" else "ip", link_state(name, link, up, bool(group)),
-                               current, at_boot, ""))
+        found.append(
+            Interface(
+                name,
+                "loopback" if name == "lo0" else "ip",
+                link_state(name, link, up, bool(group)),
+                current,
+                at_boot,
+                "",
+            )
+        )
     for group in known.values():
         condition = groups.state(group, present)
         state = "failed" if group.members and condition == "failed" else "ok" if group.name in up else "down"
-        found.append(Interface(group.name, "ipmp", state, "bm--I-----46", "-46" if group.name in kept else "---",
-                               " ".join(group.members)))
+        found.append(
+            Interface(
+                group.name,
+                "ipmp",
+                state,
+                "bm--I-----46",
+                "-46" if group.name in kept else "---",
+                " ".join(group.members),
+            )
+        )
     there = {one.name for one in found}
-    found += [Interface(name, "ip", "disabled", "-" * 12, "-46", "")
-              for name in persistent.of_kind("if") if name in present and name not in there]
+    found += [
+        Interface(name, "ip", "disabled", "-" * 12, "-46", "")
+        for name in persistent.of_kind("if")
+        if name in present and name not in there
+    ]
     return found
 
 
@@ -90,6 +115,7 @@ def link_state(name: str, link: netlink.Link, up: set[str], in_group: bool) -> s
 
 def show_if(words: list[str]) -> None:
     from sunlab import platform
+
     given, wanted = options(words, "o", "p")
     if len(wanted) > 1:
         raise Usage("show-if [[-p] -o <field>,...] [<interface>]")
@@ -98,9 +124,19 @@ def show_if(words: list[str]) -> None:
     if wanted and wanted[0] not in [one.name for one in here]:
         raise Refused("Could not get interface(s): Interface does not exist")
     classes = {"loopback": "VIRTUAL", "ip": "IP", "ipmp": "IPMP"} if "current" in system.if_columns else {}
-    rows = [{"IFNAME": one.name, "CLASS": classes.get(one.kind, one.kind), "STATE": one.state, "OVER": one.over,
-             "ACTIVE": "yes" if one.state == "ok" and "i" not in one.current else "no", "CURRENT": one.current,
-             "PERSISTENT": one.at_boot} for one in here if not wanted or one.name == wanted[0]]
+    rows = [
+        {
+            "IFNAME": one.name,
+            "CLASS": classes.get(one.kind, one.kind),
+            "STATE": one.state,
+            "OVER": one.over,
+            "ACTIVE": "yes" if one.state == "ok" and "i" not in one.current else "no",
+            "CURRENT": one.current,
+            "PERSISTENT": one.at_boot,
+        }
+        for one in here
+        if not wanted or one.name == wanted[0]
+    ]
     show(COLUMNS, system.if_columns, rows, given)
 
 
@@ -196,7 +232,7 @@ def at_boot() -> None:
     for name, (over, mac) in persistent.of_kind("vnic").items():
         vnic.create(name, over, mac=bytes.fromhex(mac.replace(":", "")))
     present = objects.links()
-    if not os.path.exists(objects.ZONE):     # the links that a zone sees may be the global zone's own
+    if not os.path.exists(objects.ZONE):  # the links that a zone sees may be the global zone's own
         for name in present:
             if name not in ("lo0", *persistent.of_kind("if")):
                 unplumb(name, present)
@@ -206,10 +242,16 @@ def at_boot() -> None:
     kept = persistent.of_kind("ipmp")
     if kept:
         from sunlab.net import mpathd
-        groups.write({name: groups.Group(name, groups.names(members), groups.names(standby))
-                      for name, (members, standby) in kept.items()})
+
+        groups.write(
+            {
+                name: groups.Group(name, groups.names(members), groups.names(standby))
+                for name, (members, standby) in kept.items()
+            }
+        )
         mpathd.ensure()
     restore()
     if os.path.exists(ROUTES):
         from sunlab.net import routes
+
         routes.restore()

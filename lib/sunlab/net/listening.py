@@ -3,6 +3,7 @@
 Texts and order: route.c (print_rtmsg) and ip_rts.c of illumos; sizes are those of net/route.h. The routes that come and
 go with an address are told, others are not, and of a link only what Solaris knows: up, and whether it has a carrier.
 """
+
 from __future__ import annotations
 
 import sys
@@ -15,8 +16,8 @@ from sunlab.net import netlink, objects
 ROUTE = 76
 ADDRESS = 20
 LINK = 84
-PLACE = {AF_INET: 16, AF_INET6: 32}             # sockaddr_in, sockaddr_in6
-CARD = 252                                      # sockaddr_dl
+PLACE = {AF_INET: 16, AF_INET6: 32}  # sockaddr_in, sockaddr_in6
+CARD = 252  # sockaddr_dl
 MULTICAST = "MULTICAST,IPv4"
 
 
@@ -35,8 +36,11 @@ def named(family: int, raw: bytes) -> str:
 
 
 def said(kind: str, size: int, about: str, kinds: str, *values: str) -> str:
-    return (f"got message of size {size}\n{kind}: len {size}, {about}\nsockaddrs: <{kinds}>\n"
-            + "".join(f" {value}" for value in values) + "\n")
+    return (
+        f"got message of size {size}\n{kind}: len {size}, {about}\nsockaddrs: <{kinds}>\n"
+        + "".join(f" {value}" for value in values)
+        + "\n"
+    )
 
 
 def address(added: bool, family: int, raw: bytes, prefix: int, interface: str) -> str:
@@ -45,11 +49,24 @@ def address(added: bool, family: int, raw: bytes, prefix: int, interface: str) -
     own = named(family, raw)
     bits = mask(family, prefix)
     word = "RTM_NEWADDR: address being brought up" if added else "RTM_DELADDR: address being brought down"
-    it = said(f"{word} on iface", ADDRESS + CARD + 3 * size, f"metric 0, flags:{'<UP>' if added else ''}",
-              "NETMASK,IFP,IFA,BRD", bits, interface, own, "default")
-    route = said("RTM_ADD: Add Route" if added else "RTM_DELETE: Delete Route", ROUTE + 2 * size,
-                 f"pid: 0, seq 0, errno 0, flags:{'<UP,DONE>' if added else '<DONE>'}\nlocks:  inits: ",
-                 "DST,NETMASK", own, bits)
+    it = said(
+        f"{word} on iface",
+        ADDRESS + CARD + 3 * size,
+        f"metric 0, flags:{'<UP>' if added else ''}",
+        "NETMASK,IFP,IFA,BRD",
+        bits,
+        interface,
+        own,
+        "default",
+    )
+    route = said(
+        "RTM_ADD: Add Route" if added else "RTM_DELETE: Delete Route",
+        ROUTE + 2 * size,
+        f"pid: 0, seq 0, errno 0, flags:{'<UP,DONE>' if added else '<DONE>'}\nlocks:  inits: ",
+        "DST,NETMASK",
+        own,
+        bits,
+    )
     return it + route if added else route + it
 
 
@@ -98,7 +115,7 @@ def run(families: tuple[int, ...]) -> int:
     while True:
         try:
             heard = netlink.messages(events.recv(1 << 17))
-        except OSError:                         # the kernel had more to say than fits: it is lost, as on Solaris
+        except OSError:  # the kernel had more to say than fits: it is lost, as on Solaris
             continue
         for kind, body in heard:
             sys.stdout.write(listener.told(kind, body))

@@ -2,6 +2,7 @@
 
 illumos: dlmgmt_util.c, link_is_visible. Solaris 11.4: "Exclusive-IP Datalink Interfaces" in the manual of zones.
 """
+
 from __future__ import annotations
 
 import os
@@ -32,10 +33,14 @@ def read() -> dict[str, tuple[str, netlink.Link]]:
         try:
             with open(f"{FOLDER}/{zone}") as file:
                 rows = [line[:-1].split(" ") for line in file if line.endswith("\n")]
-        except FileNotFoundError:       # it has just halted
+        except FileNotFoundError:  # it has just halted
             continue
         for name, index, kind, mtu, mac, over in rows:
-            values = {netlink.IFLA_IFNAME: name.encode(), netlink.IFLA_MTU: pack("I", int(mtu)),
-                      netlink.IFLA_ADDRESS: bytes.fromhex(mac), netlink.IFLA_LINK: pack("I", int(over))}
+            values = {
+                netlink.IFLA_IFNAME: name.encode(),
+                netlink.IFLA_MTU: pack("I", int(mtu)),
+                netlink.IFLA_ADDRESS: bytes.fromhex(mac),
+                netlink.IFLA_LINK: pack("I", int(over)),
+            }
             found[name] = zone, netlink.Link(int(index), netlink.IFF_UP | netlink.IFF_RUNNING, values, kind)
     return found

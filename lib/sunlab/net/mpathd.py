@@ -2,6 +2,7 @@
 
 Link-based detection only; there are no probes. Runs as a daemon of the node from the first group on.
 """
+
 from __future__ import annotations
 
 import os
@@ -22,8 +23,11 @@ def settle() -> None:
     where = {held.address: by_index[held.index] for held in netlink.addresses()}
     known = groups.read()
     for group in known.values():
-        mine = {one.address: one for one in objects.all_addresses(present)
-                if one.interface == group.name and one.state in ("ok", "inaccessible")}
+        mine = {
+            one.address: one
+            for one in objects.all_addresses(present)
+            if one.interface == group.name and one.state in ("ok", "inaccessible")
+        }
         bound = {address: where.get(address, "") for address in mine}
         for address, member in groups.bindings(group, present, bound).items():
             if member == bound[address]:
@@ -99,6 +103,6 @@ def serve(tell: int) -> None:
         try:
             settle()
             events.recv(1 << 16)
-        except (OSError, netlink.KernelRefused) as problem:     # also ENOBUFS: events were lost, so look at once
+        except (OSError, netlink.KernelRefused) as problem:  # also ENOBUFS: events were lost, so look at once
             sys.stderr.write(f"in.mpathd: {problem}\n")
             sys.stderr.flush()

@@ -1,4 +1,5 @@
 """The subcommands of ipadm(8) about IPMP groups. Messages: ipadm.c and libipadm of illumos."""
+
 from __future__ import annotations
 
 from sunlab.net import groups, interfaces, mpathd, objects, persistent
@@ -16,7 +17,7 @@ def members(words: list[str], verb: str, needed: bool) -> tuple[bool, str, tuple
         if at + 1 == len(rest):
             raise Usage(usage, "option '-i' requires a value")
         found += rest[at + 1].split(",")
-        del rest[at:at + 2]
+        del rest[at : at + 2]
     given, names = options(rest, "", "tf")
     if len(names) != 1 or needed and not found:
         raise Usage(usage)

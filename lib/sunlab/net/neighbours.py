@@ -2,6 +2,7 @@
 
 Whole Ethernet frames by a packet socket, so that nothing depends on the addresses that the kernel has. Needs root.
 """
+
 from __future__ import annotations
 
 import _socket
@@ -26,7 +27,7 @@ PATIENCE_S = 0.01
 
 
 def arp(mac: bytes, kind: int, sender: bytes, target_mac: bytes, target: bytes) -> bytes:
-    return (BROADCAST + mac + pack("!HHHBBH", ARP, 1, 0x0800, 6, 4, kind) + mac + sender + target_mac + target)
+    return BROADCAST + mac + pack("!HHHBBH", ARP, 1, 0x0800, 6, 4, kind) + mac + sender + target_mac + target
 
 
 def checksum(source: bytes, target: bytes, message: bytes) -> int:
@@ -38,14 +39,22 @@ def checksum(source: bytes, target: bytes, message: bytes) -> int:
     return 0xFFFF - total
 
 
-def neighbour_message(mac: bytes, kind: int, flags: int, source: bytes, target: bytes, about: bytes,
-                      option: bytes) -> bytes:
+def neighbour_message(
+    mac: bytes, kind: int, flags: int, source: bytes, target: bytes, about: bytes, option: bytes
+) -> bytes:
     """A neighbour discovery frame to the multicast address `target`."""
     body = pack("!I", flags) + about + option
     sealed = checksum(source, target, pack("!BBH", kind, 0, 0) + body)
     message = pack("!BBH", kind, 0, sealed) + body
-    return (b"\x33\x33" + target[12:] + mac + pack("!HIHBB", IPV6, 6 << 28, len(message), ICMPV6, 255)
-            + source + target + message)
+    return (
+        b"\x33\x33"
+        + target[12:]
+        + mac
+        + pack("!HIHBB", IPV6, 6 << 28, len(message), ICMPV6, 255)
+        + source
+        + target
+        + message
+    )
 
 
 def claimed(frame: bytes, address: bytes, mac: bytes) -> bool:

@@ -2,6 +2,7 @@
 
 Messages: linux/rtnetlink.h, linux/if_link.h, linux/if_addr.h; integers are in the host's byte order.
 """
+
 from __future__ import annotations
 
 import _socket
@@ -30,7 +31,7 @@ IFA_ADDRESS = 1
 IFA_LOCAL = 2
 IFA_CACHEINFO = 6
 IFA_FLAGS = 8
-FOREVER = 0xFFFFFFFF        # a lifetime
+FOREVER = 0xFFFFFFFF  # a lifetime
 IFLA_ADDRESS = 1
 IFLA_IFNAME = 3
 IFLA_MTU = 4
@@ -44,7 +45,7 @@ MACVLAN_BRIDGE = 4
 NODAD = 0x02
 DAD_FAILED = 0x08
 TENTATIVE = 0x40
-FAMILIES = (2, 10)          # AF_INET, AF_INET6
+FAMILIES = (2, 10)  # AF_INET, AF_INET6
 
 
 class KernelRefused(Exception):
@@ -65,12 +66,13 @@ class Link:
         self.running = bool(flags & IFF_RUNNING)
         self.mtu = unpack_from("I", found[IFLA_MTU])[0]
         self.mac = found.get(IFLA_ADDRESS, b"")
-        self.kind = kind                    # veth, macvlan, … or ""
+        self.kind = kind  # veth, macvlan, … or ""
         self.over = unpack_from("I", found[IFLA_LINK])[0] if IFLA_LINK in found else 0
 
 
 class Held:
     """An address that the kernel has."""
+
     __slots__ = ("index", "address", "prefix", "flags")
 
     def __init__(self, index: int, address: str, prefix: int, flags: int) -> None:
@@ -90,7 +92,7 @@ def attributes(message: bytes, at: int) -> dict[int, bytes]:
         size, kind = unpack_from("HH", message, at)
         if size < 4:
             break
-        found[kind & 0x3FFF] = message[at + 4:at + size]
+        found[kind & 0x3FFF] = message[at + 4 : at + size]
         at += (size + 3) & ~3
     return found
 
@@ -115,7 +117,7 @@ def _ask(kind: int, flags: int, body: bytes) -> list[bytes]:
                     if number:
                         raise KernelRefused(number)
                     return bodies
-                bodies.append(heard[at + 16:at + size])
+                bodies.append(heard[at + 16 : at + size])
                 at += (size + 3) & ~3
     finally:
         kernel.close()
@@ -178,8 +180,13 @@ def add_macvlan(name: str, over: int, mac: bytes, namespace: int = -1) -> None:
     """A link of its own MAC address over another, in the network namespace of that descriptor. Raises KernelRefused."""
     about = attribute(KIND, b"macvlan") + attribute(KIND_DATA, attribute(MACVLAN_MODE, pack("I", MACVLAN_BRIDGE)))
     into = attribute(IFLA_NET_NS_FD, pack("I", namespace)) if namespace >= 0 else b""
-    body = (pack("BBHiII", 0, 0, 0, 0, 0, 0) + attribute(IFLA_IFNAME, name.encode() + b"\0")
-            + attribute(IFLA_LINK, pack("I", over)) + attribute(IFLA_ADDRESS, mac) + into)
+    body = (
+        pack("BBHiII", 0, 0, 0, 0, 0, 0)
+        + attribute(IFLA_IFNAME, name.encode() + b"\0")
+        + attribute(IFLA_LINK, pack("I", over))
+        + attribute(IFLA_ADDRESS, mac)
+        + into
+    )
     _ask(NEWLINK, ACK | CREATE | EXCL, body + attribute(IFLA_LINKINFO, about))
 
 
@@ -211,7 +218,7 @@ def messages(heard: bytes) -> list[tuple[int, bytes]]:
     at = 0
     while at + 16 <= len(heard):
         size, kind = unpack_from("IH", heard, at)
-        found.append((kind, heard[at + 16:at + size]))
+        found.append((kind, heard[at + 16 : at + size]))
         at += (size + 3) & ~3
     return found
 

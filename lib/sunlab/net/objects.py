@@ -2,6 +2,7 @@
 
 What outlives a boot is in ipadm.conf (see persistent); an address that nobody named is shown as IF/?, in a zone IF/v4.
 """
+
 from __future__ import annotations
 
 import os
@@ -20,15 +21,16 @@ GONE = "gone"
 class Address:
     __slots__ = ("name", "kind", "address", "prefix", "state", "deprecated", "up_at_boot", "deprecated_at_boot")
 
-    def __init__(self, name: str, address: str, prefix: int, state: str, kind: str = "static",
-                 deprecated: bool = False) -> None:
-        self.name = name                    # net0/web
-        self.kind = kind                    # static | addrconf
+    def __init__(
+        self, name: str, address: str, prefix: int, state: str, kind: str = "static", deprecated: bool = False
+    ) -> None:
+        self.name = name  # net0/web
+        self.kind = kind  # static | addrconf
         self.address = address
         self.prefix = prefix
-        self.state = state                  # ok | down | tentative | duplicate | inaccessible | disabled
+        self.state = state  # ok | down | tentative | duplicate | inaccessible | disabled
         self.deprecated = deprecated
-        self.up_at_boot: bool | None = None             # None: not persistent
+        self.up_at_boot: bool | None = None  # None: not persistent
         self.deprecated_at_boot = False
 
     @property
@@ -65,8 +67,10 @@ def _named() -> list[Address]:
             rows = [line.split() for line in file]
     except FileNotFoundError:
         return []
-    return [Address(name, address, int(prefix), state, kind, flag == "d")
-            for name, address, prefix, state, kind, flag in rows]
+    return [
+        Address(name, address, int(prefix), state, kind, flag == "d")
+        for name, address, prefix, state, kind, flag in rows
+    ]
 
 
 def _keep(named: list[Address]) -> None:
@@ -84,6 +88,7 @@ class Exclusively:
 
     def __enter__(self) -> None:
         import fcntl
+
         os.makedirs(STATE, exist_ok=True)
         self.lock = os.open(f"{STATE}/lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC)
         fcntl.flock(self.lock, fcntl.LOCK_EX)
@@ -110,8 +115,11 @@ def all_addresses(present: dict[str, Link]) -> list[Address]:
     known = persistent.addresses()
     above = groups.read()
     active = {one.name for one in named}
-    found = [Address(name, entry.address, entry.prefix, "ok", entry.kind, entry.deprecated)
-             for name, entry in known.items() if name not in active] + named
+    found = [
+        Address(name, entry.address, entry.prefix, "ok", entry.kind, entry.deprecated)
+        for name, entry in known.items()
+        if name not in active
+    ] + named
     for one in found:
         entry = known.get(one.name)
         if entry is not None:
@@ -126,11 +134,12 @@ def all_addresses(present: dict[str, Link]) -> list[Address]:
             one.state = "disabled" if held is None and one.name not in active else state_of(held, present.get(carrier))
     for (interface, address), held in here.items():
         if address.startswith(LINK_LOCAL):
-            continue        # an address of Solaris only once an addrconf object asks for it
+            continue  # an address of Solaris only once an addrconf object asks for it
         name = f"{interface}/{'v6' if ':' in address else 'v4'}"
         given = interface == "lo0" or os.path.exists(ZONE) and name not in {one.name for one in found}
-        found.append(Address(name if given else f"{interface}/?", address, held.prefix,
-                             state_of(held, present[interface])))
+        found.append(
+            Address(name if given else f"{interface}/?", address, held.prefix, state_of(held, present[interface]))
+        )
     order = {name: number for number, name in enumerate(present)}
     return sorted(found, key=lambda one: order.get(one.interface, len(order)))
 
@@ -198,6 +207,7 @@ def bring_up(link: Link, address: str, prefix: int, deprecated: bool = False) ->
     if not link.up:
         netlink.set_up(link.index, True)
     from sunlab.net import neighbours  # here: most commands only look
+
     wire = neighbours.Wire(link.name, netlink.packed(address)[1])
     try:
         if wire.in_use():

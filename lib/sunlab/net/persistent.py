@@ -3,6 +3,7 @@
 A line is a kind, a name and its words: `if net0`, `addr net0/v4 static 10.0.0.1/24 up -`, `ipmp ipmp0 net0,net1 -`,
 `vnic vnic0 net0 02:08:20:00:00:09`. The real file holds the same facts in a form of ipmgmtd's own (ipmgmtd(8)).
 """
+
 from __future__ import annotations
 
 import os
@@ -12,6 +13,7 @@ FILE = "/etc/ipadm/ipadm.conf"
 
 class Entry:
     """An address that is configured at boot."""
+
     __slots__ = ("kind", "address", "prefix", "up", "deprecated")
 
     def __init__(self, kind: str, cidr: str, up: str, deprecated: str) -> None:
@@ -45,7 +47,7 @@ def put(kind: str, name: str, *words: str) -> None:
     old = lines()
     line = [kind, name, *words]
     at = next((number for number, other in enumerate(old) if other[:2] == line[:2]), len(old))
-    _write(old[:at] + [line] + old[at + 1:])
+    _write(old[:at] + [line] + old[at + 1 :])
 
 
 def drop(kind: str, name: str) -> None:

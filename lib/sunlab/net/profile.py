@@ -2,6 +2,7 @@
 
 On Solaris 11.4 by netadm(8). On illumos nwamd runs where svc:/network/physical:nwam does, which nodes do not have.
 """
+
 from __future__ import annotations
 
 import os

@@ -1,4 +1,5 @@
 """Properties of address objects (prefixlen, deprecated) and the standby property of interfaces (ipadm(8))."""
+
 from __future__ import annotations
 
 from sunlab.net import groups, interfaces, multipath, objects, persistent
@@ -7,8 +8,16 @@ from sunlab.net.netlink import Link
 from sunlab.net.objects import Address
 
 COLUMNS = {"ADDROBJ": 18, "PROPERTY": 11, "PERM": 5, "CURRENT": 16, "PERSISTENT": 16, "DEFAULT": 16, "POSSIBLE": 15}
-IF_COLUMNS = {"IFNAME": 12, "PROPERTY": 16, "PROTO": 6, "PERM": 5, "CURRENT": 11, "PERSISTENT": 11, "DEFAULT": 11,
-              "POSSIBLE": 16}
+IF_COLUMNS = {
+    "IFNAME": 12,
+    "PROPERTY": 16,
+    "PROTO": 6,
+    "PERM": 5,
+    "CURRENT": 11,
+    "PERSISTENT": 11,
+    "DEFAULT": 11,
+    "POSSIBLE": 16,
+}
 KNOWN = ("broadcast", "deprecated", "prefixlen", "private", "transmit", "zone")
 MODELLED = ("broadcast", "deprecated", "prefixlen", "zone")
 
@@ -25,18 +34,31 @@ def row(one: Address, name: str) -> dict[str, str]:
     kept = one.up_at_boot is not None
     longest = 128 if ":" in one.address else 32
     from sunlab.net import apart
+
     values = {
         "broadcast": ("r-", broadcast(one), "", broadcast(one), ""),
-        "deprecated": ("rw", "on" if one.deprecated else "off",
-                       ("on" if one.deprecated_at_boot else "off") if kept else "", "off", "on,off"),
+        "deprecated": (
+            "rw",
+            "on" if one.deprecated else "off",
+            ("on" if one.deprecated_at_boot else "off") if kept else "",
+            "off",
+            "on,off",
+        ),
         "prefixlen": ("rw", str(one.prefix), str(one.prefix) if kept else "", "", f"1-{longest}"),
         "zone": ("rw", apart.read().get(one.address, "global"), "", "global", ""),
     }
     perm, current, at_boot, default, possible = values[name]
     if one.state == "disabled":
         current = ""
-    return {"ADDROBJ": one.name, "PROPERTY": name, "PERM": perm, "CURRENT": current, "PERSISTENT": at_boot,
-            "DEFAULT": default, "POSSIBLE": possible}
+    return {
+        "ADDROBJ": one.name,
+        "PROPERTY": name,
+        "PERM": perm,
+        "CURRENT": current,
+        "PERSISTENT": at_boot,
+        "DEFAULT": default,
+        "POSSIBLE": possible,
+    }
 
 
 def show_addrprop(words: list[str]) -> None:
@@ -48,8 +70,9 @@ def show_addrprop(words: list[str]) -> None:
     wanted = given["p"].split(",") if "p" in given else list(MODELLED)
     for name in wanted:
         modelled(name, "show-addrprop")
-    found = [one for one in objects.all_addresses(objects.links())
-             if not one.name.endswith("/?") and one.kind == "static"]
+    found = [
+        one for one in objects.all_addresses(objects.links()) if not one.name.endswith("/?") and one.kind == "static"
+    ]
     chosen = [one for one in found if not names or names[0] == one.name or names[0] == f"{one.interface}/"]
     if names and not chosen and not names[0].endswith("/"):
         raise Refused(f"addrobj not found: {names[0]}")
@@ -115,12 +138,16 @@ def assign(verb: str, object_name: str, name: str, value: str, temporary: bool) 
 def into_zone(text: str, one: Address, zone: str, temporary: bool, present: dict[str, Link]) -> None:
     """i_ipadm_set_zone of libipadm; ip_sioctl_slifzone of the kernel: never the first address (ipif_id 0)."""
     from sunlab.net import apart
+
     if not temporary:
         raise Refused(f"{text}: Operation not supported")
     if zone != "global" and not apart.is_up(zone):
         raise Refused(f"{text}: Invalid argument provided")
-    beside = [other for other in objects.all_addresses(present) if other.interface == one.interface
-              and ":" not in other.address and other.state != "disabled"]
+    beside = [
+        other
+        for other in objects.all_addresses(present)
+        if other.interface == one.interface and ":" not in other.address and other.state != "disabled"
+    ]
     if zone != "global" and ":" not in one.address and beside[0].name == one.name:
         raise Refused(f"{text}: Operation not supported")
     apart.place("" if zone == "global" else zone, one.address)
@@ -164,7 +191,17 @@ def show_ifprop(words: list[str]) -> None:
     here = [one for one in interfaces.all_interfaces() if not names or one.name == names[0]]
     if names and not here:
         raise Refused(f"no such object '{names[0]}': Interface does not exist")
-    rows = [{"IFNAME": one.name, "PROPERTY": "standby", "PROTO": given.get("m", "ip"), "PERM": "rw",
-             "CURRENT": "on" if "s" in one.current else "off", "PERSISTENT": "on" if "s" in one.at_boot else "",
-             "DEFAULT": "off", "POSSIBLE": "on,off"} for one in here]
+    rows = [
+        {
+            "IFNAME": one.name,
+            "PROPERTY": "standby",
+            "PROTO": given.get("m", "ip"),
+            "PERM": "rw",
+            "CURRENT": "on" if "s" in one.current else "off",
+            "PERSISTENT": "on" if "s" in one.at_boot else "",
+            "DEFAULT": "off",
+            "POSSIBLE": "on,off",
+        }
+        for one in here
+    ]
     show(IF_COLUMNS, ",".join(IF_COLUMNS), rows, given, "c")

@@ -1,4 +1,5 @@
 """The kernel's routes, read from /proc and changed by ip(8), and those that `route -p` keeps over a boot."""
+
 from __future__ import annotations
 
 import os
@@ -14,6 +15,7 @@ IP = "/usr/sbin/ip"
 
 class Route:
     """IPv4 only; `gateway` is "" for a network that is reached directly."""
+
     __slots__ = ("network", "prefix", "gateway", "interface")
 
     def __init__(self, network: str, prefix: int, gateway: str, interface: str) -> None:
@@ -40,24 +42,37 @@ def table() -> list[Route]:
             words = line.split()
             bits = int(words[3], 16)
             if bits & UP:
-                rows.append(Route(dotted(words[1]), bin(int(words[7], 16)).count("1"),
-                                  dotted(words[2]) if bits & GATEWAY else "", objects.solaris(words[0])))
+                rows.append(
+                    Route(
+                        dotted(words[1]),
+                        bin(int(words[7], 16)).count("1"),
+                        dotted(words[2]) if bits & GATEWAY else "",
+                        objects.solaris(words[0]),
+                    )
+                )
     return sorted(rows, key=lambda one: one.prefix != 0)
 
 
 def toward(address: str) -> Route | None:
     """The route that a packet takes: the longest prefix."""
     number = int.from_bytes(netlink.packed(address)[1], "big")
-    fit = [one for one in table()
-           if number >> (32 - one.prefix) == int.from_bytes(netlink.packed(one.network)[1], "big") >> (32 - one.prefix)]
+    fit = [
+        one
+        for one in table()
+        if number >> (32 - one.prefix) == int.from_bytes(netlink.packed(one.network)[1], "big") >> (32 - one.prefix)
+    ]
     return max(fit, key=lambda one: one.prefix, default=None)
 
 
 def change(verb: str, network: str, prefix: int, gateway: str) -> int:
     """`add` or `delete` in the kernel: 0, or the status of ip(8)."""
     null = os.open("/dev/null", os.O_RDWR)
-    child = os.posix_spawn(IP, ["ip", "route", verb, f"{network}/{prefix}", "via", gateway], {}, file_actions=[
-        (os.POSIX_SPAWN_DUP2, null, 2)])
+    child = os.posix_spawn(
+        IP,
+        ["ip", "route", verb, f"{network}/{prefix}", "via", gateway],
+        {},
+        file_actions=[(os.POSIX_SPAWN_DUP2, null, 2)],
+    )
     return os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
 
 

@@ -1,4 +1,5 @@
 """Virtual network interfaces (VNICs, dladm(8)): links with a MAC address of their own on a node's link."""
+
 from __future__ import annotations
 
 import os

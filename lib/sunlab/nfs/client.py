@@ -3,6 +3,7 @@
 A file is known to the kernel by a number, to the server by a handle. Names and attributes are looked up at each use,
 so that what another host wrote and closed is seen by who opens it after that (close-to-open); data is written through.
 """
+
 from __future__ import annotations
 
 import errno
@@ -17,7 +18,7 @@ from sunlab.nfs import link, v3
 from sunlab.nfs.xdr import Reader, long, numbers, opaque
 
 ROOT = 1
-ATTRIBUTES_S = 3            # acregmin of Solaris
+ATTRIBUTES_S = 3  # acregmin of Solaris
 AUTO_INVALIDATE = 1 << 12
 FLAGS = wire.ASYNC_READ | wire.BIG_WRITES | wire.PARALLEL_DIROPS | AUTO_INVALIDATE
 DIRECTORY_ROOM = 8192
@@ -45,7 +46,7 @@ class Client:
         self.numbers = {root: ROOT}
         self.last = ROOT
         self.silly = 0
-        self.asked: dict[int, tuple[wire.Request, float]] = {}      # FUSE's unique -> what is under way
+        self.asked: dict[int, tuple[wire.Request, float]] = {}  # FUSE's unique -> what is under way
         self.interrupted: set[int] = set()
         self.poll = select.poll()
         self.link = link.Link(address, port, patience_s, self.poll)
@@ -92,7 +93,7 @@ class Client:
 
         def answered(reader: Reader) -> None:
             if self.asked.pop(request.unique, None) is None:
-                return          # interrupted
+                return  # interrupted
             try:
                 done(v3.checked(reader))
             except (OSError, struct.error) as problem:
@@ -128,14 +129,19 @@ class Client:
             del self.nodes[number]
             self.numbers.pop(node.handle, None)
 
-    def entry(self, request: wire.Request, handle: bytes | None, attributes: v3.Attributes | None,
-              more: bytes = b"") -> None:
+    def entry(
+        self, request: wire.Request, handle: bytes | None, attributes: v3.Attributes | None, more: bytes = b""
+    ) -> None:
         """Answer with a file; `more` follows. Its attributes are asked for when the server did not tell them."""
         if handle is None:
             raise OSError(errno.EIO, "the server gives no handle")
         if attributes is None:
-            self.ask(request, v3.GETATTR, opaque(handle),
-                     lambda reader: self.entry(request, handle, v3.Attributes(reader), more))
+            self.ask(
+                request,
+                v3.GETATTR,
+                opaque(handle),
+                lambda reader: self.entry(request, handle, v3.Attributes(reader), more),
+            )
             return
         number = self.known(handle)
         if more:
@@ -153,8 +159,12 @@ class Client:
 
     def on_lookup(self, request: wire.Request) -> None:
         name = request.body.rstrip(b"\0")
-        self.ask(request, v3.LOOKUP, opaque(self.handle(request.node)) + opaque(name),
-                 lambda reader: self.entry(request, reader.opaque(), v3.after(reader)))
+        self.ask(
+            request,
+            v3.LOOKUP,
+            opaque(self.handle(request.node)) + opaque(name),
+            lambda reader: self.entry(request, reader.opaque(), v3.after(reader)),
+        )
 
     def on_forget(self, request: wire.Request) -> None:
         self.forget(request.node, struct.unpack_from("<Q", request.body)[0])
@@ -165,17 +175,26 @@ class Client:
             self.forget(*struct.unpack_from("<QQ", request.body, 8 + 16 * at))
 
     def on_getattr(self, request: wire.Request) -> None:
-        self.ask(request, v3.GETATTR, opaque(self.handle(request.node)),
-                 lambda reader: self.attributes(request, v3.Attributes(reader)))
+        self.ask(
+            request,
+            v3.GETATTR,
+            opaque(self.handle(request.node)),
+            lambda reader: self.attributes(request, v3.Attributes(reader)),
+        )
 
     def on_setattr(self, request: wire.Request) -> None:
-        self.ask(request, v3.SETATTR, v3.set_attributes(self.handle(request.node), request.body),
-                 lambda reader: self.on_getattr(request))
+        self.ask(
+            request,
+            v3.SETATTR,
+            v3.set_attributes(self.handle(request.node), request.body),
+            lambda reader: self.on_getattr(request),
+        )
 
     def on_readlink(self, request: wire.Request) -> None:
         def done(reader: Reader) -> None:
             v3.after(reader)
             self.mount.answer(request, reader.opaque())
+
         self.ask(request, v3.READLINK, opaque(self.handle(request.node)), done)
 
     def on_open(self, request: wire.Request) -> None:
@@ -200,6 +219,7 @@ class Client:
 
     def read(self, request: wire.Request, offset: int, size: int, before: bytes) -> None:
         """A server may give less than it is asked for; the rest is asked for then."""
+
         def done(reader: Reader) -> None:
             v3.after(reader)
             _, end = reader.take(">2I")
@@ -208,11 +228,12 @@ class Client:
                 self.mount.answer(request, before + data)
             else:
                 self.read(request, offset + len(data), size - len(data), before + data)
+
         self.ask(request, v3.READ, opaque(self.handle(request.node)) + long(offset) + numbers(size), done)
 
     def on_write(self, request: wire.Request) -> None:
         _, offset, size, *_ = wire.IO.unpack_from(request.body)
-        self.write(request, offset, request.body[wire.IO.size:wire.IO.size + size], size)
+        self.write(request, offset, request.body[wire.IO.size : wire.IO.size + size], size)
 
     def write(self, request: wire.Request, offset: int, data: bytes, whole: int) -> None:
         def done(reader: Reader) -> None:
@@ -222,8 +243,13 @@ class Client:
                 self.mount.answer(request, struct.pack("<II", whole - len(data) + count, 0))
             else:
                 self.write(request, offset + count, data[count:], whole)
-        self.ask(request, v3.WRITE, opaque(self.handle(request.node)) + long(offset)
-                 + numbers(len(data), v3.FILE_SYNC) + opaque(data), done)
+
+        self.ask(
+            request,
+            v3.WRITE,
+            opaque(self.handle(request.node)) + long(offset) + numbers(len(data), v3.FILE_SYNC) + opaque(data),
+            done,
+        )
 
     def on_done(self, request: wire.Request) -> None:
         """Nothing waits to be written."""
@@ -232,23 +258,32 @@ class Client:
     # ---- directories
 
     def make(self, request: wire.Request, procedure: int, name: bytes, rest: bytes, more: bytes = b"") -> None:
-        self.ask(request, procedure, opaque(self.handle(request.node)) + opaque(name) + rest,
-                 lambda reader: self.found_or_made(request, name, reader, more))
+        self.ask(
+            request,
+            procedure,
+            opaque(self.handle(request.node)) + opaque(name) + rest,
+            lambda reader: self.found_or_made(request, name, reader, more),
+        )
 
     def found_or_made(self, request: wire.Request, name: bytes, reader: Reader, more: bytes) -> None:
         handle, attributes = v3.made(reader)
         if handle is not None:
             self.entry(request, handle, attributes, more)
         else:
-            self.ask(request, v3.LOOKUP, opaque(self.handle(request.node)) + opaque(name),
-                     lambda found: self.entry(request, found.opaque(), v3.after(found), more))
+            self.ask(
+                request,
+                v3.LOOKUP,
+                opaque(self.handle(request.node)) + opaque(name),
+                lambda found: self.entry(request, found.opaque(), v3.after(found), more),
+            )
 
     def on_create(self, request: wire.Request) -> None:
         flags, mode, _, _ = struct.unpack_from("<IIII", request.body)
         how = v3.GUARDED if flags & os.O_EXCL else v3.UNCHECKED
         settings = v3.settings(mode=mode & 0o7777, size=0 if flags & os.O_TRUNC else None)
-        self.make(request, v3.CREATE, request.body[16:].rstrip(b"\0"), numbers(how) + settings,
-                  struct.pack("<QII", 0, 0, 0))
+        self.make(
+            request, v3.CREATE, request.body[16:].rstrip(b"\0"), numbers(how) + settings, struct.pack("<QII", 0, 0, 0)
+        )
 
     def on_mkdir(self, request: wire.Request) -> None:
         mode, _ = struct.unpack_from("<II", request.body)
@@ -271,8 +306,12 @@ class Client:
 
     def on_link(self, request: wire.Request) -> None:
         old = self.handle(struct.unpack_from("<Q", request.body)[0])
-        self.ask(request, v3.LINK, opaque(old) + opaque(self.handle(request.node))
-                 + opaque(request.body[8:].rstrip(b"\0")), lambda reader: self.entry(request, old, v3.after(reader)))
+        self.ask(
+            request,
+            v3.LINK,
+            opaque(old) + opaque(self.handle(request.node)) + opaque(request.body[8:].rstrip(b"\0")),
+            lambda reader: self.entry(request, old, v3.after(reader)),
+        )
 
     def on_unlink(self, request: wire.Request) -> None:
         """What is open goes by another name until it is closed, as the server does not know that it is."""
@@ -287,13 +326,22 @@ class Client:
             self.silly += 1
             other = b".nfs%08X" % (os.getpid() << 12 & 0xFFFFF000 | self.silly)
             node.silly = directory, other
-            self.ask(request, v3.RENAME, opaque(directory) + opaque(name) + opaque(directory) + opaque(other),
-                     self.nothing(request))
+            self.ask(
+                request,
+                v3.RENAME,
+                opaque(directory) + opaque(name) + opaque(directory) + opaque(other),
+                self.nothing(request),
+            )
+
         self.ask(request, v3.LOOKUP, opaque(directory) + opaque(name), found)
 
     def on_rmdir(self, request: wire.Request) -> None:
-        self.ask(request, v3.RMDIR, opaque(self.handle(request.node)) + opaque(request.body.rstrip(b"\0")),
-                 self.nothing(request))
+        self.ask(
+            request,
+            v3.RMDIR,
+            opaque(self.handle(request.node)) + opaque(request.body.rstrip(b"\0")),
+            self.nothing(request),
+        )
 
     def on_rename(self, request: wire.Request) -> None:
         self.rename(request, struct.unpack_from("<Q", request.body)[0], request.body[8:])
@@ -306,8 +354,12 @@ class Client:
 
     def rename(self, request: wire.Request, where: int, names: bytes) -> None:
         old, new = names.rstrip(b"\0").split(b"\0", 1)
-        self.ask(request, v3.RENAME, opaque(self.handle(request.node)) + opaque(old) + opaque(self.handle(where))
-                 + opaque(new), self.nothing(request))
+        self.ask(
+            request,
+            v3.RENAME,
+            opaque(self.handle(request.node)) + opaque(old) + opaque(self.handle(where)) + opaque(new),
+            self.nothing(request),
+        )
 
     def on_opendir(self, request: wire.Request) -> None:
         self.mount.answer(request, struct.pack("<QII", 0, 0, 0))
@@ -317,16 +369,26 @@ class Client:
 
         def done(reader: Reader) -> None:
             self.mount.answer(request, v3.listed(v3.entries(reader)[1], size))
-        self.ask(request, v3.READDIR, opaque(self.handle(request.node)) + long(cookie) + bytes(8)
-                 + numbers(DIRECTORY_ROOM), done)
+
+        self.ask(
+            request,
+            v3.READDIR,
+            opaque(self.handle(request.node)) + long(cookie) + bytes(8) + numbers(DIRECTORY_ROOM),
+            done,
+        )
 
     def on_statfs(self, request: wire.Request) -> None:
         def done(reader: Reader) -> None:
             v3.after(reader)
             total, free, available, files, free_files, _ = reader.take(">6Q")
             unit = 4096
-            self.mount.answer(request, struct.pack("<5Q4I24x", total // unit, free // unit, available // unit, files,
-                                                   free_files, unit, 255, unit, 0))
+            self.mount.answer(
+                request,
+                struct.pack(
+                    "<5Q4I24x", total // unit, free // unit, available // unit, files, free_files, unit, 255, unit, 0
+                ),
+            )
+
         self.ask(request, v3.FSSTAT, opaque(self.handle(request.node)), done)
 
     def on_interrupt(self, request: wire.Request) -> None:
@@ -344,12 +406,32 @@ class Client:
 
 
 ACTS: dict[int, Callable[[Client, wire.Request], None]] = {
-    wire.INIT: Client.on_init, wire.LOOKUP: Client.on_lookup, wire.FORGET: Client.on_forget,
-    wire.BATCH_FORGET: Client.on_batch_forget, wire.GETATTR: Client.on_getattr, wire.SETATTR: Client.on_setattr,
-    wire.READLINK: Client.on_readlink, wire.OPEN: Client.on_open, wire.RELEASE: Client.on_release,
-    wire.READ: Client.on_read, wire.WRITE: Client.on_write, wire.FLUSH: Client.on_done, wire.FSYNC: Client.on_done,
-    wire.FSYNCDIR: Client.on_done, wire.CREATE: Client.on_create, wire.MKDIR: Client.on_mkdir,
-    wire.MKNOD: Client.on_mknod, wire.SYMLINK: Client.on_symlink, wire.LINK: Client.on_link,
-    wire.UNLINK: Client.on_unlink, wire.RMDIR: Client.on_rmdir, wire.RENAME: Client.on_rename,
-    wire.RENAME2: Client.on_rename2, wire.OPENDIR: Client.on_opendir, wire.RELEASEDIR: Client.on_done,
-    wire.READDIR: Client.on_readdir, wire.STATFS: Client.on_statfs, wire.INTERRUPT: Client.on_interrupt}
+    wire.INIT: Client.on_init,
+    wire.LOOKUP: Client.on_lookup,
+    wire.FORGET: Client.on_forget,
+    wire.BATCH_FORGET: Client.on_batch_forget,
+    wire.GETATTR: Client.on_getattr,
+    wire.SETATTR: Client.on_setattr,
+    wire.READLINK: Client.on_readlink,
+    wire.OPEN: Client.on_open,
+    wire.RELEASE: Client.on_release,
+    wire.READ: Client.on_read,
+    wire.WRITE: Client.on_write,
+    wire.FLUSH: Client.on_done,
+    wire.FSYNC: Client.on_done,
+    wire.FSYNCDIR: Client.on_done,
+    wire.CREATE: Client.on_create,
+    wire.MKDIR: Client.on_mkdir,
+    wire.MKNOD: Client.on_mknod,
+    wire.SYMLINK: Client.on_symlink,
+    wire.LINK: Client.on_link,
+    wire.UNLINK: Client.on_unlink,
+    wire.RMDIR: Client.on_rmdir,
+    wire.RENAME: Client.on_rename,
+    wire.RENAME2: Client.on_rename2,
+    wire.OPENDIR: Client.on_opendir,
+    wire.RELEASEDIR: Client.on_done,
+    wire.READDIR: Client.on_readdir,
+    wire.STATFS: Client.on_statfs,
+    wire.INTERRUPT: Client.on_interrupt,
+}

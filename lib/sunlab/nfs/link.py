@@ -3,6 +3,7 @@
 A hard mount asks for ever; a soft one gives up. A connection on which nothing is acknowledged for a while is given up,
 so that a healed network is found again soon.
 """
+
 from __future__ import annotations
 
 import errno
@@ -45,7 +46,7 @@ class Link:
         self.calls: dict[int, Call] = {}
         self.socket: socket.socket | None = None
         self.up = False
-        self.since = 0.0                # of the connection's attempt
+        self.since = 0.0  # of the connection's attempt
         self.records = rpc.Records()
         self.unsent = bytearray()
 
@@ -134,7 +135,7 @@ class Link:
             return
         try:
             while self.unsent:
-                del self.unsent[:self.socket.send(self.unsent)]
+                del self.unsent[: self.socket.send(self.unsent)]
         except BlockingIOError:
             pass
         except OSError:

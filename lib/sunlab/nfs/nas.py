@@ -2,6 +2,7 @@
 
 What it exports is in the lab's memory and outlives its power cut.
 """
+
 import shutil
 import subprocess
 import time
@@ -42,8 +43,9 @@ class NasFailed(RuntimeError):
 
 def configuration(nas: NasSpec) -> str:
     """Of NFS-Ganesha. Pure."""
-    return CONFIGURATION.format(plugins=PLUGINS) + "".join(EXPORT.format(number=number, path=path)
-                                                           for number, path in enumerate(nas.exports, 1))
+    return CONFIGURATION.format(plugins=PLUGINS) + "".join(
+        EXPORT.format(number=number, path=path) for number, path in enumerate(nas.exports, 1)
+    )
 
 
 def build(spec: Spec, places: Places, nas: NasSpec) -> None:
@@ -68,11 +70,32 @@ def switch_on(places: Places, name: str) -> None:
     folder = places.nas(name)
     (folder / "log").write_text("")
     procs = cgroups.make(places.nas_cgroup(name)) / "cgroup.procs"
-    subprocess.run([*ENTER, str(procs), "nsenter", f"--net=/run/netns/{places.client_netns(name)}", "--", "unshare",
-                    "--mount", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc", "/bin/sh", "-c",
-                    START.format(ganesha=GANESHA), "nas", str(folder), name],
-                   check=True, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                   stderr=(folder / "errors").open("a"))
+    subprocess.run(
+        [
+            *ENTER,
+            str(procs),
+            "nsenter",
+            f"--net=/run/netns/{places.client_netns(name)}",
+            "--",
+            "unshare",
+            "--mount",
+            "--uts",
+            "--pid",
+            "--fork",
+            "--kill-child",
+            "--mount-proc",
+            "/bin/sh",
+            "-c",
+            START.format(ganesha=GANESHA),
+            "nas",
+            str(folder),
+            name,
+        ],
+        check=True,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL,
+        stderr=(folder / "errors").open("a"),
+    )
 
 
 def wait_ready(places: Places, name: str) -> None:

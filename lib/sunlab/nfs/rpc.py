@@ -1,4 +1,5 @@
 """ONC RPC version 2 over TCP (RFC 5531): calls, replies, records. Blocking calls are for mount(8) alone."""
+
 from __future__ import annotations
 
 import itertools
@@ -21,12 +22,17 @@ class RpcFailed(Exception):
     """The server did not carry out the call; the text is that of clnt_sperrno(3NSL)."""
 
 
-def call(xid: int, program: int, version: int, procedure: int, arguments: bytes, uid: int, gid: int,
-         machine: str) -> bytes:
+def call(
+    xid: int, program: int, version: int, procedure: int, arguments: bytes, uid: int, gid: int, machine: str
+) -> bytes:
     """A whole record. Pure."""
     credential = xdr.numbers(0) + xdr.opaque(machine.encode()) + xdr.numbers(uid, gid, 0)
-    body = (xdr.numbers(xid, CALL, VERSION, program, version, procedure, AUTH_SYS) + xdr.opaque(credential)
-            + xdr.numbers(AUTH_NONE, 0) + arguments)
+    body = (
+        xdr.numbers(xid, CALL, VERSION, program, version, procedure, AUTH_SYS)
+        + xdr.opaque(credential)
+        + xdr.numbers(AUTH_NONE, 0)
+        + arguments
+    )
     return xdr.numbers(LAST_FRAGMENT | len(body)) + body
 
 
@@ -40,8 +46,11 @@ def results(reply: bytes) -> tuple[int, xdr.Reader]:
     reader.opaque()
     accepted = reader.number()
     if accepted:
-        raise RpcFailed({1: "RPC: Program unavailable", 2: "RPC: Program/version mismatch",
-                         3: "RPC: Procedure unavailable"}.get(accepted, "RPC: Remote system error"))
+        raise RpcFailed(
+            {1: "RPC: Program unavailable", 2: "RPC: Program/version mismatch", 3: "RPC: Procedure unavailable"}.get(
+                accepted, "RPC: Remote system error"
+            )
+        )
     return xid, reader
 
 
@@ -60,8 +69,8 @@ class Records:
             size = head & ~LAST_FRAGMENT
             if len(self.kept) < 4 + size:
                 break
-            self.parts += self.kept[4:4 + size]
-            del self.kept[:4 + size]
+            self.parts += self.kept[4 : 4 + size]
+            del self.kept[: 4 + size]
             if head & LAST_FRAGMENT:
                 found.append(bytes(self.parts))
                 self.parts.clear()
@@ -78,7 +87,7 @@ def connected(address: str, port: int, timeout_s: float | None) -> socket.socket
                 made.bind(("::" if family == socket.AF_INET6 else "0.0.0.0", own))
                 break
             except OSError:
-                continue        # in use
+                continue  # in use
         made.settimeout(timeout_s if timeout_s is not None else 0.0)
         try:
             made.connect((address, port))
@@ -90,8 +99,9 @@ def connected(address: str, port: int, timeout_s: float | None) -> socket.socket
     return made
 
 
-def ask(address: str, port: int, program: int, version: int, procedure: int, arguments: bytes,
-        timeout_s: float = 25.0) -> xdr.Reader:
+def ask(
+    address: str, port: int, program: int, version: int, procedure: int, arguments: bytes, timeout_s: float = 25.0
+) -> xdr.Reader:
     """One call, and wait. Raises RpcFailed, OSError (also a timeout)."""
     with connected(address, port, timeout_s) as server:
         server.sendall(call(next(XIDS) & 0xFFFFFFFF, program, version, procedure, arguments, 0, 0, os.uname().nodename))

@@ -1,4 +1,5 @@
 """Arguments and results of NFS version 3 and MOUNT version 3 (RFC 1813). Pure."""
+
 from __future__ import annotations
 
 import errno
@@ -35,12 +36,31 @@ FSSTAT = 18
 FILE_SYNC = 2
 UNCHECKED = 0
 GUARDED = 1
-KINDS = {1: stat.S_IFREG, 2: stat.S_IFDIR, 3: stat.S_IFBLK, 4: stat.S_IFCHR, 5: stat.S_IFLNK, 6: stat.S_IFSOCK,
-         7: stat.S_IFIFO}
+KINDS = {
+    1: stat.S_IFREG,
+    2: stat.S_IFDIR,
+    3: stat.S_IFBLK,
+    4: stat.S_IFCHR,
+    5: stat.S_IFLNK,
+    6: stat.S_IFSOCK,
+    7: stat.S_IFIFO,
+}
 #: Where a status of NFS is another number than the errno of the kernel here.
-ERRNOS = {63: errno.ENAMETOOLONG, 66: errno.ENOTEMPTY, 69: errno.EDQUOT, 70: errno.ESTALE, 71: errno.EREMOTE,
-          10001: errno.ESTALE, 10002: errno.EIO, 10003: errno.EINVAL, 10004: errno.EOPNOTSUPP, 10005: errno.EIO,
-          10006: errno.EIO, 10007: errno.EINVAL, 10008: errno.EAGAIN}
+ERRNOS = {
+    63: errno.ENAMETOOLONG,
+    66: errno.ENOTEMPTY,
+    69: errno.EDQUOT,
+    70: errno.ESTALE,
+    71: errno.EREMOTE,
+    10001: errno.ESTALE,
+    10002: errno.EIO,
+    10003: errno.EINVAL,
+    10004: errno.EOPNOTSUPP,
+    10005: errno.EIO,
+    10006: errno.EIO,
+    10007: errno.EINVAL,
+    10008: errno.EAGAIN,
+}
 #: Bits of FUSE's SETATTR (linux/fuse.h).
 MODE = 1
 UID = 2
@@ -67,9 +87,24 @@ class Attributes:
     def fuse(self) -> bytes:
         """struct fuse_attr."""
         atime, atime_ns, mtime, mtime_ns, ctime, ctime_ns = self.times
-        return wire.ATTR.pack(self.number, self.size, -(-self.used // 512), atime, mtime, ctime, atime_ns, mtime_ns,
-                              ctime_ns, self.mode, self.links, self.uid, self.gid,
-                              self.device[0] << 8 | self.device[1] & 255, 32768, 0)
+        return wire.ATTR.pack(
+            self.number,
+            self.size,
+            -(-self.used // 512),
+            atime,
+            mtime,
+            ctime,
+            atime_ns,
+            mtime_ns,
+            ctime_ns,
+            self.mode,
+            self.links,
+            self.uid,
+            self.gid,
+            self.device[0] << 8 | self.device[1] & 255,
+            32768,
+            0,
+        )
 
 
 def checked(reader: Reader) -> Reader:
@@ -98,8 +133,14 @@ def made(reader: Reader) -> tuple[bytes | None, Attributes | None]:
     return handle, after(reader)
 
 
-def settings(mode: int | None = None, uid: int | None = None, gid: int | None = None, size: int | None = None,
-             atime: bytes = b"", mtime: bytes = b"") -> bytes:
+def settings(
+    mode: int | None = None,
+    uid: int | None = None,
+    gid: int | None = None,
+    size: int | None = None,
+    atime: bytes = b"",
+    mtime: bytes = b"",
+) -> bytes:
     """sattr3; the times as they stand there, without them the file keeps its own."""
     found = b"".join(numbers(0) if value is None else numbers(1, value) for value in (mode, uid, gid))
     found += numbers(0) if size is None else numbers(1) + long(size)
@@ -115,10 +156,18 @@ def set_attributes(handle: bytes, body: bytes) -> bytes:
             return b""
         return numbers(1) if valid & now else numbers(2, seconds & 0xFFFFFFFF, rest)
 
-    return opaque(handle) + settings(
-        mode & 0o7777 if valid & MODE else None, uid if valid & UID else None, gid if valid & GID else None,
-        size if valid & SIZE else None, time(ATIME, ATIME_NOW, atime, atime_ns),
-        time(MTIME, MTIME_NOW, mtime, mtime_ns)) + numbers(0)
+    return (
+        opaque(handle)
+        + settings(
+            mode & 0o7777 if valid & MODE else None,
+            uid if valid & UID else None,
+            gid if valid & GID else None,
+            size if valid & SIZE else None,
+            time(ATIME, ATIME_NOW, atime, atime_ns),
+            time(MTIME, MTIME_NOW, mtime, mtime_ns),
+        )
+        + numbers(0)
+    )
 
 
 def entries(reader: Reader) -> tuple[bytes, list[tuple[int, bytes, int]]]:

@@ -1,4 +1,5 @@
 """XDR (RFC 4506): the data of RPC. Pure."""
+
 from __future__ import annotations
 
 import struct
@@ -36,7 +37,7 @@ class Reader:
         return found
 
     def fixed(self, size: int) -> bytes:
-        found = self.data[self.at:self.at + size]
+        found = self.data[self.at : self.at + size]
         if len(found) < size:
             raise struct.error("the data is shorter than it says")
         self.at += size + -size % 4

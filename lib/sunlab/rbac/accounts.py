@@ -1,4 +1,5 @@
 """useradd, usermod, roleadd and rolemod: lines of /etc/passwd, /etc/shadow and /etc/user_attr."""
+
 import getopt
 import os
 import sys
@@ -13,8 +14,20 @@ FIRST_UID = 100
 BAD_ARGUMENT = 3
 ID_EXISTS = 4
 #: Of -K on illumos (oamuser/user/funcs.c); Solaris 11.4 has more.
-KEYS = ("type", "auths", "profiles", "roles", "project", "limitpriv", "defaultpriv", "lock_after_retries", "roleauth",
-        "clearance", "min_label", "audit_flags")
+KEYS = (
+    "type",
+    "auths",
+    "profiles",
+    "roles",
+    "project",
+    "limitpriv",
+    "defaultpriv",
+    "lock_after_retries",
+    "roleauth",
+    "clearance",
+    "min_label",
+    "audit_flags",
+)
 
 
 def attribute_line(lines: list[str], user: str, changes: dict[str, str]) -> list[str]:
@@ -88,8 +101,11 @@ def run(command: str, argv: list[str]) -> int:
 def invalid_argument(options: dict[str, str], pairs: list[str]) -> str:
     """What is wrong with the attributes; "" if nothing is. To illumos a leading + or - is part of a name."""
     is_strict = not platform.here().edits_lists
-    given = {"auths": options.get("-A", ""), "profiles": options.get("-P", ""),
-             **dict(pair.partition("=")[::2] for pair in pairs)}
+    given = {
+        "auths": options.get("-A", ""),
+        "profiles": options.get("-P", ""),
+        **dict(pair.partition("=")[::2] for pair in pairs),
+    }
     if is_strict and not set(given) <= set(KEYS):
         return "Invalid key."
     known = [("profiles", "profile name", set(load().profiles)), ("project", "project name", set(projects.load()))]

@@ -15,13 +15,17 @@ def load(root: str = "/", direct: "bool | None" = None) -> Database:
         direct = here().rbac_reads_fragments
 
     def lines(kind: str) -> list[str]:
-        found = lines_of(root + FILES[kind])        # local lines first: they win
+        found = lines_of(root + FILES[kind])  # local lines first: they win
         for path in fragments(root, kind) if direct else ():
             found += lines_of(path)
         return found
 
-    return Database(records.names(lines("user")), records.names(lines("prof")), records.executions(lines("exec")),
-                    records.policy(lines_of(f"{root}{SECURITY}/policy.conf")))
+    return Database(
+        records.names(lines("user")),
+        records.names(lines("prof")),
+        records.executions(lines("exec")),
+        records.policy(lines_of(f"{root}{SECURITY}/policy.conf")),
+    )
 
 
 def user_named(uid: int) -> str:

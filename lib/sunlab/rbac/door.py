@@ -1,4 +1,5 @@
 """The door of pfexecd. Each host and zone opens it and few are asked, so pfexecd.py waits for the first caller."""
+
 import _signal  # type: ignore[import-not-found]
 import _socket
 import os
@@ -15,13 +16,14 @@ def main() -> None:
     os.chmod(DOOR, 0o666)
     listener.listen(16)
     if os.fork():
-        os._exit(0)             # the start method is done: requests are taken
+        os._exit(0)  # the start method is done: requests are taken
     _signal.signal(_signal.SIGCHLD, _signal.SIG_IGN)
     while True:
-        descriptor = listener._accept()[0]      # type: ignore[attr-defined]
+        descriptor = listener._accept()[0]  # type: ignore[attr-defined]
         import socket
 
         from sunlab.rbac.pfexecd import attend
+
         with socket.socket(fileno=descriptor) as caller:
             if os.fork() == 0:
                 listener.close()

@@ -1,10 +1,15 @@
 """Where the databases of rights and their fragments are. Each boot of a host or zone imports this."""
+
 import os
 
 SECURITY = "etc/security"
 #: Each database's file; its fragments are in the folder of that name with .d.
-FILES = {"auth": f"{SECURITY}/auth_attr", "prof": f"{SECURITY}/prof_attr", "exec": f"{SECURITY}/exec_attr",
-         "user": "etc/user_attr"}
+FILES = {
+    "auth": f"{SECURITY}/auth_attr",
+    "prof": f"{SECURITY}/prof_attr",
+    "exec": f"{SECURITY}/exec_attr",
+    "user": "etc/user_attr",
+}
 
 
 def lines_of(path: str) -> list[str]:

@@ -2,6 +2,7 @@
 
 Lines above the mark are the administrator's and stay; those below it are made anew.
 """
+
 import os
 
 from sunlab.platform import here

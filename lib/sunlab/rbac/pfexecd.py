@@ -5,6 +5,7 @@ On Solaris the kernel asks pfexecd within exec(2); here the command is a child o
 Request: 4 bytes of length, JSON {"path", "argv", "env", "folder"}, with descriptors 0, 1, 2 beside it.
 Answer: JSON {"error": TEXT} or {"exit": STATUS}. Ending the caller ends the command with SIGHUP.
 """
+
 import array
 import json
 import os
@@ -47,8 +48,9 @@ def ids(attributes: dict[str, str], uid: int, gid: int) -> Ids:
     beyond = [key for key in attributes if key not in MODELLED]
     if beyond:
         raise Refused(f"{beyond[0]}={attributes[beyond[0]]}: not modelled in this lab")
-    got = {key: number(value, "/etc/passwd" if key.endswith("uid") else "/etc/group")
-           for key, value in attributes.items()}
+    got = {
+        key: number(value, "/etc/passwd" if key.endswith("uid") else "/etc/group") for key, value in attributes.items()
+    }
     real_uid = got.get("uid", uid)
     real_gid = got.get("gid", gid)
     return Ids(real_uid, got.get("euid", real_uid), real_gid, got.get("egid", real_gid))
@@ -57,13 +59,14 @@ def ids(attributes: dict[str, str], uid: int, gid: int) -> Ids:
 def start(asked: dict[str, object], files: list[int], who: "tuple[int, int, int]") -> int:
     """The pid of the started command. Raises Refused, OSError."""
     pid, uid, gid = who
-    path, argv = str(asked["path"]), [str(word) for word in asked["argv"]]     # type: ignore[attr-defined]
+    path, argv = str(asked["path"]), [str(word) for word in asked["argv"]]  # type: ignore[attr-defined]
     found = execution_of(load(), user_named(uid), path)
     if found is None:
         raise Refused(f"{path}: Permission denied")
     wanted = ids(found.attributes, uid, gid)
-    own_groups = [int(g) for line in lines_of(f"/proc/{pid}/status") if line.startswith("Groups:")
-                  for g in line.split()[1:]]
+    own_groups = [
+        int(g) for line in lines_of(f"/proc/{pid}/status") if line.startswith("Groups:") for g in line.split()[1:]
+    ]
     home = next((line.strip().partition("::")[2] for line in lines_of(f"/proc/{pid}/cgroup")), "")
     child = os.fork()
     if child:
@@ -79,7 +82,7 @@ def start(asked: dict[str, object], files: list[int], who: "tuple[int, int, int]
         os.setresgid(wanted.gid, wanted.egid, wanted.egid)
         os.setresuid(wanted.uid, wanted.euid, wanted.euid)
         os.chdir(str(asked["folder"]))
-        os.execve(path, argv, dict(asked["env"]))       # type: ignore[call-overload]
+        os.execve(path, argv, dict(asked["env"]))  # type: ignore[call-overload]
     except OSError as failed:
         os.write(2, f"pfexec: {path}: {failed.strerror}\n".encode())
     finally:
@@ -100,7 +103,7 @@ def receive(caller: socket.socket) -> "tuple[dict[str, object], list[int]]":
     files = array.array("i")
     for level, kind, data in beside:
         if (level, kind) == (socket.SOL_SOCKET, socket.SCM_RIGHTS):
-            files.frombytes(data[:len(data) - len(data) % files.itemsize])
+            files.frombytes(data[: len(data) - len(data) % files.itemsize])
     body = b""
     length = struct.unpack("<I", head)[0]
     while len(body) < length:
@@ -128,19 +131,20 @@ def attend(caller: socket.socket) -> None:
     try:
         caller.sendall(json.dumps({"exit": code if code >= 0 else 128 - code}).encode())
     except OSError:
-        pass                # the caller has gone
+        pass  # the caller has gone
 
 
 def wait(pid: int, caller: socket.socket) -> int:
     """Until the command ends; it hears SIGHUP when its caller goes before it."""
     import select
+
     handle = os.pidfd_open(pid)
     waiting: list[Any] = [handle, caller]
     while True:
         ready = select.select(waiting, [], [])[0]
         if handle in ready:
             return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
-        for byte in caller.recv(64) or b"\x01":        # the signals that the caller got, a byte each
+        for byte in caller.recv(64) or b"\x01":  # the signals that the caller got, a byte each
             signal.pidfd_send_signal(handle, byte)
         if ready and not _connected(caller):
             waiting.remove(caller)

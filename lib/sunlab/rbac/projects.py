@@ -1,4 +1,5 @@
 """project(5): a user's default project (getdefaultproj), and the one resource control that has an effect in the lab."""
+
 from __future__ import annotations
 
 import re
@@ -23,8 +24,9 @@ def load() -> dict[str, Project]:
 def default_of(user: str, group: str, assigned: str) -> Project | None:
     """`assigned`: the project that user_attr names, or ""."""
     projects = load()
-    return next((projects[name] for name in (assigned, f"user.{user}", f"group.{group}", "default")
-                 if name in projects), None)
+    return next(
+        (projects[name] for name in (assigned, f"user.{user}", f"group.{group}", "default") if name in projects), None
+    )
 
 
 def descriptor_limits(project: Project) -> tuple[int, int]:

@@ -2,6 +2,7 @@
 
 Of svc.startd and of commands that are to be quick, so it imports nothing but re.
 """
+
 import re
 from typing import Iterable, Iterator, NamedTuple
 
@@ -14,6 +15,7 @@ Attributes = dict[str, str]
 
 class Execution(NamedTuple):
     """A command of a profile, and what it is run with."""
+
     profile: str
     policy: str
     path: str
@@ -50,8 +52,9 @@ def names(lines: Iterable[str]) -> dict[str, Attributes]:
 
 def executions(lines: Iterable[str]) -> tuple[Execution, ...]:
     """exec_attr: the commands, in the order of the file."""
-    return tuple(Execution(parts[0], parts[1], parts[5], attributes(parts[6]))
-                 for parts in fields(lines, 7) if parts[2] == "cmd")
+    return tuple(
+        Execution(parts[0], parts[1], parts[5], attributes(parts[6])) for parts in fields(lines, 7) if parts[2] == "cmd"
+    )
 
 
 def policy(lines: Iterable[str]) -> Attributes:

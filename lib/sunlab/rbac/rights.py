@@ -1,9 +1,10 @@
 """What a user may do: his authorisations, profiles and the commands that pfexec(1) runs for him otherwise. Pure."""
+
 from typing import Iterable, NamedTuple, Optional
 
 from sunlab.rbac.records import Attributes, Execution, listed
 
-STOP = "Stop"       # a profile after which none counts, nor policy.conf (prof_attr(5))
+STOP = "Stop"  # a profile after which none counts, nor policy.conf (prof_attr(5))
 
 
 class Database(NamedTuple):

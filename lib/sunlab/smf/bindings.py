@@ -3,6 +3,7 @@
 A restarter asks at the door for `restarter` with its own FMRI, and keeps the connection.
 Out: {"event": …, "fmri": …, "enabled": …, "state": …, "detail": …}. In: {"fmri": …, "state": …, "next": …, "aux": …}.
 """
+
 import json
 from typing import TYPE_CHECKING, Callable
 
@@ -20,13 +21,17 @@ class Bindings:
     def __init__(self, startd: "Startd", send: Callable[[int, bytes], None]) -> None:
         self.startd = startd
         self.send = send
-        self.at: dict[int, str] = {}        # descriptor -> the restarter's FMRI
+        self.at: dict[int, str] = {}  # descriptor -> the restarter's FMRI
 
     def bind(self, descriptor: int, request: "Request") -> bool:
         """False where the caller may not be that restarter, or another is already."""
         name = parse(request.args[0]) if len(request.args) == 1 else None
-        if request.uid != 0 or name is None or self.startd.repository.instance(name) is None or (
-                str(name) in self.at.values()):
+        if (
+            request.uid != 0
+            or name is None
+            or self.startd.repository.instance(name) is None
+            or (str(name) in self.at.values())
+        ):
             return False
         self.at[descriptor] = str(name)
         self.startd.queue.append(Bound(str(name)))
@@ -46,8 +51,18 @@ class Bindings:
             self.startd.queue.append(Unbound(restarter))
 
     def tell(self, order: Tell) -> None:
-        line = json.dumps({"event": order.what, "fmri": order.fmri, "enabled": order.enabled, "state": order.state,
-                           "detail": order.detail}) + "\n"
+        line = (
+            json.dumps(
+                {
+                    "event": order.what,
+                    "fmri": order.fmri,
+                    "enabled": order.enabled,
+                    "state": order.state,
+                    "detail": order.detail,
+                }
+            )
+            + "\n"
+        )
         for descriptor, restarter in list(self.at.items()):
             if restarter == order.restarter:
                 self.send(descriptor, line.encode())

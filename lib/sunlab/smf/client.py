@@ -1,4 +1,5 @@
 """The commands' side of the door: ask svc.startd and print the answer. Imports next to nothing, to start at once."""
+
 import _socket
 import posix
 import sys
@@ -16,8 +17,12 @@ def call(command: str, args: list[str], text: str = "", door: str = DOOR) -> "li
         return None
     terminal = "true" if posix.isatty(0) else "false"
     listed = ",".join(encode_basestring_ascii(a) for a in args)
-    caller.sendall((f'{{"command":"{command}","args":[{listed}],"folder":{encode_basestring_ascii(posix.getcwd())},'
-                    f'"terminal":{terminal},"input":{encode_basestring_ascii(text)}}}\n').encode())
+    caller.sendall(
+        (
+            f'{{"command":"{command}","args":[{listed}],"folder":{encode_basestring_ascii(posix.getcwd())},'
+            f'"terminal":{terminal},"input":{encode_basestring_ascii(text)}}}\n'
+        ).encode()
+    )
     pieces = []
     while True:
         piece = caller.recv(1 << 16)
@@ -35,7 +40,7 @@ def _parse(line: str) -> tuple[str, str]:
     return key, rest.rstrip("} ") if key == "exit" else scanstring(rest, 1, True)[0]
 
 
-VALUED = {"svcs": "osSRz", "svcprop": "psz", "svcadm": "zS", "svccfg": "sfz"}      # options that take a value
+VALUED = {"svcs": "osSRz", "svcprop": "psz", "svcadm": "zS", "svccfg": "sfz"}  # options that take a value
 
 
 def zone_of(command: str, args: list[str]) -> "str | None":
@@ -47,7 +52,7 @@ def zone_of(command: str, args: list[str]) -> "str | None":
                 inline = args[at][number:]
                 at += not inline
                 if letter == "z":
-                    return (inline or args[at]) if inline or at < len(args) else None   # None: usage is the door's
+                    return (inline or args[at]) if inline or at < len(args) else None  # None: usage is the door's
                 break
         at += 1
     return None
@@ -59,13 +64,15 @@ def door_of(command: str, args: list[str]) -> str:
     if zone is None:
         return DOOR
     from sunlab.platform import here
+
     if not here().smf_zone_options:
-        return DOOR                     # svc.startd answers with the usage
+        return DOOR  # svc.startd answers with the usage
     if "/" in zone or not zone.strip("."):
         raise LookupError(f"invalid zone '{zone}'")
     try:
         from sunlab.zones import door
         from sunlab.zones.registry import inside
+
         if inside():
             raise LookupError(f"{command} -z may only be used from the global zone")
         return DOOR if zone == "global" else str(door(zone))

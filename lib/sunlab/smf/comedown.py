@@ -1,4 +1,5 @@
 """The host comes down: services stop, dependents first, then the power state changes (startd/graph.c, halting)."""
+
 from typing import TYPE_CHECKING
 
 from sunlab.smf import milestone
@@ -10,8 +11,13 @@ if TYPE_CHECKING:
 
 #: Run levels that end this boot, and what then happens.
 ENDS = {"0": "halt", "5": "power off", "6": "reboot"}
-LEVELS = {"s": "svc:/milestone/single-user:default", "S": "svc:/milestone/single-user:default",
-          "1": "svc:/milestone/single-user:default", "2": "svc:/milestone/multi-user:default", "3": "all"}
+LEVELS = {
+    "s": "svc:/milestone/single-user:default",
+    "S": "svc:/milestone/single-user:default",
+    "1": "svc:/milestone/single-user:default",
+    "2": "svc:/milestone/multi-user:default",
+    "3": "all",
+}
 
 
 class ComingDown:
@@ -34,6 +40,7 @@ class ComingDown:
         self.startd.store.commit(self.startd.repository)
         self.startd.say("svc.startd: The system is down.")
         from sunlab import ending
+
         ending.flush()
         ending.act(ENDS[self.level])
 
@@ -61,4 +68,3 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
         reply.err("Usage: init [0123456SsQqabc]")
         return 1
     return 0
-

@@ -3,6 +3,7 @@
 Request, one JSON line: {"command": NAME, "args": [...], "folder": TEXT, "terminal": BOOL, "input": TEXT}.
 Answer, JSON lines: {"out": TEXT} and {"err": TEXT} as they come, at last {"exit": STATUS}.
 """
+
 import json
 import os
 import select
@@ -17,7 +18,7 @@ from sunlab.smf.request import Reply, Request, Waiting
 if TYPE_CHECKING:
     from sunlab.smf.interface import Startd
 
-LONGEST = 8 << 20       # bytes of a request
+LONGEST = 8 << 20  # bytes of a request
 
 
 class Door:
@@ -35,7 +36,7 @@ class Door:
             os.unlink(self.path)
         self.listener = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
         self.listener.bind(self.path)
-        os.chmod(self.path, 0o666)      # who may change what is decided by the caller's uid
+        os.chmod(self.path, 0o666)  # who may change what is decided by the caller's uid
         self.listener.listen(64)
         self.startd.epoll.register(self.listener.fileno(), select.EPOLLIN)
 
@@ -47,7 +48,7 @@ class Door:
             self.callers[caller.fileno()] = caller
             self.heard[caller.fileno()] = b""
             self.startd.epoll.register(caller.fileno(), select.EPOLLIN)
-            descriptor = caller.fileno()        # the request is usually there already
+            descriptor = caller.fileno()  # the request is usually there already
         if descriptor in self.callers:
             self.read(descriptor)
 
@@ -121,8 +122,9 @@ class Door:
         """A command's own bug is told its caller and the console; it does not take the node down."""
         try:
             return serve(self.startd, request, reply)
-        except Exception as bug:    # noqa: BLE001 - pid 1 must outlive a command
+        except Exception as bug:  # noqa: BLE001 - pid 1 must outlive a command
             import traceback  # a dear one, and a zone waits for this module at its boot
+
             self.startd.say(traceback.format_exc())
             reply.err(f"svc.startd: {request.command} failed inside the lab: {bug!r}")
             return 1
@@ -137,7 +139,7 @@ class Door:
         try:
             caller.sendall(text.encode())
         except OSError:
-            pass                            # the caller has gone; its request was carried out all the same
+            pass  # the caller has gone; its request was carried out all the same
         self.close(descriptor)
 
     def group_written(self, name: Fmri, group: str) -> None:
@@ -155,24 +157,30 @@ def serve(startd: "Startd", request: Request, reply: Reply) -> int:
     """Carry out one command; returns its exit status. The modules are imported when first asked for."""
     if request.command == "svcs":
         from sunlab.smf.tools import svcs
+
         return svcs.run(startd, request, reply)
     if request.command == "svcadm":
         from sunlab.smf.tools import svcadm
+
         return svcadm.run(startd, request, reply)
     if request.command == "svcprop":
         from sunlab.smf.tools import svcprop
+
         return svcprop.run(startd, request, reply)
     if request.command == "svccfg":
         from sunlab.smf.editor import svccfg
+
         return svccfg.run(startd, request, reply)
     if request.command == "svcadm-synch":
         from sunlab.smf.tools import synch
+
         return synch.run(startd, request, reply)
     if request.command == "init":
         from sunlab.smf import comedown
+
         return comedown.run(startd, request, reply)
     if request.command == "ending" and request.uid == 0:
-        startd.machine.ending = True    # halt(8) ends svc.startd first, so that it starts nothing again
+        startd.machine.ending = True  # halt(8) ends svc.startd first, so that it starts nothing again
         return 0
     reply.err(f"svc.startd: {request.command}: not modelled in this lab")
     return 1

@@ -1,4 +1,5 @@
 """What commands and the door may use of svc.startd. Imported for type checks only."""
+
 import select
 from collections import deque
 from typing import Any, Iterable, Protocol
@@ -24,7 +25,7 @@ class Startd(Protocol):
     methods: Methods
     machine: Machine
     epoll: select.epoll
-    coming_down: Any                    # comedown.py's own
+    coming_down: Any  # comedown.py's own
     outside: set[str]
 
     def say(self, text: str) -> None: ...

@@ -1,4 +1,5 @@
 """Milestones: what a boot or `svcadm milestone` leaves enabled (smf(7), startd/graph.c dgraph_set_milestone)."""
+
 from typing import TYPE_CHECKING, Collection, Optional
 
 from sunlab.smf.configd.fmri import GOALS, MASTER, parse
@@ -11,8 +12,13 @@ from sunlab.smf.restarter.orders import Enabled
 if TYPE_CHECKING:
     from sunlab.smf.interface import Startd
 
-NAMES = ("all", "none", "svc:/milestone/single-user:default", "svc:/milestone/multi-user:default",
-         "svc:/milestone/multi-user-server:default")
+NAMES = (
+    "all",
+    "none",
+    "svc:/milestone/single-user:default",
+    "svc:/milestone/multi-user:default",
+    "svc:/milestone/multi-user-server:default",
+)
 UP = (*RUNNING, "offline")
 INSTALLED_GOALS = ("svc:/milestone/multi-user-server:default",)
 
@@ -21,7 +27,7 @@ def named(text: str) -> Optional[str]:
     """The milestone that a full or partial FMRI means: it begins at a slash and ends at the instance, or whole."""
     for name in NAMES:
         at = name.find(text)
-        if text == name or (at >= 0 and (at == 0 or name[at - 1] == "/") and name[at + len(text):][:1] in ("", ":")):
+        if text == name or (at >= 0 and (at == 0 or name[at - 1] == "/") and name[at + len(text) :][:1] in ("", ":")):
             return name
     return None
 
@@ -56,7 +62,8 @@ def without_override(instance: Instance) -> bool:
     if old is None or not old.props:
         return False
     instance.groups["general_ovr"] = old._replace(
-        props={n: p for n, p in old.props.items() if n not in ("enabled", "comment")})
+        props={n: p for n, p in old.props.items() if n not in ("enabled", "comment")}
+    )
     return True
 
 
@@ -101,9 +108,13 @@ def disable_leaves(startd: "Startd") -> None:
 
 def leaves(graph: Graph, outside: Collection[str]) -> list[str]:
     """Those without a dependent that is up, or waits to be (is_nonsubgraph_leaf); exclude_all is no such edge."""
-    return [fmri for fmri in sorted(outside)
-            if not any(vertex.state in UP and dependency.grouping != "exclude_all"
-                       for vertex, dependency in graph.dependents(fmri))]
+    return [
+        fmri
+        for fmri in sorted(outside)
+        if not any(
+            vertex.state in UP and dependency.grouping != "exclude_all" for vertex, dependency in graph.dependents(fmri)
+        )
+    ]
 
 
 def override(startd: "Startd", fmris: Collection[str], keep: bool) -> None:
@@ -121,7 +132,7 @@ def at_boot(startd: "Startd") -> None:
     if startd.milestone:
         asked = named(startd.milestone)
         if asked is None:
-            startd.say(f"svc.startd: ignoring unknown milestone \"{startd.milestone}\"")
+            startd.say(f'svc.startd: ignoring unknown milestone "{startd.milestone}"')
         milestone = asked or milestone
     if milestone == "all":
         return

@@ -1,4 +1,5 @@
 """Operands of the commands: which instances a pattern means, and options in the manner of getopt(3C)."""
+
 import getopt
 from typing import TYPE_CHECKING, Callable, Optional
 
@@ -49,8 +50,9 @@ def each(repository: Repository, operands: list[str], reply: "Reply", command: s
     return list(found.values()), good
 
 
-def act_on(repository: Repository, operands: list[str], reply: "Reply", command: str,
-           act: Callable[[Instance], Optional[int]]) -> int:
+def act_on(
+    repository: Repository, operands: list[str], reply: "Reply", command: str, act: Callable[[Instance], Optional[int]]
+) -> int:
     """Do it to what each operand means; an abbreviation that means several instances is refused (svcadm)."""
     status = 0
     for pattern in operands:
@@ -59,8 +61,14 @@ def act_on(repository: Repository, operands: list[str], reply: "Reply", command:
             reply.err(f"{command}: Pattern '{pattern}' doesn't match any instances")
             status = 1
         elif len(found) > 1 and not is_glob(pattern) and parse(pattern) is None:
-            reply.err("\n".join([f"{command}: Partial FMRI '{pattern}' matches multiple instances:",
-                                 *(f"    {i.fmri}" for i in found)]))
+            reply.err(
+                "\n".join(
+                    [
+                        f"{command}: Partial FMRI '{pattern}' matches multiple instances:",
+                        *(f"    {i.fmri}" for i in found),
+                    ]
+                )
+            )
             status = 1
         else:
             for instance in found:

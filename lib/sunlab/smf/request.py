@@ -1,4 +1,5 @@
 """A command's request at the door of svc.startd, and the reply that it gets."""
+
 import json
 from typing import TYPE_CHECKING, Callable, NamedTuple, Optional
 
@@ -19,6 +20,7 @@ class Request(NamedTuple):
 
 class Waiting(NamedTuple):
     """An answer that is held until a group is written or gone (svcprop -w); groups are never changed in place."""
+
     entity: "Entity"
     group: str
     seen: "Group"

@@ -1,4 +1,5 @@
 """svc.startd and svc.configd of a node or zone, pid 1: the loop that joins machine, methods, contracts and door."""
+
 import heapq
 import os
 import select
@@ -43,7 +44,7 @@ if TYPE_CHECKING:
 
 #: Manifests of packages that only the global zone has; a zone of the lab shares its node's files.
 GLOBAL_ONLY = ("/system/zones.xml", "/system/stmf.xml")
-LAST_RITES_S = 0.005        # between a contract becoming empty and its last member's death being reported
+LAST_RITES_S = 0.005  # between a contract becoming empty and its last member's death being reported
 
 
 class Startd:
@@ -53,7 +54,7 @@ class Startd:
         self.paths = paths
         self.platform = system
         self.zone = zone
-        self.milestone = ""             # of this boot, by a boot argument
+        self.milestone = ""  # of this boot, by a boot argument
         self.store = Store(paths.repository)
         self.repository = self.store.load()
         self.contracts = Contracts(paths.contracts)
@@ -61,12 +62,12 @@ class Startd:
         self.methods = Methods(self.repository, self.contracts, paths, zone, self.queue.append)
         self.machine = Machine(throttle.of(system), system.exits, os.path.exists, self.methods.deserted)
         self.timers: list[tuple[float, int, Callable[[], None]]] = []
-        self.watched: dict[int, int] = {}       # descriptor of cgroup.events -> contract
-        self.gone: list[int] = []               # empty contracts that the kernel did not let go yet
+        self.watched: dict[int, int] = {}  # descriptor of cgroup.events -> contract
+        self.gone: list[int] = []  # empty contracts that the kernel did not let go yet
         self.epoll = select.epoll()
         self.door = Door(paths.door, self)
         self.coming_down: "Optional[ComingDown]" = None
-        self.outside: set[str] = set()          # not part of the milestone, while any of them is up
+        self.outside: set[str] = set()  # not part of the milestone, while any of them is up
 
     # --- boot
 
@@ -83,8 +84,13 @@ class Startd:
         self.pump()
 
     def manifest_files(self) -> list[str]:
-        found = [os.path.join(folder, name) for top in self.paths.manifests for folder, _, names in os.walk(top)
-                 for name in names if name.endswith(".xml")]
+        found = [
+            os.path.join(folder, name)
+            for top in self.paths.manifests
+            for folder, _, names in os.walk(top)
+            for name in names
+            if name.endswith(".xml")
+        ]
         return found if self.zone == "global" else [path for path in found if not path.endswith(GLOBAL_ONLY)]
 
     def import_file(self, path: str) -> None:
@@ -96,6 +102,7 @@ class Startd:
             return
         # Not at the top: a zone that has nothing new to import comes up sooner without.
         from sunlab.smf.configd import manifest, upgrade
+
         try:
             services = manifest.read(text, path)
             manifest.check_names(services, self.platform.dotted_names)
@@ -145,7 +152,7 @@ class Startd:
         while self.queue:
             event = self.queue.popleft()
             for order in self.step(event):
-                self.careful(order.fmri, lambda order=order: self.carry(order))     # type: ignore[misc]
+                self.careful(order.fmri, lambda order=order: self.carry(order))  # type: ignore[misc]
             if not self.queue:
                 milestone.disable_leaves(self)
 
@@ -158,7 +165,7 @@ class Startd:
         """Pid 1 must outlive what it does not understand in one instance: that one goes to maintenance."""
         try:
             act()
-        except Exception as bug:    # noqa: BLE001
+        except Exception as bug:  # noqa: BLE001
             self.say(f"svc.startd: {fmri}: {bug!r}")
             unit = self.machine.units.get(fmri)
             if unit is not None and unit.state != "maintenance":
@@ -196,11 +203,14 @@ class Startd:
         now = time.time_ns()
         if old is None or order.state not in old.props["state"].values:
             self.announce(order)
-        props = {**(old.props if old is not None else {}),
-                 "logfile": Prop("astring", (log,)),
-                 "state": Prop("astring", (order.state,)), "next_state": Prop("astring", (order.next,)),
-                 "auxiliary_state": Prop("astring", (order.aux,)),
-                 "state_timestamp": Prop("time", (f"{now // 10**9}.{now % 10**9:09d}",))}
+        props = {
+            **(old.props if old is not None else {}),
+            "logfile": Prop("astring", (log,)),
+            "state": Prop("astring", (order.state,)),
+            "next_state": Prop("astring", (order.next,)),
+            "auxiliary_state": Prop("astring", (order.aux,)),
+            "state_timestamp": Prop("time", (f"{now // 10**9}.{now % 10**9:09d}",)),
+        }
         instance.groups["restarter"] = Group("framework", props, persistent=False)
         self.write_contract(order.fmri)
         self.door.group_written(instance.fmri, "restarter")

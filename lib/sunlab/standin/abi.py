@@ -1,4 +1,5 @@
 """Reads abi.txt: the numbers and layouts of the host's C libraries that the product relies on."""
+
 from pathlib import Path
 from typing import NamedTuple
 

@@ -1,11 +1,15 @@
 """Compiles the stand-in libraries into a lab's image, under the names that they have on Solaris."""
+
 import shutil
 import subprocess
 from pathlib import Path
 
 HERE = Path(__file__).parent
-LIBRARIES = {"libc.so.1": ("libc.c", "python.c"), "libdlpi.so.1": ("libdlpi.c",),
-             "libpam.so.1": ("libpam.c", "pamcred.c")}
+LIBRARIES = {
+    "libc.so.1": ("libc.c", "python.c"),
+    "libdlpi.so.1": ("libdlpi.c",),
+    "libpam.so.1": ("libpam.c", "pamcred.c"),
+}
 #: Headers of Solaris that Linux lacks, or has with other numbers. solaris.h stands for each of them.
 HEADERS = ("sys/uadmin.h", "sys/dlpi.h", "libdlpi.h", "zone.h", "security/pam_appl.h")
 
@@ -15,8 +19,20 @@ def install(image: Path) -> None:
     folder = image / "usr/lib"
     folder.mkdir(parents=True, exist_ok=True)
     for name, sources in LIBRARIES.items():
-        subprocess.run(["gcc", "-shared", "-fPIC", "-Wall", f"-Wl,-soname,{name}", "-o", str(folder / name),
-                        *(str(HERE / source) for source in sources), "-ldl"], check=True)
+        subprocess.run(
+            [
+                "gcc",
+                "-shared",
+                "-fPIC",
+                "-Wall",
+                f"-Wl,-soname,{name}",
+                "-o",
+                str(folder / name),
+                *(str(HERE / source) for source in sources),
+                "-ldl",
+            ],
+            check=True,
+        )
     (folder / "libsocket.so.1").symlink_to("libc.so.1")
     for header in HEADERS:
         target = image / "usr/include" / header

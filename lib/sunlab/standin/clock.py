@@ -1,4 +1,5 @@
 """A wall clock that a test can set, for the product's Python processes on one node. Linux has only one for all."""
+
 import datetime
 import time
 from typing import Any, Optional

@@ -1,4 +1,5 @@
 """How the Python of OmniOS and of Solaris differs from Debian's. python.c calls `adapt` before a program runs."""
+
 import _socket
 import fcntl
 import os
@@ -31,4 +32,5 @@ def adapt() -> None:
         vars(fcntl)["flock"] = fcntl.lockf
     if os.path.exists(CLOCK_OFFSET):
         from sunlab.standin.clock import follow_offset
+
         follow_offset(CLOCK_OFFSET)

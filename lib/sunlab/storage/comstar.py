@@ -3,6 +3,7 @@
 After libstmf (stmf.c), stmf_sbd (sbd.c) and stmfsvc.c of illumos. They keep the first in SMF's repository; here it is
 a file. A unit's GUID is in its volume; the host keeps only which files it is to import when it loads its configuration.
 """
+
 from __future__ import annotations
 
 import fcntl
@@ -26,9 +27,9 @@ class Refused(Exception):
 
 class Kept:
     def __init__(self) -> None:
-        self.files: dict[str, str] = {}                                 # GUID -> device
+        self.files: dict[str, str] = {}  # GUID -> device
         self.groups: dict[str, dict[str, list[str]]] = {"hg": {}, "tg": {}}
-        self.views: dict[str, dict[int, tuple[str, str, int]]] = {}     # GUID -> entry -> host group, target group, LUN
+        self.views: dict[str, dict[int, tuple[str, str, int]]] = {}  # GUID -> entry -> host group, target group, LUN
         self.targets: list[str] = []
 
 
@@ -37,9 +38,9 @@ class Kernel:
         self.loaded = False
         self.stmf = False
         self.iscsi = False
-        self.units: dict[str, tuple[str, int]] = {}     # GUID -> device, size
-        self.offline: list[str] = []                    # units that were taken offline
-        self.targets: dict[str, bool] = {}              # name -> is it online?
+        self.units: dict[str, tuple[str, int]] = {}  # GUID -> device, size
+        self.offline: list[str] = []  # units that were taken offline
+        self.targets: dict[str, bool] = {}  # name -> is it online?
 
 
 class Comstar:
@@ -87,6 +88,7 @@ class Comstar:
     def register(self, device: str, create: bool = False) -> str:
         """Open a volume as the unit that it was, or as a new one; its GUID. Raises Refused."""
         from sunlab.storage import volumes  # here: a listing needs no ZFS
+
         name = volumes.named(device)
         if not name:
             raise Refused("sunlab: a unit that is no volume: not modelled in this lab")

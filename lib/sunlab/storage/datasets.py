@@ -1,4 +1,5 @@
 """The file systems of a node's pools, and which of them an import of illumos leaves unmounted (libzfs_mount.c)."""
+
 from __future__ import annotations
 
 import os
@@ -36,8 +37,9 @@ def not_mounted_by_import(systems: list[Dataset]) -> list[Dataset]:
     every mount point below one that it could not mount (zfs_mount_task).
     """
     skipped = tuple(f"{one.name}/" for one in systems[1:] if one.canmount == "noauto")
-    failed = tuple(f"{one.place}/" for one in systems
-                   if one.automatic and not one.mounted and not one.name.startswith(skipped))
+    failed = tuple(
+        f"{one.place}/" for one in systems if one.automatic and not one.mounted and not one.name.startswith(skipped)
+    )
     extra = [one for one in systems if one.mounted and (one.name.startswith(skipped) or one.place.startswith(failed))]
     return sorted(extra, key=lambda one: one.place, reverse=True)
 

@@ -1,4 +1,5 @@
 """Devices of zpool's command lines: Solaris knows them by their short names, zfs-fuse by their paths (zpool(8))."""
+
 from __future__ import annotations
 
 import os
@@ -9,8 +10,10 @@ COMMANDS = ("create", "add", "attach", "detach", "remove", "replace", "split", "
 
 def whole(words: list[str]) -> list[str]:
     """The words with the path in place of each short name of a disk, such as c0t1d0s0; of c0t1d0 it is slice 0."""
-    return [f"{DISKS}/{word}" if _is_disk(word) else f"{DISKS}/{word}s0" if _is_disk(f"{word}s0") else word
-            for word in words]
+    return [
+        f"{DISKS}/{word}" if _is_disk(word) else f"{DISKS}/{word}s0" if _is_disk(f"{word}s0") else word
+        for word in words
+    ]
 
 
 def relabel(words: list[str]) -> None:

@@ -1,11 +1,12 @@
 """What zfs-fuse serves: an unmount has reached it when it has let go of that file system's descriptor of /dev/fuse."""
+
 from __future__ import annotations
 
 import os
 import time
 
 PAUSE_S = 0.002
-WITHIN_S = 60.0         # it writes what is not on the disks yet: a slow one takes its time, one that hangs all of it
+WITHIN_S = 60.0  # it writes what is not on the disks yet: a slow one takes its time, one that hangs all of it
 
 
 class Served:

@@ -3,6 +3,7 @@
 The record is at 1 MiB of every disk of the pool, in the boot block region that ZFS leaves alone. An owner writes it
 once an interval; who wants to import the pool looks whether it changes. As text: `key=value` lines, 4 KiB.
 """
+
 from __future__ import annotations
 
 import os
@@ -12,12 +13,14 @@ AT = 1 << 20
 LONG = 4096
 MAGIC = "sunlab-multihost 1\n"
 DISKS = "/dev/dsk"
-RUN = "/var/run/multihost"          # a file per pool that this host keeps up: pid and disks
+RUN = "/var/run/multihost"  # a file per pool that this host keeps up: pid and disks
 SYSTEM = "/etc/system"
 CONTRACTS = "/system/contract/cgroup.procs"
-IMPORT_INTERVALS = 20               # zfs_multihost_import_intervals
-HEARTBEAT = ("import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); "
-             "from sunlab.storage.multihost import keep; keep(sys.argv[1], sys.argv[2:])")
+IMPORT_INTERVALS = 20  # zfs_multihost_import_intervals
+HEARTBEAT = (
+    "import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); "
+    "from sunlab.storage.multihost import keep; keep(sys.argv[1], sys.argv[2:])"
+)
 
 
 def read(disk: str) -> dict[str, str]:
@@ -34,7 +37,7 @@ def read(disk: str) -> dict[str, str]:
         os.close(descriptor)
     if not text.startswith(MAGIC):
         return {}
-    return dict(line.split("=", 1) for line in text[len(MAGIC):].rstrip("\0").splitlines() if "=" in line)
+    return dict(line.split("=", 1) for line in text[len(MAGIC) :].rstrip("\0").splitlines() if "=" in line)
 
 
 def write(disk: str, record: dict[str, str]) -> None:
@@ -86,10 +89,18 @@ def hostid() -> int:
 
 def mark(pool: str, guid: str, on: bool, exported: bool, where: list[str]) -> None:
     """Write what is so now on all of the pool's disks."""
-    record = {"pool": pool, "guid": guid, "multihost": "on" if on else "off", "exported": "yes" if exported else "no",
-              "hostid": f"{hostid():x}", "host": os.uname().nodename, "at": str(time.time_ns()), "sequence": "0",
-              "interval_ms": str(tunable("zfs_multihost_interval", 1000)),
-              "fail_intervals": str(tunable("zfs_multihost_fail_intervals", 10))}
+    record = {
+        "pool": pool,
+        "guid": guid,
+        "multihost": "on" if on else "off",
+        "exported": "yes" if exported else "no",
+        "hostid": f"{hostid():x}",
+        "host": os.uname().nodename,
+        "at": str(time.time_ns()),
+        "sequence": "0",
+        "interval_ms": str(tunable("zfs_multihost_interval", 1000)),
+        "fail_intervals": str(tunable("zfs_multihost_fail_intervals", 10)),
+    }
     for disk in where:
         write(disk, record)
 
@@ -103,7 +114,7 @@ def start(pool: str, where: list[str]) -> None:
             with open(CONTRACTS, "w", encoding="ascii") as file:
                 file.write(str(os.getpid()))
         except OSError:
-            pass                    # in a zone, or on a host without contracts
+            pass  # in a zone, or on a host without contracts
         null = os.open(os.devnull, os.O_RDWR)
         for number in (0, 1, 2):
             os.dup2(null, number)
@@ -120,6 +131,7 @@ def stop(pool: str) -> None:
 def keep(pool: str, where: list[str]) -> None:
     """The process: renew the record every interval while this host's file for the pool says that it is ours."""
     from sunlab import linux  # not at the top: every zpool command imports this module
+
     linux.enter_real_time_class()
     path = f"{RUN}/{pool}"
     me = str(os.getpid())
@@ -178,5 +190,7 @@ def refused(name: str, record: dict[str, str], forced: bool) -> str:
     host = record["host"]
     number = record["hostid"]
     where = f"on host '{host}' (hostid={number})." if forced else f"on {host} (hostid: 0x{number})"
-    return (f"cannot import '{name}': pool is imported {where}\n"
-            "Export the pool on the other system, then run 'zpool import'.\n")
+    return (
+        f"cannot import '{name}': pool is imported {where}\n"
+        "Export the pool on the other system, then run 'zpool import'.\n"
+    )

@@ -3,6 +3,7 @@
 After libzfs_mount.c: an import shares all that has sharenfs or sharesmb and is mounted; an export unshares everything
 before it unmounts anything, and does not share it again when it then fails.
 """
+
 from __future__ import annotations
 
 import fcntl
@@ -48,8 +49,11 @@ def share_all(systems: list[Dataset]) -> None:
         return
     with Table() as table:
         there = {(row[0], row[2]) for row in table}
-        table += [[place, "-", kind, "sec=sys,rw" if kind == "nfs" else "-", ""]
-                  for place, kind in wanted if (place, kind) not in there]
+        table += [
+            [place, "-", kind, "sec=sys,rw" if kind == "nfs" else "-", ""]
+            for place, kind in wanted
+            if (place, kind) not in there
+        ]
 
 
 def unshare(places: list[str], kind: str = "") -> None:

@@ -3,6 +3,7 @@
 The server forgets them when it stops. Each keeps its file system busy. unshare(8) removes a share from the server by
 its name, and knows the name only of a share that was stored with `share -p`.
 """
+
 from __future__ import annotations
 
 import os
@@ -35,8 +36,10 @@ def remove(place: str, persistent: bool) -> None:
 
 def holds(point: str, points: list[str]) -> bool:
     """Is a share on the file system that is mounted on `point`? `points`: all mount points."""
-    return any(max((one for one in points if f"{place}/".startswith(f"{one}/")), key=len, default="") == point
-               for place in _links(SERVED).values())
+    return any(
+        max((one for one in points if f"{place}/".startswith(f"{one}/")), key=len, default="") == point
+        for place in _links(SERVED).values()
+    )
 
 
 def _link(folder: str, name: str, place: str) -> None:

@@ -2,6 +2,7 @@
 
 What a volume has besides is in user properties, so it travels with the pool. It has no device and holds no data.
 """
+
 from __future__ import annotations
 
 from sunlab.spawn import run
@@ -17,7 +18,7 @@ BLOCK = 8192
 
 def named(device: str) -> str:
     """The volume that a path in /dev/zvol stands for; "" for any other."""
-    return next((device[len(folder):] for folder in DEVICES if device.startswith(folder)), "")
+    return next((device[len(folder) :] for folder in DEVICES if device.startswith(folder)), "")
 
 
 def properties(name: str) -> dict[str, str]:
@@ -37,12 +38,25 @@ def keep(name: str, prop: str, value: str) -> tuple[int, str]:
 def create(name: str, size: str) -> tuple[int, str]:
     """Status and words of zfs create -V."""
     digits = size.lower().rstrip(POWERS)
-    power = size.lower()[len(digits):][:1] or "b"
+    power = size.lower()[len(digits) :][:1] or "b"
     if not digits.isdigit():
         return 1, f"bad volume size '{size}': bad numeric value '{size}'\n"
     count = int(digits) << 10 * POWERS.index(power)
     if not count or count % BLOCK:
         why = "must be a multiple of volume block size" if count else "cannot be zero"
         return 1, f"cannot create '{name}': volume size {why}\n"
-    return run([ZFS, "create", "-o", "mountpoint=none", "-o", "canmount=off", "-o", f"refreservation={count}",
-                "-o", f"{SIZE}={count}", name])
+    return run(
+        [
+            ZFS,
+            "create",
+            "-o",
+            "mountpoint=none",
+            "-o",
+            "canmount=off",
+            "-o",
+            f"refreservation={count}",
+            "-o",
+            f"{SIZE}={count}",
+            name,
+        ]
+    )

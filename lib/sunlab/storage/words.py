@@ -2,29 +2,87 @@
 
 Imports next to nothing: zpool stands in the way of every failover.
 """
+
 from __future__ import annotations
 
 #: Columns of `zpool list`: property -> header. zfs-fuse knows those of KNOWN.
-HEADERS = {"name": "NAME", "size": "SIZE", "allocated": "ALLOC", "alloc": "ALLOC", "free": "FREE",
-           "checkpoint": "CKPOINT", "expandsize": "EXPANDSZ", "expandsz": "EXPANDSZ", "fragmentation": "FRAG",
-           "frag": "FRAG", "capacity": "CAP", "cap": "CAP", "dedupratio": "DEDUP", "dedup": "DEDUP",
-           "health": "HEALTH", "altroot": "ALTROOT", "guid": "GUID", "version": "VERSION", "bootfs": "BOOTFS",
-           "delegation": "DELEGATION", "autoreplace": "REPLACE", "cachefile": "CACHEFILE", "failmode": "FAILMODE",
-           "listsnapshots": "LISTSNAPS", "autoexpand": "EXPAND", "dedupditto": "DEDUPDITTO", "freeing": "FREEING",
-           "leaked": "LEAKED", "multihost": "MULTIHOST", "readonly": "RDONLY", "comment": "COMMENT",
-           "ashift": "ASHIFT"}
-SAME = {"alloc": "allocated", "cap": "capacity", "dedup": "dedupratio", "frag": "fragmentation",
-        "expandsz": "expandsize"}
+HEADERS = {
+    "name": "NAME",
+    "size": "SIZE",
+    "allocated": "ALLOC",
+    "alloc": "ALLOC",
+    "free": "FREE",
+    "checkpoint": "CKPOINT",
+    "expandsize": "EXPANDSZ",
+    "expandsz": "EXPANDSZ",
+    "fragmentation": "FRAG",
+    "frag": "FRAG",
+    "capacity": "CAP",
+    "cap": "CAP",
+    "dedupratio": "DEDUP",
+    "dedup": "DEDUP",
+    "health": "HEALTH",
+    "altroot": "ALTROOT",
+    "guid": "GUID",
+    "version": "VERSION",
+    "bootfs": "BOOTFS",
+    "delegation": "DELEGATION",
+    "autoreplace": "REPLACE",
+    "cachefile": "CACHEFILE",
+    "failmode": "FAILMODE",
+    "listsnapshots": "LISTSNAPS",
+    "autoexpand": "EXPAND",
+    "dedupditto": "DEDUPDITTO",
+    "freeing": "FREEING",
+    "leaked": "LEAKED",
+    "multihost": "MULTIHOST",
+    "readonly": "RDONLY",
+    "comment": "COMMENT",
+    "ashift": "ASHIFT",
+}
+SAME = {
+    "alloc": "allocated",
+    "cap": "capacity",
+    "dedup": "dedupratio",
+    "frag": "fragmentation",
+    "expandsz": "expandsize",
+}
 #: Properties that zfs-fuse has not, and what they are where nothing ever made use of them.
-NEWER = {"checkpoint": "-", "expandsize": "-", "fragmentation": "0%", "freeing": "0", "leaked": "0",
-         "readonly": "off", "comment": "-"}
-KNOWN = ("size", "capacity", "altroot", "health", "guid", "version", "bootfs", "delegation", "autoreplace",
-         "cachefile", "failmode", "listsnapshots", "autoexpand", "dedupditto", "dedupratio", "free", "allocated",
-         "ashift")
+NEWER = {
+    "checkpoint": "-",
+    "expandsize": "-",
+    "fragmentation": "0%",
+    "freeing": "0",
+    "leaked": "0",
+    "readonly": "off",
+    "comment": "-",
+}
+KNOWN = (
+    "size",
+    "capacity",
+    "altroot",
+    "health",
+    "guid",
+    "version",
+    "bootfs",
+    "delegation",
+    "autoreplace",
+    "cachefile",
+    "failmode",
+    "listsnapshots",
+    "autoexpand",
+    "dedupditto",
+    "dedupratio",
+    "free",
+    "allocated",
+    "ashift",
+)
 SIZES = ("size", "free", "allocated", "freeing", "leaked")
 RATIOS = ("capacity", "fragmentation", "dedupratio")
-DEFAULT = {"illumos": "name,size,allocated,free,checkpoint,expandsize,fragmentation,capacity,dedupratio,health,altroot",
-           "solaris11.4": "name,size,allocated,free,capacity,dedupratio,health,altroot"}
+DEFAULT = {
+    "illumos": "name,size,allocated,free,checkpoint,expandsize,fragmentation,capacity,dedupratio,health,altroot",
+    "solaris11.4": "name,size,allocated,free,capacity,dedupratio,health,altroot",
+}
 UNITS = "KMGTPE"
 MESSAGES = "http://www.sun.com/msg/"
 
@@ -49,8 +107,10 @@ def table(columns: list[str], rows: list[list[str]], scripted: bool) -> str:
     left = ("name", "health", "altroot", "guid", "cachefile", "bootfs", "comment")
     lines = []
     for row in cells:
-        parts = [text.ljust(width) if property_of(column) in left else text.rjust(width)
-                 for column, text, width in zip(columns, row, widths)]
+        parts = [
+            text.ljust(width) if property_of(column) in left else text.rjust(width)
+            for column, text, width in zip(columns, row, widths)
+        ]
         lines.append("  ".join(parts).rstrip() + "\n")
     return "".join(lines)
 
@@ -68,9 +128,12 @@ def status(text: str, base: str, tells_suspended: bool) -> str:
     blocks = devices(text).replace("\n scrub: ", "\n  scan: ").replace(MESSAGES, base).split("  pool: ")
     if not tells_suspended:
         blocks = [resilver_first(block) for block in blocks]
-    return "  pool: ".join("\n".join(" state: SUSPENDED" if line.startswith(" state: ") else line
-                                     for line in block.split("\n")) if tells_suspended and waits(block) else block
-                           for block in blocks)
+    return "  pool: ".join(
+        "\n".join(" state: SUSPENDED" if line.startswith(" state: ") else line for line in block.split("\n"))
+        if tells_suspended and waits(block)
+        else block
+        for block in blocks
+    )
 
 
 def resilver_first(block: str) -> str:
@@ -78,9 +141,11 @@ def resilver_first(block: str) -> str:
     head, status_key, _ = block.partition("\nstatus: ")
     if not status_key or "\n  scan: resilver in progress" not in block:
         return block
-    return (f"{head}\nstatus: One or more devices is currently being resilvered.  The pool will\n"
-            "\tcontinue to function, possibly in a degraded state.\naction: Wait for the resilver to complete."
-            + block[block.index("\n  scan: "):])
+    return (
+        f"{head}\nstatus: One or more devices is currently being resilvered.  The pool will\n"
+        "\tcontinue to function, possibly in a degraded state.\naction: Wait for the resilver to complete."
+        + block[block.index("\n  scan: ") :]
+    )
 
 
 def suspended(text: str) -> list[str]:
@@ -108,6 +173,8 @@ def refusal(text: str, newer: bool) -> str:
         return text
     who, _, when = tail.partition("\n")[0].partition(" on ")
     host, _, number = who.partition(" (hostid: 0x")
-    return (f"{head}: pool was previously in use from another system.\n"
-            f"Last accessed by {host} (hostid={number.rstrip(')')}) at {when}\n"
-            "The pool can be imported, use 'zpool import -f' to import the pool.\n")
+    return (
+        f"{head}: pool was previously in use from another system.\n"
+        f"Last accessed by {host} (hostid={number.rstrip(')')}) at {when}\n"
+        "The pool can be imported, use 'zpool import -f' to import the pool.\n"
+    )

@@ -1,4 +1,5 @@
 """syslog.conf(5): `SELECTOR[;SELECTOR…] TAB ACTION`. Pure."""
+
 from __future__ import annotations
 
 from sunlab.syslog.message import FACILITIES, LEVELS
@@ -29,8 +30,11 @@ def rules(text: str) -> tuple[list[Rule], list[str]]:
         action = action.strip()
         try:
             if not action.startswith(("/", "@")):
-                raise ValueError("sunlab: not modelled: an action that is neither a file nor @HOST" if action
-                                 else "no action: selectors and action are separated by TABs")
+                raise ValueError(
+                    "sunlab: not modelled: an action that is neither a file nor @HOST"
+                    if action
+                    else "no action: selectors and action are separated by TABs"
+                )
             found.append(Rule(_wanted(selectors.strip()), action))
         except ValueError as problem:
             problems.append(f"syslogd: line {number}: {problem}")

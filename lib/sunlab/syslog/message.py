@@ -1,16 +1,34 @@
 """A message to syslogd, and how a line of /var/adm/messages shows it (syslog(3C), log(4D)). Pure."""
+
 from __future__ import annotations
 
 LEVELS = ("emerg", "alert", "crit", "err", "warning", "notice", "info", "debug")
 #: As log(4D) writes them between the brackets.
 LONG = {"err": "error"}
 #: Numbers of Solaris; those of Linux are the same but for cron's, whose messages arrive as 9.
-FACILITIES = {"kern": 0, "user": 1, "mail": 2, "daemon": 3, "auth": 4, "syslog": 5, "lpr": 6, "news": 7, "uucp": 8,
-              "cron": 9, "authpriv": 10, "ftp": 11, "ntp": 12, "audit": 13, "console": 14,
-              **{f"local{number}": 16 + number for number in range(8)}}
+FACILITIES = {
+    "kern": 0,
+    "user": 1,
+    "mail": 2,
+    "daemon": 3,
+    "auth": 4,
+    "syslog": 5,
+    "lpr": 6,
+    "news": 7,
+    "uucp": 8,
+    "cron": 9,
+    "authpriv": 10,
+    "ftp": 11,
+    "ntp": 12,
+    "audit": 13,
+    "console": 14,
+    **{f"local{number}": 16 + number for number in range(8)},
+}
 _NAMES = {number: name for name, number in FACILITIES.items()}
-_FORM = (r"(?s)(?:<(\d{1,3})>)?(?:[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d )?"
-         r"(?:([^\s:\[]{1,64}(?:\[\d+\])?): ?)?(.*)")
+_FORM = (
+    r"(?s)(?:<(\d{1,3})>)?(?:[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d )?"
+    r"(?:([^\s:\[]{1,64}(?:\[\d+\])?): ?)?(.*)"
+)
 
 
 def id_of(form: str) -> int:
@@ -41,6 +59,7 @@ class Message:
 def parse(datagram: bytes) -> Message:
     """What a program wrote to /dev/log: <PRI>, its own time, its name, each of which may be missing."""
     import re  # here: most zones log nothing
+
     found = re.match(_FORM, datagram.rstrip(b"\0\n").decode(errors="replace"))
     assert found is not None
     priority = int(found[1]) if found[1] else FACILITIES["user"] << 3 | LEVELS.index("notice")

@@ -1,4 +1,5 @@
 """The door of a zone's zoneadmd, /var/run/zones/NAME.zoneadmd_door: zoneadm(8) asks, the daemon answers."""
+
 from __future__ import annotations
 
 import _socket
@@ -6,7 +7,7 @@ import os
 
 from sunlab.zones.registry import RUN, Exclusively
 
-ATTEMPTS = 20                           # a daemon may end between being found and being asked
+ATTEMPTS = 20  # a daemon may end between being found and being asked
 
 
 def path(zone: str) -> str:
@@ -29,11 +30,12 @@ class Door:
     def called(self) -> bool:
         """Is somebody at the door whom we have not heard yet?"""
         import select
+
         return bool(select.select([self.socket], [], [], 0)[0])
 
     def accept(self) -> list[str]:
         """The words of a command; none from one who only looked whether anybody is here."""
-        self.caller, _ = self.socket._accept()      # type: ignore[attr-defined]
+        self.caller, _ = self.socket._accept()  # type: ignore[attr-defined]
         heard = b""
         while not heard.endswith(b"\n"):
             try:
@@ -50,7 +52,7 @@ class Door:
         try:
             os.write(self.caller, f"{status}\n{text}".encode())
         except OSError:
-            pass                        # whoever asked has gone; it was done all the same
+            pass  # whoever asked has gone; it was done all the same
         os.close(self.caller)
 
     def close(self) -> None:
@@ -76,6 +78,7 @@ def ensure(zone: str) -> None:
             caller.close()
             return
         from sunlab.zones import zoneadmd
+
         zoneadmd.start(zone)
 
 
@@ -97,11 +100,12 @@ def call(zone: str, *words: str) -> tuple[int, str]:
                     break
                 pieces.append(piece)
         except OSError:
-            pass                        # it was about to end
+            pass  # it was about to end
         finally:
             caller.close()
         status, _, text = b"".join(pieces).decode().partition("\n")
         if status:
             return int(status), text
     from sunlab.zones import zoneadmd
+
     raise zoneadmd.ZoneBroken(f"zoneadmd does not answer; see {zoneadmd.LOG}")

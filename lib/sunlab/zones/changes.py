@@ -1,4 +1,5 @@
 """The verbs of zoneadm(8) that change a zone. What each refuses, and in which words: sanity_check in zoneadm.c."""
+
 from __future__ import annotations
 
 import os
@@ -13,10 +14,11 @@ from sunlab.zones.install.brandhooks import Refused
 from sunlab.zones.registry import Zone
 
 DETACHED = "SUNWdetached.xml"
-SERVICES_S = 100.0              # what svc:/system/zones gives its stop method
+SERVICES_S = 100.0  # what svc:/system/zones gives its stop method
 ORDER = ("configured", "incomplete", "unavailable", "installed")
 #: What a zone can leave the state unavailable by: zoneadm(8) of Solaris 11.4.
 OUT_OF_UNAVAILABLE = ("attach", "uninstall", "mark", "halt")
+
 
 class Misused(Exception):
     """Exit 2 with the usage of the verb."""
@@ -84,6 +86,7 @@ def verify(zone: Zone, words: list[str]) -> None:
 
 # --- the zone's files
 
+
 def install(zone: Zone, words: list[str]) -> None:
     dataset = words != ["-x", "nodataset"]
     if dataset:
@@ -139,8 +142,12 @@ def sure(question: str) -> bool:
 
 
 def mounted(zone: Zone, place: str, below: list[str]) -> str:
-    return "\n".join([f"These file systems are mounted on subdirectories of {place}.\n",
-                      *(f"zoneadm: zone '{zone.name}':   {one}\n" for one in below)]).rstrip("\n")
+    return "\n".join(
+        [
+            f"These file systems are mounted on subdirectories of {place}.\n",
+            *(f"zoneadm: zone '{zone.name}':   {one}\n" for one in below),
+        ]
+    ).rstrip("\n")
 
 
 def attach(zone: Zone, words: list[str]) -> None:
@@ -172,7 +179,7 @@ def dry_run(words: list[str]) -> None:
     """-n MANIFEST: could a zone with this configuration be attached? It need not be configured here."""
     if "-F" in words:
         raise Refused("-F and -n flags are mutually exclusive")
-    where = words[words.index("-n") + 1:][:1]
+    where = words[words.index("-n") + 1 :][:1]
     if not where:
         raise Misused
     try:
@@ -204,8 +211,10 @@ def detach(zone: Zone, words: list[str]) -> None:
     with registry.Exclusively(zone.name):
         below = [point for point in root.below(zone.path) if point != f"{zone.path}/root"]
         if below:
-            sys.stderr.write(f"These file systems are mounted on subdirectories of {zone.path}.\n" + "".join(
-                f"zoneadm: zone '{zone.name}':   {one}\n\n" for one in below))
+            sys.stderr.write(
+                f"These file systems are mounted on subdirectories of {zone.path}.\n"
+                + "".join(f"zoneadm: zone '{zone.name}':   {one}\n\n" for one in below)
+            )
             raise Refused("")
         brandhooks.detach(zone, registry.scripted(zone.name))
         registry.replace(f"{zone.path}/{DETACHED}", config.written(zone.name, own))
@@ -217,8 +226,12 @@ def mark(zone: Zone, words: list[str]) -> None:
     """Only -F takes another state than incomplete, for the brands' own scripts; Solaris 11.4 knows it not."""
     wanted = [word for word in words if word != "-F"]
     free = ("incomplete", "unavailable") if here().zone_unavailable else ("incomplete",)
-    if len(wanted) != 1 or wanted[0] not in ORDER or wanted[0] not in free \
-            and ("-F" not in words or here().zone_unavailable):
+    if (
+        len(wanted) != 1
+        or wanted[0] not in ORDER
+        or wanted[0] not in free
+        and ("-F" not in words or here().zone_unavailable)
+    ):
         raise Misused
     sane(zone, "mark", unsafe=True)
     with registry.Exclusively(zone.name):
@@ -271,9 +284,11 @@ def move(zone: Zone, words: list[str]) -> None:
 
 # --- from state to state
 
+
 def told(zone: Zone, verb: str, fails: bool, *words: str) -> None:
     """Have zoneadmd do it; what it says is passed on. `fails`: zoneadm adds its own sentence. Raises Refused."""
     from sunlab.zones.zoneadmd import ZoneBroken
+
     if zone.state in ("configured", "incomplete", "unavailable") and "-f" not in words:
         sys.stderr.write(f"zone '{zone.name}': cannot manage a zone which is in state '{zone.state}'\n")
         raise Refused("could not start zoneadmd")
@@ -304,8 +319,7 @@ def boot_arguments(words: list[str], own: str) -> str:
 
 def reached(zone: Zone) -> None:
     """Solaris 11.4: an installed zone whose storage is not there becomes unavailable. Raises Refused."""
-    if here().zone_unavailable and registry.running(zone.name) is None \
-            and not environment.reachable(zone.path):
+    if here().zone_unavailable and registry.running(zone.name) is None and not environment.reachable(zone.path):
         registry.set_state(zone.name, "unavailable")
         raise Refused(f"{zone.path}/root cannot be reached; the zone is unavailable.")
     own = config.load(zone.name) or config.blank()
@@ -373,6 +387,7 @@ def shutdown(zone: Zone, words: list[str]) -> None:
 def shutdown_timeout() -> float:
     """The stop timeout of svc:/system/zones (zone_wait_shutdown in zoneadmd.c)."""
     from sunlab.smf import client
+
     answer = client.call("svcprop", ["-p", "stop/timeout_seconds", "svc:/system/zones:default"]) or []
     text = "".join(said for kind, said in answer if kind == "out").strip()
     return float(text) if text.isdigit() else SERVICES_S
@@ -380,10 +395,11 @@ def shutdown_timeout() -> float:
 
 def end_orderly(zone: Zone) -> None:
     from sunlab.zones import ending
+
     if not ending.orderly(zone.name, SERVICES_S if here().zone_instances else shutdown_timeout()):
         sys.stderr.write(f"zone '{zone.name}': unable to shutdown zone\n")
         raise Refused("")
-    if registry.running(zone.name) is not None:         # a guest ends by itself
+    if registry.running(zone.name) is not None:  # a guest ends by itself
         told(zone, "poweroff", False)
 
 
@@ -394,6 +410,7 @@ def sysboot(zone: Zone, words: list[str]) -> None:
 
 
 # --- private: for programs that update a zone's software
+
 
 def mount(zone: Zone, words: list[str]) -> None:
     """The zone's file systems below ZONEPATH/lu/a; -f: of an incomplete zone too."""

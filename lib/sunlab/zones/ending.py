@@ -1,4 +1,5 @@
 """The orderly end of a zone, by its run level 0: every service stops, dependents first; a guest hears SIGTERM."""
+
 from __future__ import annotations
 
 import os
@@ -31,22 +32,24 @@ def guest(zone: str, within_s: float) -> bool:
 def coming_down(door: str) -> bool:
     """Has the zone's svc.startd been told? Not if it is not up yet."""
     from sunlab.smf import client
+
     try:
         return client.call("init", ["0"], door=door) is not None
     except OSError:
-        return True                     # it was so quick that it had no time to answer
+        return True  # it was so quick that it had no time to answer
 
 
 def services(zone: str, within_s: float) -> bool:
     """As `init 0` in the zone."""
     from sunlab import zones
+
     deadline = time.monotonic() + within_s
     told = False
     while True:
         try:
             door = zones.door(zone)
         except LookupError:
-            return True                 # it has ended
+            return True  # it has ended
         told = told or coming_down(door)
         if time.monotonic() > deadline:
             return False

@@ -1,11 +1,12 @@
 """The state of a running zone's milestone/goals, as the zone's own svc.startd tells it: asked once, then waited for."""
+
 from __future__ import annotations
 
 import _socket
 from _json import scanstring
 
 GOALS = "svc:/milestone/goals:default"
-AGAIN_S = 0.02                          # until the zone's svc.startd is asked again when it does not answer yet
+AGAIN_S = 0.02  # until the zone's svc.startd is asked again when it does not answer yet
 REQUEST = '{{"command":"svcprop","args":[{}],"folder":"/","terminal":false,"input":""}}\n'
 
 

@@ -3,6 +3,7 @@
 Neither a Linux userland nor a virtual machine is modelled; the zone has the life that zoneadm(8) gives one. One whose
 system hangs, as its file /etc/hangs says, does not hear the button.
 """
+
 import os
 import signal
 import sys

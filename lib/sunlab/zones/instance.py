@@ -2,6 +2,7 @@
 
 It comes with install, attach and clone and goes with uninstall and detach; svc:/system/zones:default is its restarter.
 """
+
 from __future__ import annotations
 
 import os
@@ -40,8 +41,10 @@ def dependencies(zone: str) -> str:
     for number, one in enumerate(own.all_of("smf-dependency") if own is not None else ()):
         name = one.get("name") or f"smf-dependency-{number}"
         groups.setdefault(name, (one.get("grouping") or "require_all", []))[1].append(one.get("fmri"))
-    return "".join(DEPENDENCY.format(name, grouping, "".join(f"<service_fmri value='{f}'/>\n" for f in entities))
-                   for name, (grouping, entities) in groups.items())
+    return "".join(
+        DEPENDENCY.format(name, grouping, "".join(f"<service_fmri value='{f}'/>\n" for f in entities))
+        for name, (grouping, entities) in groups.items()
+    )
 
 
 def existing() -> list[str]:

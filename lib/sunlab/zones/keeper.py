@@ -3,6 +3,7 @@
 online is a running zone that has reached its milestone/goals; disabled is a halted one. Whatever happens, `look`
 compares what is wanted with what is: news that are old by the time they are heard do no harm.
 """
+
 from __future__ import annotations
 
 UP = ("running", "shutting_down", "down")
@@ -11,6 +12,7 @@ BOOTABLE = ("installed", "ready")
 
 class Order:
     """`what`: report (state, next, aux), run (boot, shutdown, halt, attach), disable (temporarily) or log (a text)."""
+
     __slots__ = ("what", "words")
 
     def __init__(self, what: str, *words: str) -> None:
@@ -28,14 +30,14 @@ class Keeper:
         self.zone = zone_state
         self.tracks_goals = tracks_goals
         self.enabled = False
-        self.acting = False             # somebody's zoneadm is at work on the zone: wait until it has ended
+        self.acting = False  # somebody's zoneadm is at work on the zone: wait until it has ended
         self.state = "uninitialized"
         self.next = "none"
-        self.satisfied = False          # svc.startd says that its dependencies are
-        self.goals = ""                 # the state of the zone's milestone/goals; "" where it is not known
-        self.job = ""                   # what zoneadm does for us just now
-        self.heading = ""               # the state at which the instance is when the zone has been shut down
-        self.broken = ""                # why it is in maintenance
+        self.satisfied = False  # svc.startd says that its dependencies are
+        self.goals = ""  # the state of the zone's milestone/goals; "" where it is not known
+        self.job = ""  # what zoneadm does for us just now
+        self.heading = ""  # the state at which the instance is when the zone has been shut down
+        self.broken = ""  # why it is in maintenance
         self.orders: list[Order] = []
 
     @property
@@ -91,8 +93,8 @@ class Keeper:
         elif not self.enabled:
             self.report("disabled", "none", "disable_request")
         elif self.running or self.next == "online":
-            if self.zone != "ready":    # as it is for a moment when it reboots
-                self.give("disable")    # the zone has ended by itself
+            if self.zone != "ready":  # as it is for a moment when it reboots
+                self.give("disable")  # the zone has ended by itself
         elif self.state != "offline":
             self.report("offline", "none", "enable_request")
         elif self.satisfied:

@@ -1,4 +1,5 @@
 """What `zoneadm list` prints (zone_print in zoneadm.c)."""
+
 from __future__ import annotations
 
 import sys
@@ -29,8 +30,10 @@ class Row:
 
     def colons(self) -> str:
         path = self.path.replace(":", "\\:")
-        return (f"{self.number}:{self.name}:{self.state}:{path}:{self.uuid}:{self.brand}:{self.sharing}"
-                f"{here().zone_fields}\n")
+        return (
+            f"{self.number}:{self.name}:{self.state}:{path}:{self.uuid}:{self.brand}:{self.sharing}"
+            f"{here().zone_fields}\n"
+        )
 
 
 def rows() -> list[Row]:

@@ -1,4 +1,5 @@
 """Becoming a user inside a zone: what su(8) and login(1) do for zlogin(1) and the zone's console."""
+
 from __future__ import annotations
 
 import os
@@ -24,6 +25,7 @@ class Login:
         environment = {"PATH": PATH, "TERM": self.terminal}
         if not self.safe:
             import pwd
+
             try:
                 entry = pwd.getpwnam(self.user)
             except KeyError:
@@ -46,6 +48,7 @@ class Login:
 def password_of(user: str) -> str | None:
     """The crypted one in /etc/shadow; "" where none is needed; None where nobody may log in."""
     import pwd
+
     try:
         pwd.getpwnam(user)
     except KeyError:
@@ -64,6 +67,7 @@ def main(user: str) -> None:
     if wanted != "":
         import crypt
         import getpass
+
         given = getpass.getpass("Password: ")
         if not wanted or crypt.crypt(given, wanted) != wanted:
             sys.stdout.write("Login incorrect\n")

@@ -4,14 +4,15 @@ index: `name:state:zonepath:uuid`, a path with a colon between quotation marks (
 is ready or more has a file in /var/run/zones with its id, the pids of its init and its zoneadmd, and its state; it goes
 with the power.
 """
+
 from __future__ import annotations
 
 import os
 
 ZONES = "/etc/zones"
 RUN = "/var/run/zones"
-NEWS = f"{RUN}/.svc.zones"              # where svc.zones hears of changes (Solaris 11.4)
-ANSWER_S = 20.0                 # only an svc.zones that is killed just then does not answer
+NEWS = f"{RUN}/.svc.zones"  # where svc.zones hears of changes (Solaris 11.4)
+ANSWER_S = 20.0  # only an svc.zones that is killed just then does not answer
 LONGEST = 63
 AT_REST = ("configured", "incomplete", "unavailable", "installed")
 
@@ -23,15 +24,16 @@ class Zone:
         self.name = name
         self.path = path
         self.uuid = uuid
-        self.state = state              # configured | incomplete | unavailable | installed; not that it runs
+        self.state = state  # configured | incomplete | unavailable | installed; not that it runs
 
 
 class Running:
     """A zone that the kernel knows: ready, running, shutting_down or down."""
+
     __slots__ = ("number", "init", "daemon", "state")
 
     def __init__(self, number: int, init: int, daemon: int, state: str = "running") -> None:
-        self.number = number            # the zone id
+        self.number = number  # the zone id
         # pids in the node; 0: none yet
         self.init = init
         self.daemon = daemon
@@ -41,8 +43,14 @@ class Running:
 def valid(name: str) -> bool:
     """May a zone be called that? (zonecfg(8), zonename)"""
     plain = name.replace("-", "a").replace("_", "a").replace(".", "a")
-    return (plain.isalnum() and name.isascii() and name[0].isalnum() and len(name) <= LONGEST
-            and name != "global" and not name.startswith(("SUNW", "SYS")))
+    return (
+        plain.isalnum()
+        and name.isascii()
+        and name[0].isalnum()
+        and len(name) <= LONGEST
+        and name != "global"
+        and not name.startswith(("SUNW", "SYS"))
+    )
 
 
 def inside() -> str:
@@ -77,8 +85,10 @@ def _fields(line: str) -> list[str]:
 def keep(zones: dict[str, Zone]) -> None:
     """Replace the index, durably."""
     os.makedirs(ZONES, exist_ok=True)
-    rows = [f'{z.name}:{z.state}:{f"{chr(34)}{z.path}{chr(34)}" if ":" in z.path else z.path}:{z.uuid}\n'
-            for z in zones.values()]
+    rows = [
+        f"{z.name}:{z.state}:{f'{chr(34)}{z.path}{chr(34)}' if ':' in z.path else z.path}:{z.uuid}\n"
+        for z in zones.values()
+    ]
     replace(f"{ZONES}/index", "global:installed:/:\n" + "".join(rows))
 
 
@@ -87,6 +97,7 @@ class Changing:
 
     def __enter__(self) -> dict[str, Zone]:
         import fcntl
+
         os.makedirs(ZONES, exist_ok=True)
         self.lock = os.open(f"{ZONES}/.index.lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         fcntl.flock(self.lock, fcntl.LOCK_EX)
@@ -138,7 +149,7 @@ def running(name: str) -> Running | None:
     if at.state in ("running", "shutting_down") and not alive(at.init):
         if not alive(at.daemon):
             return None
-        at.state = "down"               # its zoneadmd has not tidied up yet
+        at.state = "down"  # its zoneadmd has not tidied up yet
     return at
 
 
@@ -165,16 +176,17 @@ def announce(name: str, state: str, wait: bool = False) -> None:
     if not os.path.exists(NEWS):
         return
     import _socket
+
     news = _socket.socket(_socket.AF_UNIX, _socket.SOCK_DGRAM)
     try:
         if wait:
-            news.bind("")               # the kernel picks an address for the answer
+            news.bind("")  # the kernel picks an address for the answer
             news.settimeout(ANSWER_S)
         news.sendto(f"{name}\x1f{state}".encode(), NEWS)
         if wait:
             news.recv(1)
     except OSError:
-        pass                            # it has just ended
+        pass  # it has just ended
     news.close()
 
 
@@ -214,6 +226,7 @@ class Shutting:
     def __enter__(self) -> bool:
         """Is this the first?"""
         import fcntl
+
         self.lock = os.open(self.path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         try:
             fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -233,6 +246,7 @@ class Exclusively:
 
     def __enter__(self) -> None:
         import fcntl
+
         os.makedirs(RUN, exist_ok=True)
         self.lock = os.open(self.path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         fcntl.flock(self.lock, fcntl.LOCK_EX)

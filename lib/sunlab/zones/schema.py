@@ -1,22 +1,60 @@
 """What zonecfg(8) knows: the properties of a zone, its resources and theirs, in the order in which it shows them."""
+
 from __future__ import annotations
 
 from sunlab.platform import here
 
 #: In the order of `zonecfg info`; export has zonepath and brand in this order too.
-SCALARS = ("zonepath", "brand", "autoboot", "bootargs", "pool", "limitpriv", "scheduling-class", "ip-type", "hostid",
-           "fs-allowed")
-SOLARIS_SCALARS = ("zonepath", "brand", "autoboot", "autoshutdown", "boot-priority", "bootargs", "file-mac-profile",
-                   "pool", "limitpriv", "scheduling-class", "ip-type", "hostid", "tenant", "fs-allowed")
-CHOICES = {"autoboot": ("true", "false"), "ip-type": ("shared", "exclusive"),
-           "autoshutdown": ("shutdown", "halt", "suspend"), "boot-priority": ("high", "normal", "low")}
+SCALARS = (
+    "zonepath",
+    "brand",
+    "autoboot",
+    "bootargs",
+    "pool",
+    "limitpriv",
+    "scheduling-class",
+    "ip-type",
+    "hostid",
+    "fs-allowed",
+)
+SOLARIS_SCALARS = (
+    "zonepath",
+    "brand",
+    "autoboot",
+    "autoshutdown",
+    "boot-priority",
+    "bootargs",
+    "file-mac-profile",
+    "pool",
+    "limitpriv",
+    "scheduling-class",
+    "ip-type",
+    "hostid",
+    "tenant",
+    "fs-allowed",
+)
+CHOICES = {
+    "autoboot": ("true", "false"),
+    "ip-type": ("shared", "exclusive"),
+    "autoshutdown": ("shutdown", "halt", "suspend"),
+    "boot-priority": ("high", "normal", "low"),
+}
 #: Properties that stand for a resource control, which is what is kept (libzonecfg.c, aliases).
-ALIASES = {"max-lwps": "zone.max-lwps", "max-processes": "zone.max-processes", "max-shm-memory": "zone.max-shm-memory",
-           "max-shm-ids": "zone.max-shm-ids", "max-msg-ids": "zone.max-msg-ids", "max-sem-ids": "zone.max-sem-ids",
-           "cpu-shares": "zone.cpu-shares"}
+ALIASES = {
+    "max-lwps": "zone.max-lwps",
+    "max-processes": "zone.max-processes",
+    "max-shm-memory": "zone.max-shm-memory",
+    "max-shm-ids": "zone.max-shm-ids",
+    "max-msg-ids": "zone.max-msg-ids",
+    "max-sem-ids": "zone.max-sem-ids",
+    "cpu-shares": "zone.cpu-shares",
+}
 #: The same within a resource.
-INNER_ALIASES = {("capped-memory", "swap"): "zone.max-swap", ("capped-memory", "locked"): "zone.max-locked-memory",
-                 ("capped-cpu", "ncpus"): "zone.cpu-cap"}
+INNER_ALIASES = {
+    ("capped-memory", "swap"): "zone.max-swap",
+    ("capped-memory", "locked"): "zone.max-locked-memory",
+    ("capped-cpu", "ncpus"): "zone.cpu-cap",
+}
 LOWEST = {"zone.max-lwps": 100, "zone.max-processes": 100, "zone.cpu-shares": 1}
 UNITS = "KMGT"
 #: Properties of a net on OmniOS, from which the brand makes its VNIC.
@@ -25,20 +63,24 @@ ON_DEMAND = ("global-nic", "mac-addr", "vlan-id")
 
 class Kind:
     """A kind of resource. `many`: its property that has several values. `single`: a zone has at most one."""
+
     __slots__ = ("properties", "required", "unique", "many", "single")
 
     def __init__(self, properties: str, required: str, unique: str, many: str = "", single: bool = False) -> None:
         self.properties = tuple(properties.split())
         self.required = tuple(required.split())
-        self.unique = tuple(unique.split())         # what tells one from another
+        self.unique = tuple(unique.split())  # what tells one from another
         self.many = many
         self.single = single
 
 
 KINDS = {
     "fs": Kind("dir special raw type", "dir special type", "dir", many="options"),
-    "net": Kind("address allowed-address physical defrouter " + " ".join(ON_DEMAND), "physical",
-                "physical address allowed-address"),
+    "net": Kind(
+        "address allowed-address physical defrouter " + " ".join(ON_DEMAND),
+        "physical",
+        "physical address allowed-address",
+    ),
     "device": Kind("match", "match", "match"),
     "dedicated-cpu": Kind("ncpus importance", "ncpus", "", single=True),
     "capped-cpu": Kind("ncpus", "", "", single=True),
@@ -48,26 +90,45 @@ KINDS = {
     "admin": Kind("user auths", "user auths", "user"),
     "rctl": Kind("name", "name", "name", many="value"),
 }
-ANET = Kind("linkname lower-link allowed-address configure-allowed-address defrouter allowed-dhcp-cids link-protection "
-            "mac-address mac-prefix mac-slot vlan-id priority rxrings txrings mtu maxbw bwshare rxfanout vsi-typeid "
-            "vsi-vers vsi-mgrid etsbw-lcl cos pkey linkmode evs vport", "linkname", "linkname")
+ANET = Kind(
+    "linkname lower-link allowed-address configure-allowed-address defrouter allowed-dhcp-cids link-protection "
+    "mac-address mac-prefix mac-slot vlan-id priority rxrings txrings mtu maxbw bwshare rxfanout vsi-typeid "
+    "vsi-vers vsi-mgrid etsbw-lcl cos pkey linkmode evs vport",
+    "linkname",
+    "linkname",
+)
 #: Of an anet that says nothing else.
-ANET_DEFAULTS = {"linkname": "net0", "lower-link": "auto", "configure-allowed-address": "true",
-                 "link-protection": "mac-nospoof", "mac-address": "auto"}
+ANET_DEFAULTS = {
+    "linkname": "net0",
+    "lower-link": "auto",
+    "configure-allowed-address": "true",
+    "link-protection": "mac-nospoof",
+    "mac-address": "auto",
+}
 
 
 def kinds() -> dict[str, Kind]:
     """Those of this system."""
     if not here().anet:
         return KINDS
-    net = Kind("address allowed-address configure-allowed-address physical defrouter", "physical",
-               "physical address allowed-address")
+    net = Kind(
+        "address allowed-address configure-allowed-address physical defrouter",
+        "physical",
+        "physical address allowed-address",
+    )
     dataset = Kind("name alias", "name", "name")
     device = Kind("match storage bootpri", "", "match storage")
     key = Kind("raw", "raw", "", single=True)
     dependency = Kind("name fmri grouping", "fmri", "name fmri")
-    return {**KINDS, "net": net, "dataset": dataset, "anet": ANET, "smf-dependency": dependency, "device": device,
-            "keysource": key}
+    return {
+        **KINDS,
+        "net": net,
+        "dataset": dataset,
+        "anet": ANET,
+        "smf-dependency": dependency,
+        "device": device,
+        "keysource": key,
+    }
 
 
 def scalars() -> tuple[str, ...]:
@@ -77,8 +138,13 @@ def scalars() -> tuple[str, ...]:
 def defaults() -> dict[str, str]:
     """Of a zone of which nothing else is said: `create -b`."""
     if here().anet:
-        return {"zonepath": "/system/zones/%{zonename}", "brand": here().brands[0], "autoboot": "false",
-                "autoshutdown": "shutdown", "ip-type": "exclusive"}
+        return {
+            "zonepath": "/system/zones/%{zonename}",
+            "brand": here().brands[0],
+            "autoboot": "false",
+            "autoshutdown": "shutdown",
+            "ip-type": "exclusive",
+        }
     return {"brand": here().brands[0], "autoboot": "false", "ip-type": "shared"}
 
 

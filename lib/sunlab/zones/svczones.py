@@ -3,6 +3,7 @@
 It runs zoneadm(8) for what keeper.py decides. Of zones it hears from zoneadmd and zoneadm (registry.announce), of their
 goals from their own svc.startd. Log of a zone: /var/log/zones/NAME.messages.
 """
+
 from __future__ import annotations
 
 import contextlib
@@ -20,7 +21,7 @@ from sunlab.zones.install import environment
 from sunlab.zones.keeper import Keeper, Order
 
 LOGS = "/var/log/zones"
-SHUTDOWN_S = 75                 # three quarters of what the service's stop method has
+SHUTDOWN_S = 75  # three quarters of what the service's stop method has
 ZONEADM = "/usr/sbin/zoneadm"
 PRIORITIES = ("high", "normal", "low")
 
@@ -45,12 +46,12 @@ class SvcZones:
     def __init__(self) -> None:
         self.keepers: dict[str, Keeper] = {}
         self.watches: dict[str, Watch] = {}
-        self.retries: dict[str, float] = {}             # zone -> when its goals are asked for again
-        self.jobs: dict[int, tuple[int, str]] = {}      # pidfd -> (pid, zone)
-        self.acting: dict[int, tuple[int, str]] = {}    # pidfd of somebody's zoneadm -> (pid, zone)
-        self.askers: list[bytes] = []                   # addresses of those who wait until their news are acted on
-        self.waiting: list[tuple[int, str, str]] = []   # (priority, zone, job)
-        self.busy: set[str] = set()                     # zones that count as booting or shutting down
+        self.retries: dict[str, float] = {}  # zone -> when its goals are asked for again
+        self.jobs: dict[int, tuple[int, str]] = {}  # pidfd -> (pid, zone)
+        self.acting: dict[int, tuple[int, str]] = {}  # pidfd of somebody's zoneadm -> (pid, zone)
+        self.askers: list[bytes] = []  # addresses of those who wait until their news are acted on
+        self.waiting: list[tuple[int, str, str]] = []  # (priority, zone, job)
+        self.busy: set[str] = set()  # zones that count as booting or shutting down
         self.heard = b""
         self.ending = False
         self.read_properties()
@@ -88,8 +89,11 @@ class SvcZones:
         """Instances for zones that should have one and none for others; zones without their files are unavailable."""
         zones = registry.index()
         for zone in zones.values():
-            if zone.state == "installed" and registry.running(zone.name) is None \
-                    and not environment.reachable(zone.path):
+            if (
+                zone.state == "installed"
+                and registry.running(zone.name) is None
+                and not environment.reachable(zone.path)
+            ):
                 registry.set_state(zone.name, "unavailable")
                 zone.state = "unavailable"
         wanted = {name for name, zone in zones.items() if zone.state in ("installed", "unavailable")}
@@ -98,8 +102,9 @@ class SvcZones:
             instance.remove(name)
         for name in sorted(wanted - there):
             instance.add(name)
-        self.autoboot = {name for name in wanted if (own := config.load(name)) is not None
-                         and own.get("autoboot") == "true"}
+        self.autoboot = {
+            name for name in wanted if (own := config.load(name)) is not None and own.get("autoboot") == "true"
+        }
 
     # --- the loop
 
@@ -140,10 +145,10 @@ class SvcZones:
             self.hear_goals(descriptor)
 
     def hear_startd(self) -> None:
-        self.hear_news()                # what a command did to a zone before it spoke to svc.startd comes first
+        self.hear_news()  # what a command did to a zone before it spoke to svc.startd comes first
         piece = self.startd.recv(65536)
         if not piece:
-            os._exit(1)                 # svc.startd has let us go: it starts us again
+            os._exit(1)  # svc.startd has let us go: it starts us again
         *lines, self.heard = (self.heard + piece).split(b"\n")
         for line in lines:
             event = json.loads(line)
@@ -207,17 +212,17 @@ class SvcZones:
                 try:
                     self.acting[os.pidfd_open(int(pid))] = (int(pid), zone)
                 except ProcessLookupError:
-                    pass                # it has ended already
+                    pass  # it has ended already
             elif word == "acted":
                 # The pidfd stays until the process ends: it may be among those that this round has found ready.
                 self.acting = {fd: (0, "") if one == (int(pid), zone) else one for fd, one in self.acting.items()}
             elif word == "down" and zone in self.keepers:
-                self.keepers[zone].goals = "offline"        # it reboots
+                self.keepers[zone].goals = "offline"  # it reboots
             self.look(zone)
 
     def answer(self) -> None:
         while self.askers:
-            with contextlib.suppress(OSError):          # it has ended
+            with contextlib.suppress(OSError):  # it has ended
                 self.news.sendto(b".", self.askers.pop())
 
     # --- zones and their goals
@@ -302,8 +307,12 @@ class SvcZones:
         null = os.open("/dev/null", os.O_RDONLY)
         limit = ["/usr/bin/timeout", str(SHUTDOWN_S)] if job == "shutdown" else []
         argv = [*limit, ZONEADM, "-z", zone, job]
-        pid = os.posix_spawn(argv[0], argv, {**os.environ, "SVC_ZONES": "1"}, file_actions=[
-            (os.POSIX_SPAWN_DUP2, null, 0), (os.POSIX_SPAWN_DUP2, log, 1), (os.POSIX_SPAWN_DUP2, log, 2)])
+        pid = os.posix_spawn(
+            argv[0],
+            argv,
+            {**os.environ, "SVC_ZONES": "1"},
+            file_actions=[(os.POSIX_SPAWN_DUP2, null, 0), (os.POSIX_SPAWN_DUP2, log, 1), (os.POSIX_SPAWN_DUP2, log, 2)],
+        )
         os.close(log)
         os.close(null)
         self.jobs[os.pidfd_open(pid)] = (pid, zone)

@@ -1,4 +1,5 @@
 """The terminal of whoever sits at zlogin(1): raw while it lasts, its keys to the zone, ~. to leave."""
+
 from __future__ import annotations
 
 import os
@@ -18,6 +19,7 @@ class Raw:
 
     def __enter__(self) -> None:
         import fcntl
+
         self.saved = termios.tcgetattr(self.terminal)
         if self.master >= 0:
             termios.tcsetattr(self.master, termios.TCSANOW, self.saved)
@@ -80,7 +82,7 @@ def relay(keys: int, screen: int, zone: int, escape: bytes, until: int = -1) -> 
             try:
                 text = os.read(descriptor, 4096)
             except OSError:
-                text = b""              # a terminal that has gone
+                text = b""  # a terminal that has gone
             if not text:
                 return
             if descriptor == zone:

@@ -1,4 +1,5 @@
 """Can this zone's configuration be instantiated on this host? (verify_details in zoneadm.c)"""
+
 from __future__ import annotations
 
 import os
@@ -12,11 +13,17 @@ from sunlab.zones.boot import links
 from sunlab.zones.config import ZoneConfig
 from sunlab.zones.registry import Zone
 
-MODES = ((stat.S_IRUSR, True, "owner readable"), (stat.S_IWUSR, True, "owner writable"),
-         (stat.S_IXUSR, True, "owner executable"), (stat.S_IRGRP, False, "group readable"),
-         (stat.S_IWGRP, False, "group writable"), (stat.S_IXGRP, False, "group executable"),
-         (stat.S_IROTH, False, "world readable"), (stat.S_IWOTH, False, "world writable"),
-         (stat.S_IXOTH, False, "world executable"))
+MODES = (
+    (stat.S_IRUSR, True, "owner readable"),
+    (stat.S_IWUSR, True, "owner writable"),
+    (stat.S_IXUSR, True, "owner executable"),
+    (stat.S_IRGRP, False, "group readable"),
+    (stat.S_IWGRP, False, "group writable"),
+    (stat.S_IXGRP, False, "group executable"),
+    (stat.S_IROTH, False, "world readable"),
+    (stat.S_IWOTH, False, "world writable"),
+    (stat.S_IXOTH, False, "world executable"),
+)
 PARENT_MODES = (*MODES[:3], MODES[4], MODES[7])
 CREATING = ("verify", "install", "clone", "move")
 #: What the lab keeps and does not act on; said when the zone is booted.
@@ -57,10 +64,12 @@ def zonepath(one: Zone, path: str, verb: str) -> bool:
             say(f"zoneadm: {path}: No such file or directory")
             return False
         if verb == "verify":
-            say(f"WARNING: {path} does not exist, so it could not be verified.\nWhen 'zoneadm install' is run, "
+            say(
+                f"WARNING: {path} does not exist, so it could not be verified.\nWhen 'zoneadm install' is run, "
                 f"'install' will try to create\n{path}, and 'verify' will be tried again,\nbut the 'verify' may fail "
                 f"if:\nthe parent directory of {path} is group- or other-writable\nor\n{path} overlaps with any other "
-                "installed zones.")
+                "installed zones."
+            )
             return True
         os.makedirs(path, 0o755)
         os.chmod(path, 0o700)
@@ -92,8 +101,9 @@ def apart(one: Zone, path: str) -> bool:
         if other.name == one.name or other.state in ("configured", "incomplete"):
             continue
         if not os.path.isdir(other.path):
-            sys.stdout.write(f"WARNING: zone {other.name} is installed, but its zonepath {other.path} does not "
-                             "exist.\n")
+            sys.stdout.write(
+                f"WARNING: zone {other.name} is installed, but its zonepath {other.path} does not exist.\n"
+            )
         elif f"{path}/".startswith(f"{other.path}/") or f"{other.path}/".startswith(f"{path}/"):
             say(f"{one.name} zonepath ({path}) and {other.name} zonepath ({other.path}) overlap.")
             return False
@@ -118,8 +128,10 @@ def network(own: ZoneConfig) -> bool:
     present = objects.links() if nets else {}
     for net in nets:
         if net.get("physical") not in present and not links.exclusive(own):
-            say(f"WARNING: skipping network interface '{net.get('physical')}' which may not be present/plumbed in the "
-                "global zone.")
+            say(
+                f"WARNING: skipping network interface '{net.get('physical')}' which may not be present/plumbed in the "
+                "global zone."
+            )
     return True
 
 
@@ -130,8 +142,10 @@ def file_systems(own: ZoneConfig) -> bool:
             say(f"sunlab: fs {one.get('dir')}: type {one.get('type')}: not modelled in this lab")
             good = False
         elif not os.path.exists(one.get("special")):
-            say(f"could not verify fs {one.get('dir')}: could not access {one.get('special')}: No such file or "
-                "directory")
+            say(
+                f"could not verify fs {one.get('dir')}: could not access {one.get('special')}: No such file or "
+                "directory"
+            )
             good = False
     for one in own.all_of("dataset"):
         status, _ = run(["/usr/sbin/zfs", "list", "-H", "-o", "name", one.get("name")])

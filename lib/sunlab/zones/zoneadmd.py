@@ -4,6 +4,7 @@ It starts when it is first needed and ends when its zone is halted and nobody is
 The init of a zone is its own svc.startd in nested namespaces. It ends by SIGHUP when the zone reboots itself
 (reboot(2) in a pid namespace), by anything else when the zone is halted.
 """
+
 from __future__ import annotations
 
 import os
@@ -20,10 +21,12 @@ from sunlab.zones.install import environment, root
 from sunlab.zones.registry import Running
 
 CONTRACTS = "/system/contract"
-OWN = f"{CONTRACTS}/zoneadmd"           # the daemons' control group: not the contract of whoever called zoneadm
+OWN = f"{CONTRACTS}/zoneadmd"  # the daemons' control group: not the contract of whoever called zoneadm
 LOG = "/var/log/zoneadmd.log"
-BOOT = ("import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); from sunlab.smf import startd; "
-        "startd.run(zone=sys.argv[1], milestone=sys.argv[2])")
+BOOT = (
+    "import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); from sunlab.smf import startd; "
+    "startd.run(zone=sys.argv[1], milestone=sys.argv[2])"
+)
 GUEST = "import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); from sunlab.zones import guest; guest.main()"
 #: Brands whose init is a guest that the lab does not have.
 GUESTS = {"lx": "init", "bhyve": "bhyve", "solaris-kz": "kzhost"}
@@ -45,6 +48,7 @@ def group(zone: str, part: str = "") -> str:
 def start(zone: str) -> None:
     """Start the zone's daemon; returns when its door is open. Raises ZoneBroken."""
     from sunlab.zones.boot import birth
+
     for folder in (OWN, group(zone, "init"), group(zone, "contracts"), registry.RUN):
         os.makedirs(folder, exist_ok=True)
     heard, tell = os.pipe()
@@ -57,7 +61,7 @@ def start(zone: str) -> None:
             os.close(tell)
             daemon.serve()
             status = 0
-        except Exception as problem:    # noqa: BLE001 - the end of a daemon: all there is to say goes to its log
+        except Exception as problem:  # noqa: BLE001 - the end of a daemon: all there is to say goes to its log
             sys.stderr.write(f"zone '{zone}': {problem!r}\n")
             sys.stderr.flush()
         finally:
@@ -95,6 +99,7 @@ def invalid(verb: str, state: str) -> bool:
 def run_other(program: str, root: str) -> None:
     """In the zone: the first process that a boot argument -i names. Raises OSError, ZoneBroken."""
     from sunlab.zones.boot import birth
+
     if not os.path.exists(program):
         raise ZoneBroken(f"could not stat {root}{program}: No such file or directory")
     if not os.access(program, os.X_OK):
@@ -109,11 +114,11 @@ class Daemon:
         self.door = Door(zone)
         self.console = console.Console(zone)
         self.lent: list[links.Lent] = []
-        self.network = -1               # the network namespace of an exclusive-IP zone
-        self.watch = -1                 # readable when the zone's init has ended
-        self.owes_script = False        # the brand's last one, once whoever waits for the state has seen it
+        self.network = -1  # the network namespace of an exclusive-IP zone
+        self.watch = -1  # readable when the zone's init has ended
+        self.owes_script = False  # the brand's last one, once whoever waits for the state has seen it
         at = registry.running(zone)
-        if at is not None:              # the daemon before this one died
+        if at is not None:  # the daemon before this one died
             at.daemon = os.getpid()
             registry.record(zone, at)
             self.adopt(at)
@@ -142,7 +147,7 @@ class Daemon:
                     self.answer()
                 elif descriptor == self.watch:
                     self.ended()
-                elif descriptor in self.console.descriptors():      # it may have been closed by what came before
+                elif descriptor in self.console.descriptors():  # it may have been closed by what came before
                     self.console.ready(descriptor)
             self.reap()
             if self.state() in registry.AT_REST and not self.console.attended() and not self.door.called():
@@ -269,7 +274,8 @@ class Daemon:
     def give_birth(self, say: list[str], arguments: BootArguments) -> None:
         """Start the zone's init; returns when it has reached its own program. Raises ZoneBroken."""
         from sunlab.zones.boot import birth
-        heard, tell = os.pipe()         # closed by exec: the end of the file means that all went well
+
+        heard, tell = os.pipe()  # closed by exec: the end of the file means that all went well
         wait, go = os.pipe()
         namespaces = birth.NEWNS | birth.NEWUTS | birth.NEWIPC | birth.NEWPID
         alone = links.exclusive(self.own)
@@ -299,14 +305,16 @@ class Daemon:
     def become_init(self, wait: int, tell: int, arguments: BootArguments) -> None:
         """The child: never returns."""
         from sunlab.zones.boot import assembly, birth
+
         try:
             with os.fdopen(wait, "rb") as pipe:
                 lines = [line.split(" ") for line in pipe.read().decode().splitlines()]
             if links.exclusive(self.own):
                 links.settle([links.Lent(line[0], "", line[1:]) for line in lines])
             path, at = registry.index()[self.zone].path, registry.running(self.zone)
-            assembly.enter(path, group(self.zone, "contracts"), self.zone, self.own, self.console.name,
-                           at.number if at else 0)
+            assembly.enter(
+                path, group(self.zone, "contracts"), self.zone, self.own, self.console.name, at.number if at else 0
+            )
             os.mkdir("/run/svc")
             brand = self.own.get("brand")
             signal.signal(signal.SIGPIPE, signal.SIG_DFL)
@@ -314,9 +322,10 @@ class Daemon:
                 run_other(arguments.init, f"{path}/root")
             if brand in GUESTS:
                 os.execve("/usr/bin/python3", [GUESTS[brand], "-IS", "-c", GUEST, self.zone], birth.ENVIRONMENT)
-            os.execve("/usr/bin/python3", ["svc.startd", "-IS", "-c", BOOT, self.zone, arguments.milestone],
-                      birth.ENVIRONMENT)
-        except Exception as problem:    # noqa: BLE001 - a forked child must not return into its parent's code
+            os.execve(
+                "/usr/bin/python3", ["svc.startd", "-IS", "-c", BOOT, self.zone, arguments.milestone], birth.ENVIRONMENT
+            )
+        except Exception as problem:  # noqa: BLE001 - a forked child must not return into its parent's code
             os.write(tell, str(problem).encode())
         finally:
             os._exit(1)
@@ -345,7 +354,7 @@ class Daemon:
         try:
             _, status = os.waitpid(at.init if at else -1, 0)
         except ChildProcessError:
-            return 0                    # born to a daemon before this one
+            return 0  # born to a daemon before this one
         return os.WTERMSIG(status) if os.WIFSIGNALED(status) else 0
 
     def halt(self, again: bool = False, wait: bool = True) -> None:
@@ -388,7 +397,7 @@ class Daemon:
                     break
                 except FileNotFoundError:
                     break
-                except OSError:         # a process that is dead but not yet counted out
+                except OSError:  # a process that is dead but not yet counted out
                     select.select([], [], [], 0.001)
         apart.enforce()
         self.owes_script = not again and root.dataset_at(registry.index()[self.zone].path) != ""

@@ -2,6 +2,7 @@
 
 usage: python test/bench/alerts/backlog.py
 """
+
 import tempfile
 import time
 
@@ -22,8 +23,14 @@ def measure(folder, count):
         queue.put("ops", Message("shop", str(number), 0, ("down",), "error", "down", "x" * 500, facts), 0.0, 0.0)
         queue.save()
     queued = time.process_time()
-    channel = Channel(Alert("ops", "syslog", None), queue, Deliveries(folder), Repeats(folder, "ops", 0.0),
-                      Outlet(time.monotonic, lambda: None), 0.0)
+    channel = Channel(
+        Alert("ops", "syslog", None),
+        queue,
+        Deliveries(folder),
+        Repeats(folder, "ops", 0.0),
+        Outlet(time.monotonic, lambda: None),
+        0.0,
+    )
     channel.update(1.0)
     return queued - began, time.process_time() - queued
 

@@ -6,6 +6,7 @@ stands in for a signal tower.
 
 usage: lib/sunlab/packages test postfix dovecot-core; python test/bench/alerts/main.py         as root, four minutes
 """
+
 import asyncio
 import email
 import email.policy
@@ -28,8 +29,10 @@ OFFICE = "10.171.0.50"
 PASSWORD = "of-the-bench"
 AWAY_S = 120
 SECOND_FAULT_S = 85
-MAIL = f"type: mail, to: [ops@example.com], server: {OFFICE}, user: sundog, password_file: /opt/password, " \
+MAIL = (
+    f"type: mail, to: [ops@example.com], server: {OFFICE}, user: sundog, password_file: /opt/password, "
     "certificate: /opt/office.pem, when: [down, moved, well, host-lost]"
+)
 ALERTS = f"""alerts:
   postfix: {{{MAIL}}}
   aiosmtpd: {{{MAIL}, tls: direct}}
@@ -100,14 +103,21 @@ async def office(top):
 
     def login(server, session, envelope, mechanism, given):
         return AuthResult(success=given.password == PASSWORD.encode(), handled=False)
+
     lights = await asyncio.start_server(tower, OFFICE, 10000)
     while not (top / "back").exists():
         await asyncio.sleep(0.2)
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     loop = asyncio.get_running_loop()
     tls.load_cert_chain(top / "office.pem", top / "office.key")
-    await loop.create_server(lambda: SMTP(Mailbox(top, "aiosmtpd"), hostname="office", authenticator=login,
-                                          auth_required=True, auth_require_tls=False), OFFICE, 465, ssl=tls)
+    await loop.create_server(
+        lambda: SMTP(
+            Mailbox(top, "aiosmtpd"), hostname="office", authenticator=login, auth_required=True, auth_require_tls=False
+        ),
+        OFFICE,
+        465,
+        ssl=tls,
+    )
     await loop.create_server(lambda: SMTP(Mailbox(top, "postfix"), hostname="office"), "127.0.0.1", 2525)
     subprocess.Popen(["/usr/sbin/dovecot", "-F", "-c", top / "dovecot.conf"])
     subprocess.Popen(["/usr/sbin/postfix", "-c", top / "conf", "start-fg"])
@@ -120,16 +130,39 @@ def lay_out(top):
     for folder in ("conf", "queue", "data", "lab"):
         (top / folder).mkdir()
     shutil.chown(top / "data", "postfix")
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=office", "-addext",
-                    f"subjectAltName=IP:{OFFICE}", "-keyout", top / "office.key", "-out", top / "office.pem"],
-                   check=True, capture_output=True)
+    subprocess.run(
+        [
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "rsa:2048",
+            "-nodes",
+            "-subj",
+            "/CN=office",
+            "-addext",
+            f"subjectAltName=IP:{OFFICE}",
+            "-keyout",
+            top / "office.key",
+            "-out",
+            top / "office.pem",
+        ],
+        check=True,
+        capture_output=True,
+    )
     (top / "heard").touch()
     (top / "dovecot.conf").write_text(DOVECOT.format(top=top, password=PASSWORD))
     (top / "conf/main.cf").write_text(POSTFIX.format(top=top))
-    master = Path("/usr/share/postfix/master.cf.dist").read_text().replace("   y   ", "   n   ")       # no chroot
+    master = Path("/usr/share/postfix/master.cf.dist").read_text().replace("   y   ", "   n   ")  # no chroot
     (top / "conf/master.cf").write_text(master.replace("\nsmtp      inet", f"\n{OFFICE}:587 inet"))
-    file = layout(top / "lab", "alerts", 171, NODES, more=ALERTS,
-                  files={"/opt/password": PASSWORD, "/opt/office.pem": (top / "office.pem").read_text()})
+    file = layout(
+        top / "lab",
+        "alerts",
+        171,
+        NODES,
+        more=ALERTS,
+        files={"/opt/password": PASSWORD, "/opt/office.pem": (top / "office.pem").read_text()},
+    )
     lab = {**json.loads(file.read_text()), "clients": {"office": {"addresses": {"public": f"{OFFICE}/24"}}}}
     lab["files"]["/opt/password"] = {"from": lab["files"]["/opt/password"], "mode": "0600"}
     file.write_text(json.dumps(lab))
@@ -155,8 +188,9 @@ def play(site, top):
     asked = next(node for node in NODES if node != leader)
     try:
         site.until("four mails are there", lambda: sum(bool(row[3]) for row in heard(top)) >= 4, 80)
-        site.until("nothing waits", lambda: not any(one["waiting"] for one in
-                                                    site.control(asked).ask(op="alerts")["alerts"]))
+        site.until(
+            "nothing waits", lambda: not any(one["waiting"] for one in site.control(asked).ask(op="alerts")["alerts"])
+        )
     finally:
         for at, who, what, incident in heard(top):
             print(f"{at - began:6.1f} s  {who:9} {what} {incident}")

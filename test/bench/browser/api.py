@@ -5,6 +5,7 @@ usage: python test/bench/browser/api.py [--clusters 5] [--hosts 32] [--groups 50
 The console is a process of its own, asked over HTTPS. A cluster is the coordinator's real control socket
 before a made-up status: 160 hosts do not fit on one machine. An update is timed from the change behind that socket.
 """
+
 import argparse
 import json
 import os
@@ -31,37 +32,93 @@ def status(name, hosts, groups):
     nodes = [f"host{number}" for number in range(hosts)]
     resources = ("data", "zone", "app", "ip")
     good = {"state": "good", "said": "it answers", "for_s": 100.0}
-    return {"cluster": name, "node": nodes[0], "leader": nodes[0], "maintenance": [], "waits": "",
-            "fence": {}, "host": {},
-            "nodes": {node: {"state": "up", "boot_id": "0" * 16, "hostid": "0" * 8, "since_s": 100.0,
-                             "links": {"private": "up", "public": "up"}} for node in nodes},
-            "groups": {f"group{number}": {
-                "state": "online", "owner": nodes[number % hosts], "epoch": 1, "wanted": "online", "failures": [],
-                "why": "it is the first of its nodes that fits", "since_s": 100.0, "since": "2026-01-01T00:00:00Z",
-                "why_since": "2026-01-01T00:00:00Z", "resources": dict.fromkeys(resources, "online"),
+    return {
+        "cluster": name,
+        "node": nodes[0],
+        "leader": nodes[0],
+        "maintenance": [],
+        "waits": "",
+        "fence": {},
+        "host": {},
+        "nodes": {
+            node: {
+                "state": "up",
+                "boot_id": "0" * 16,
+                "hostid": "0" * 8,
+                "since_s": 100.0,
+                "links": {"private": "up", "public": "up"},
+            }
+            for node in nodes
+        },
+        "groups": {
+            f"group{number}": {
+                "state": "online",
+                "owner": nodes[number % hosts],
+                "epoch": 1,
+                "wanted": "online",
+                "failures": [],
+                "why": "it is the first of its nodes that fits",
+                "since_s": 100.0,
+                "since": "2026-01-01T00:00:00Z",
+                "why_since": "2026-01-01T00:00:00Z",
+                "resources": dict.fromkeys(resources, "online"),
                 "watch": dict.fromkeys(() if number % hosts else resources, good),
-                "monitors": {"page": {"type": "http", "resource": "app", **good}}} for number in range(groups)}}
+                "monitors": {"page": {"type": "http", "resource": "app", **good}},
+            }
+            for number in range(groups)
+        },
+    }
 
 
 def answering(shop):
     """What a scrape asks for besides the status."""
+
     def always(**answer):
         async def handler(call, **words):
             return {"ok": True, **answer}
+
         return handler
 
     nodes = shop.now["nodes"]
     leader = shop.now["leader"]
     shop.control._handlers.update(
-        links=always(links={"leader": leader, "node": leader, "links": [
-            {"from": one, "to": other, "link": link, "state": "up", "for_s": None}
-            for one in nodes for other in nodes if one != other for link in ("private", "public")]}),
-        quorum=always(quorum={"leader": leader, "majority": [3], "waits": "", "holders": {
-            node: {"votes": True, "kind": "node", "state": "answers"} for node in list(nodes)[:5]}}),
-        monitors=always(unreached={}, monitors=[
-            {"group": name, "monitor": "page", "node": one["owner"], "state": "good", "took_s": 0.01, "within_s": 10}
-            for name, one in shop.now["groups"].items()]),
-        outages=always(outages={}))
+        links=always(
+            links={
+                "leader": leader,
+                "node": leader,
+                "links": [
+                    {"from": one, "to": other, "link": link, "state": "up", "for_s": None}
+                    for one in nodes
+                    for other in nodes
+                    if one != other
+                    for link in ("private", "public")
+                ],
+            }
+        ),
+        quorum=always(
+            quorum={
+                "leader": leader,
+                "majority": [3],
+                "waits": "",
+                "holders": {node: {"votes": True, "kind": "node", "state": "answers"} for node in list(nodes)[:5]},
+            }
+        ),
+        monitors=always(
+            unreached={},
+            monitors=[
+                {
+                    "group": name,
+                    "monitor": "page",
+                    "node": one["owner"],
+                    "state": "good",
+                    "took_s": 0.01,
+                    "within_s": 10,
+                }
+                for name, one in shop.now["groups"].items()
+            ],
+        ),
+        outages=always(outages={}),
+    )
 
 
 def move(shop, turn):
@@ -80,9 +137,11 @@ def by_api(client, shop, pid):
             began = time.monotonic()
             work(turn)
             times_s.append(time.monotonic() - began)
-        print(f"{what:38} median {1000 * statistics.median(times_s):4.0f} ms, worst {1000 * max(times_s):4.0f} ms; "
-              f"CPU each: console {1000 * (cpu_s(pid) - console_s) / rounds:.0f} ms, "
-              f"clusters and clients {1000 * (time.process_time() - own_s) / rounds:.0f} ms")
+        print(
+            f"{what:38} median {1000 * statistics.median(times_s):4.0f} ms, worst {1000 * max(times_s):4.0f} ms; "
+            f"CPU each: console {1000 * (cpu_s(pid) - console_s) / rounds:.0f} ms, "
+            f"clusters and clients {1000 * (time.process_time() - own_s) / rounds:.0f} ms"
+        )
 
     def update(turn):
         move(shop, turn)
@@ -102,19 +161,26 @@ def drain(client):
 
 def measure(given, folder, stack):
     from unit.control.desk import coordinator
+
     shops = [stack.enter_context(coordinator(folder, f"cluster{number}")) for number in range(given.clusters)]
     for shop in shops:
         shop.becomes(**status(Path(shop.path).name, given.hosts, given.groups))
         answering(shop)
-    console = stack.enter_context(subprocess.Popen(
-        [sys.executable, __file__, "--serve", *(shop.path for shop in shops)], stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE))
+    console = stack.enter_context(
+        subprocess.Popen(
+            [sys.executable, __file__, "--serve", *(shop.path for shop in shops)],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+        )
+    )
     client = Browser(*json.loads(console.stdout.readline()))
     client.log_in()
     for _ in range(given.pages):
         threading.Thread(target=drain, args=(client,), daemon=True).start()
-    print(f"{given.clusters} clusters of {given.hosts} hosts and {given.groups} groups each, {given.pages} other "
-          f"streams, {len(client.get('/api/v1/clusters').text) / 1e6:.1f} MB of status")
+    print(
+        f"{given.clusters} clusters of {given.hosts} hosts and {given.groups} groups each, {given.pages} other "
+        f"streams, {len(client.get('/api/v1/clusters').text) / 1e6:.1f} MB of status"
+    )
     by_api(client, shops[0], console.pid)
     peak_kb = Path(f"/proc/{console.pid}/status").read_text().split("VmHWM:")[1].split()[0]
     print(f"the console's peak memory: {int(peak_kb) / 1024:.0f} MB; load {os.getloadavg()[0]:.1f}")

@@ -4,6 +4,7 @@ scale: first view and updates with 5 clusters of 32 hosts and 500 groups each; t
 cut:   how long after the cluster the picture shows a power cut, in a lab; as root.
 With FOLDER, screenshots are written there, those of docs/console.md among them.
 """
+
 import copy
 import os
 import statistics
@@ -34,8 +35,11 @@ ROUNDS = 7
 def report(what, rounds):
     """Processor time, of Chromium, console and stand-ins together, depends less on what else the machine does."""
     wall, processor = ([1000 * one for one in column] for column in zip(*rounds))
-    print(f"{what}: median {statistics.median(wall):.0f} ms, worst {max(wall):.0f} ms; processor time "
-          f"{statistics.median(processor):.0f} ms; load {os.getloadavg()[0]:.1f}", flush=True)
+    print(
+        f"{what}: median {statistics.median(wall):.0f} ms, worst {max(wall):.0f} ms; processor time "
+        f"{statistics.median(processor):.0f} ms; load {os.getloadavg()[0]:.1f}",
+        flush=True,
+    )
 
 
 def shoot(window, name, place=None, height=DESKTOP["height"], width=DESKTOP["width"]):
@@ -49,8 +53,10 @@ def shoot(window, name, place=None, height=DESKTOP["height"], width=DESKTOP["wid
 def scale(stack, folder):
     hosts = [f"n{n}" for n in range(1, 33)]
     groups = [f"app{n:03}" for n in range(500)]
-    servers = {name: stack.enter_context(standing_in(folder / name, status_of(name, hosts, groups)))
-               for name in ("billing", "files", "mail", "orders", "web")}
+    servers = {
+        name: stack.enter_context(standing_in(folder / name, status_of(name, hosts, groups)))
+        for name in ("billing", "files", "mail", "orders", "web")
+    }
     console = stack.enter_context(serve({name: [one.server_address] for name, one in servers.items()}, folder))
     window = stack.enter_context(opened(stack.enter_context(chromium()), console))
     page = window.page
@@ -87,7 +93,7 @@ def scale(stack, folder):
     report("first view, all clusters", [load() for _ in range(ROUNDS)])
     window.go("cluster/orders/overview")
     report("first view, one cluster's picture", [load() for _ in range(ROUNDS)])
-    report("a host fails and its groups move", [lose(host) for host in hosts[2:2 + ROUNDS]])
+    report("a host fails and its groups move", [lose(host) for host in hosts[2 : 2 + ROUNDS]])
     shoot(window, "large")
     servers["mail"].show(None)
     shoot(window, "clusters", "")
@@ -116,16 +122,22 @@ def cut(stack, folder):
     shoot(window, "builder", height=1000)
 
     window.go("cluster/shop/overview")
-    page.evaluate(SHOWN + """window.moments = Promise.all([shown("[data-host=n1].bad"),
-        shown("[data-host=n2] [data-group=web]"), shown("[data-host=n2] [data-group=web].good")]); null""")
+    page.evaluate(
+        SHOWN
+        + """window.moments = Promise.all([shown("[data-host=n1].bad"),
+        shown("[data-host=n2] [data-group=web]"), shown("[data-host=n2] [data-group=web].good")]); null"""
+    )
     cut_at = time.time()
     lab.kill("n1")
     expect(window.chip("n2", "web")).to_contain_text("online")
     for code, shown_at in zip(("NODE-DOWN", "TAKEOVER", "GROUP-ONLINE"), page.evaluate("moments")):
-        known_at = min(at for one in client.ask("journal", codes=code).json["entries"]
-                       if (at := seconds(one["time"])) > cut_at)
-        print(f"{code}: in the journal {known_at - cut_at:.2f} s after the cut, in the picture "
-              f"{shown_at - known_at:.2f} s later; load {os.getloadavg()[0]:.1f}")
+        known_at = min(
+            at for one in client.ask("journal", codes=code).json["entries"] if (at := seconds(one["time"])) > cut_at
+        )
+        print(
+            f"{code}: in the journal {known_at - cut_at:.2f} s after the cut, in the picture "
+            f"{shown_at - known_at:.2f} s later; load {os.getloadavg()[0]:.1f}"
+        )
     shoot(window, "overview")
     window.main.get_by_role("link", name="n1 is lost").click()
     shoot(window, "incident")

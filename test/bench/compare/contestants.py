@@ -3,6 +3,7 @@
 All settings that are not the packages' defaults stand here. `detect_s` is how long each waits before it believes a
 silent host to be dead, by its own documentation.
 """
+
 import json
 import secrets
 import time
@@ -16,7 +17,7 @@ from sunlab.demo import shop
 from sunlab.lab import Lab
 
 PORT = 7000
-STORE = "store.py"                      # in the run's folder, which the peers' hosts see as it is
+STORE = "store.py"  # in the run's folder, which the peers' hosts see as it is
 TIMEOUT_S = 1.0
 #: Three beats and the skew of (256 - priority) / 256 of a beat: 1.01 s for priority 100 (RFC 5798, 6.1).
 ADVERT_S = 0.28
@@ -30,16 +31,22 @@ class Sundog:
     name = "Sundog"
     address = "10.78.0.100"
     hosts = ("n1", "n2", "n3")
-    settings = {"timing.timeout": "1s", "links": "two LANs, HMAC-SHA256", "fencing": "none; failfast on every host",
-                "service": "exec and floating-ip, side by side"}
+    settings = {
+        "timing.timeout": "1s",
+        "links": "two LANs, HMAC-SHA256",
+        "fencing": "none; failfast on every host",
+        "service": "exec and floating-ip, side by side",
+    }
 
     def __init__(self, lab: Lab) -> None:
         self.lab = lab
 
     def start(self) -> None:
         for node in self.hosts:
-            self.lab.exec(node, ["svcadm", "enable", "svc:/system/sundog/failfast:default",
-                                 "svc:/system/sundog/coordinator:default"])
+            self.lab.exec(
+                node,
+                ["svcadm", "enable", "svc:/system/sundog/failfast:default", "svc:/system/sundog/coordinator:default"],
+            )
         wait_for("Sundog's group online", lambda: "tcp" in shop.groups_online(self.lab, "n3"))
 
     def cut(self, host: str) -> None:
@@ -60,6 +67,7 @@ class Sundog:
 
 class Peers:
     """What the peers have in common: their hosts."""
+
     hosts: "tuple[str, ...]" = ()
     programs: "tuple[str, ...]" = ()
 
@@ -96,26 +104,39 @@ class Pacemaker(Peers):
     address = "10.78.0.110"
     hosts = ("p1", "p2", "p3")
     programs = ("corosync", "pacemaker")
-    settings = {"totem": "token 1000, token_coefficient 0, knet over two LANs, crypto_hash sha256, crypto_cipher none",
-                "consensus": "1200 ms, its default and least (1.2 token)",
-                "fencing": "stonith-enabled=false (in its favour)",
-                "service": "ocf:heartbeat:anything and IPaddr2, colocated, not ordered, monitor 1 s, stickiness 100"}
+    settings = {
+        "totem": "token 1000, token_coefficient 0, knet over two LANs, crypto_hash sha256, crypto_cipher none",
+        "consensus": "1200 ms, its default and least (1.2 token)",
+        "fencing": "stonith-enabled=false (in its favour)",
+        "service": "ocf:heartbeat:anything and IPaddr2, colocated, not ordered, monitor 1 s, stickiness 100",
+    }
 
     def __init__(self, lab: Lab, folder: Path) -> None:
-        self.key = secrets.token_hex(64)            # 128 bytes, as corosync-keygen makes at least
+        self.key = secrets.token_hex(64)  # 128 bytes, as corosync-keygen makes at least
         super().__init__(lab, folder)
 
     def machine(self, number: int, name: str) -> Host:
-        nodes = "".join(f"node {{\n name: {host}\n nodeid: {n}\n ring0_addr: 192.168.78.{10 + n}\n"
-                        f" ring1_addr: 10.78.0.{10 + n}\n}}\n" for n, host in enumerate(self.hosts, 1))
-        config = ("totem {\n version: 2\n cluster_name: peer\n transport: knet\n token: 1000\n token_coefficient: 0\n"
-                  " crypto_cipher: none\n crypto_hash: sha256\n}\n"
-                  f"nodelist {{\n{nodes}}}\nquorum {{\n provider: corosync_votequorum\n}}\n"
-                  "logging {\n to_syslog: no\n to_stderr: no\n to_logfile: yes\n logfile: /var/log/corosync.log\n}\n")
-        return Host(self.lab, name, {"/etc/corosync/corosync.conf": config, "/etc/corosync/authkey": self.key},
-                    ["corosync 2>/run/corosync.out",
-                     "until corosync-quorumtool -s >/dev/null 2>&1 || [ $? = 2 ]; do sleep 0.05; done",
-                     "pacemakerd >/run/pacemaker.out 2>&1 </dev/null &"])
+        nodes = "".join(
+            f"node {{\n name: {host}\n nodeid: {n}\n ring0_addr: 192.168.78.{10 + n}\n"
+            f" ring1_addr: 10.78.0.{10 + n}\n}}\n"
+            for n, host in enumerate(self.hosts, 1)
+        )
+        config = (
+            "totem {\n version: 2\n cluster_name: peer\n transport: knet\n token: 1000\n token_coefficient: 0\n"
+            " crypto_cipher: none\n crypto_hash: sha256\n}\n"
+            f"nodelist {{\n{nodes}}}\nquorum {{\n provider: corosync_votequorum\n}}\n"
+            "logging {\n to_syslog: no\n to_stderr: no\n to_logfile: yes\n logfile: /var/log/corosync.log\n}\n"
+        )
+        return Host(
+            self.lab,
+            name,
+            {"/etc/corosync/corosync.conf": config, "/etc/corosync/authkey": self.key},
+            [
+                "corosync 2>/run/corosync.out",
+                "until corosync-quorumtool -s >/dev/null 2>&1 || [ $? = 2 ]; do sleep 0.05; done",
+                "pacemakerd >/run/pacemaker.out 2>&1 </dev/null &",
+            ],
+        )
 
     def start(self) -> None:
         for machine in self.machines.values():
@@ -133,18 +154,30 @@ class Pacemaker(Peers):
 
     def configuration(self) -> "list[tuple[str, str]]":
         """CIB parts, in the order in which they go in."""
+
         def pairs(of: str, kind: str, values: dict[str, str]) -> str:
             rows = "".join(f'<nvpair id="{of}-{key}" name="{key}" value="{value}"/>' for key, value in values.items())
             return f'<{kind} id="{of}-{kind}">{rows}</{kind}>'
 
         def primitive(of: str, agent: str, values: dict[str, str]) -> str:
             monitor = f'<operations><op id="{of}-mon" name="monitor" interval="1s" timeout="10s"/></operations>'
-            return (f'<primitive id="{of}" class="ocf" provider="heartbeat" type="{agent}">'
-                    f'{pairs(of, "instance_attributes", values)}{monitor}</primitive>')
-        return [("resources", primitive("ip", "IPaddr2", {"ip": self.address, "cidr_netmask": "24", "nic": "net0"})),
-                ("resources", primitive("server", "anything", {
-                    "binfile": self.store, "cmdline_options": f"{PORT} /var/tmp/store", "pidfile": "/run/store.pid"})),
-                ("constraints", '<rsc_colocation id="together" rsc="server" with-rsc="ip" score="INFINITY"/>')]
+            return (
+                f'<primitive id="{of}" class="ocf" provider="heartbeat" type="{agent}">'
+                f"{pairs(of, 'instance_attributes', values)}{monitor}</primitive>"
+            )
+
+        return [
+            ("resources", primitive("ip", "IPaddr2", {"ip": self.address, "cidr_netmask": "24", "nic": "net0"})),
+            (
+                "resources",
+                primitive(
+                    "server",
+                    "anything",
+                    {"binfile": self.store, "cmdline_options": f"{PORT} /var/tmp/store", "pidfile": "/run/store.pid"},
+                ),
+            ),
+            ("constraints", '<rsc_colocation id="together" rsc="server" with-rsc="ip" score="INFINITY"/>'),
+        ]
 
     def online(self) -> int:
         """How many hosts the cluster has, as one that is up sees it."""
@@ -165,18 +198,28 @@ class Keepalived(Peers):
     address = "10.78.0.120"
     hosts = ("k1", "k2", "k3")
     programs = ("keepalived",)
-    settings = {"vrrp": f"version 3, advert_int {ADVERT_S} (3 beats and skew: 1.01 s), nopreempt, priorities 100, 90, "
-                        "80",
-                "links": "one LAN, no authentication (VRRPv3 has none)", "fencing": "none, and no quorum",
-                "service": "runs on every host all the time; only the address moves (in its favour)"}
+    settings = {
+        "vrrp": f"version 3, advert_int {ADVERT_S} (3 beats and skew: 1.01 s), nopreempt, priorities 100, 90, 80",
+        "links": "one LAN, no authentication (VRRPv3 has none)",
+        "fencing": "none, and no quorum",
+        "service": "runs on every host all the time; only the address moves (in its favour)",
+    }
 
     def machine(self, number: int, name: str) -> Host:
-        config = ("global_defs {\n vrrp_version 3\n}\nvrrp_instance peer {\n state BACKUP\n interface net0\n"
-                  f" virtual_router_id 78\n priority {110 - 10 * number}\n advert_int {ADVERT_S}\n nopreempt\n"
-                  f" virtual_ipaddress {{\n  {self.address}/24\n }}\n}}\n")
-        return Host(self.lab, name, {"/run/keepalived.conf": config},
-                    [f"{self.store} {PORT} /var/tmp/store &",
-                     "keepalived -n -l -f /run/keepalived.conf >/run/keepalived.out 2>&1 &"])
+        config = (
+            "global_defs {\n vrrp_version 3\n}\nvrrp_instance peer {\n state BACKUP\n interface net0\n"
+            f" virtual_router_id 78\n priority {110 - 10 * number}\n advert_int {ADVERT_S}\n nopreempt\n"
+            f" virtual_ipaddress {{\n  {self.address}/24\n }}\n}}\n"
+        )
+        return Host(
+            self.lab,
+            name,
+            {"/run/keepalived.conf": config},
+            [
+                f"{self.store} {PORT} /var/tmp/store &",
+                "keepalived -n -l -f /run/keepalived.conf >/run/keepalived.out 2>&1 &",
+            ],
+        )
 
     def start(self) -> None:
         for machine in self.machines.values():
@@ -184,7 +227,7 @@ class Keepalived(Peers):
 
     def boot(self, host: str) -> None:
         self.machines[host].boot()
-        time.sleep(3)                   # it says nothing of being ready; three beats are enough
+        time.sleep(3)  # it says nothing of being ready; three beats are enough
 
 
 def everyone(lab: Lab, folder: Path) -> list[Any]:
@@ -194,6 +237,7 @@ def everyone(lab: Lab, folder: Path) -> list[Any]:
 def lay_out(folder: Path) -> Path:
     """The lab of all three: the plain bench's hosts, and the peers' as clients of the same switches."""
     import yaml
+
     plain = Path(__file__).parents[1] / "plain"
     (folder / "cluster.yaml").write_text((plain / "cluster.yaml").read_text())
     (folder / STORE).write_text((shop.PARTS / STORE).read_text())
@@ -202,7 +246,8 @@ def lay_out(folder: Path) -> Path:
     lab = yaml.safe_load((plain / "lab.yaml").read_text())
     for offset, hosts in ((10, Pacemaker.hosts), (20, Keepalived.hosts)):
         for number, host in enumerate(hosts, 1):
-            lab["clients"][host] = {"addresses": {"public": f"10.78.0.{offset + number}/24",
-                                                  "private": f"192.168.78.{offset + number}/24"}}
+            lab["clients"][host] = {
+                "addresses": {"public": f"10.78.0.{offset + number}/24", "private": f"192.168.78.{offset + number}/24"}
+            }
     (folder / "lab.yaml").write_text(json.dumps(lab))
     return folder / "lab.yaml"

@@ -6,6 +6,7 @@ over new TCP connections. In each round the power of each one's owner is cut in 
 the cut to the first answer of another host to a poll that was sent after it. Before that, CPU and memory of the daemons
 with nothing to do. FOLDER gets compare.md, compare.json and compare.svg.
 """
+
 import argparse
 import json
 import statistics
@@ -37,21 +38,29 @@ class Compare:
         self.offset = 0
         self.heard: list[answers.Answer] = []
         self.found: dict[str, dict[str, Any]] = {
-            one.name: {"settings": one.settings, "downtime_s": [], "cpu_percent": [], "resident_mb": [],
-                       "private_mb": []} for one in contestants}
+            one.name: {
+                "settings": one.settings,
+                "downtime_s": [],
+                "cpu_percent": [],
+                "resident_mb": [],
+                "private_mb": [],
+            }
+            for one in contestants
+        }
 
     def listen(self) -> list[answers.Answer]:
         """The good answers since the last power cut, read on from where the last look ended."""
         with open(self.polls, encoding="utf-8") as file:
             file.seek(self.offset)
             text = file.read()
-        whole = text[:text.rfind("\n") + 1]
+        whole = text[: text.rfind("\n") + 1]
         self.offset += len(whole.encode())
         for line in whole.splitlines():
             fact = json.loads(line)
             if fact["ok"]:
-                self.heard.append(answers.Answer(fact["at"], fact["done"], fact["service"], fact["n"], True,
-                                                 fact["by"]))
+                self.heard.append(
+                    answers.Answer(fact["at"], fact["done"], fact["service"], fact["n"], True, fact["by"])
+                )
         return self.heard
 
     def answer(self, service: str, after: float, but: str = "") -> answers.Answer:
@@ -61,6 +70,7 @@ class Compare:
         def look() -> bool:
             found[:] = [one for one in self.listen() if one.service == service and one.at > after and one.by != but]
             return bool(found)
+
         wait_for(f"an answer of {service}", look, _ANSWER_WITHIN_S)
         return min(found, key=lambda one: one.done)
 
@@ -88,22 +98,29 @@ class Compare:
             self.found[one.name]["downtime_s"].append(answered - cut)
             print(f"  {one.name}: {owner} cut, answered after {answered - cut:.3f} s", flush=True)
             one.boot(owner)
-            time.sleep(2)               # of quiet between one contestant's cut and the next one's
+            time.sleep(2)  # of quiet between one contestant's cut and the next one's
 
 
 def markdown(found: dict[str, dict[str, Any]]) -> str:
-    lines = ["| | downtime after a power cut, median (least to most), s | beyond 1 s | CPU, % of a core a host | "
-             "resident, MB a host | private, MB a host |", "| --- | --- | --- | --- | --- | --- |"]
+    lines = [
+        "| | downtime after a power cut, median (least to most), s | beyond 1 s | CPU, % of a core a host | "
+        "resident, MB a host | private, MB a host |",
+        "| --- | --- | --- | --- | --- | --- |",
+    ]
     for name, row in found.items():
         down = row["downtime_s"]
         middle = statistics.median(down)
-        lines.append(f"| {name} | {middle:.2f} ({min(down):.2f} to {max(down):.2f}), {len(down)} cuts | "
-                     f"{middle - TIMEOUT_S:.2f} | " + " | ".join(
-                         f"{statistics.median(row[what]):.1f}" for what in ("cpu_percent", "resident_mb", "private_mb"))
-                     + " |")
+        lines.append(
+            f"| {name} | {middle:.2f} ({min(down):.2f} to {max(down):.2f}), {len(down)} cuts | "
+            f"{middle - TIMEOUT_S:.2f} | "
+            + " | ".join(f"{statistics.median(row[what]):.1f}" for what in ("cpu_percent", "resident_mb", "private_mb"))
+            + " |"
+        )
     lines += ["", "| | settings |", "| --- | --- |"]
-    lines += [f"| {name} | " + "; ".join(f"{key}: {value}" for key, value in row["settings"].items()) + " |"
-              for name, row in found.items()]
+    lines += [
+        f"| {name} | " + "; ".join(f"{key}: {value}" for key, value in row["settings"].items()) + " |"
+        for name, row in found.items()
+    ]
     return "\n".join(lines) + "\n"
 
 
@@ -116,9 +133,19 @@ def run(folder: Path, rounds: int, seconds: float) -> dict[str, dict[str, Any]]:
         try:
             for one in contestants:
                 one.start()
-            client = lab.popen("client", [sys.executable, "-m", "sunlab.measure.poller", "--write-each", "1000000000",
-                                          "--out", str(polls),
-                                          *(f"{one.name.split()[0]}={one.address}:{PORT}" for one in contestants)])
+            client = lab.popen(
+                "client",
+                [
+                    sys.executable,
+                    "-m",
+                    "sunlab.measure.poller",
+                    "--write-each",
+                    "1000000000",
+                    "--out",
+                    str(polls),
+                    *(f"{one.name.split()[0]}={one.address}:{PORT}" for one in contestants),
+                ],
+            )
             try:
                 wait_for("the poller", polls.exists, 30)
                 compare = Compare(contestants, polls)
@@ -149,8 +176,9 @@ def main() -> int:
     found = run(folder, options.rounds, options.seconds)
     (folder / "compare.json").write_text(json.dumps(found, indent=2) + "\n", encoding="utf-8")
     (folder / "compare.md").write_text(markdown(found), encoding="utf-8")
-    (folder / "compare.svg").write_text(bars({name: row["downtime_s"] for name, row in found.items()}, TIMEOUT_S),
-                                        encoding="utf-8")
+    (folder / "compare.svg").write_text(
+        bars({name: row["downtime_s"] for name, row in found.items()}, TIMEOUT_S), encoding="utf-8"
+    )
     print(markdown(found) + f"\n{folder}/compare.md, .json, .svg")
     return 0
 

@@ -137,7 +137,7 @@ def test_a_file_counts_when_something_asks_for_it(host: Target, service: Make) -
     name = service(depends("file", f"file://localhost{at}", kind="path") + QUIET)
     host.reaches(name, "offline")
     host.do(f"touch {at}")
-    assert host.state(name) == "offline"            # creating it starts nothing
+    assert host.state(name) == "offline"  # creating it starts nothing
     host.do(f"svcadm refresh {fmri(name)}")
     host.reaches(name, "online")
     host.do(f"rm {at}")
@@ -190,9 +190,13 @@ def test_two_that_exclude_each_other_are_no_cycle(host: Target, service: Make) -
 @row("DEPEND-INVALID-01", "graph.c, invalid_dependency")
 def test_a_grouping_that_is_none_is_maintenance(host: Target, service: Make) -> None:
     name = service(QUIET)
-    lines = ["addpg bad dependency",
-             "setprop bad/type = astring: service", "setprop bad/grouping = astring: require_some",
-             "setprop bad/restart_on = astring: none", "setprop bad/entities = fmri: svc:/no/name"]
+    lines = [
+        "addpg bad dependency",
+        "setprop bad/type = astring: service",
+        "setprop bad/grouping = astring: require_some",
+        "setprop bad/restart_on = astring: none",
+        "setprop bad/entities = fmri: svc:/no/name",
+    ]
     host.do(f"svccfg <<!\nselect {fmri(name)}\n" + "\n".join(lines) + "\n!")
     host.do(f"svcadm refresh {fmri(name)}")
     host.reaches(name, "maintenance")
@@ -218,8 +222,12 @@ def stop_provider(host: Target, name: str, cause: str) -> None:
     host.reaches(name, "online")
 
 
-REACH = {"none": [], "error": ["signal", "core"], "restart": ["signal", "core", "exit", "restart"],
-         "refresh": ["signal", "core", "exit", "restart", "refresh"]}
+REACH = {
+    "none": [],
+    "error": ["signal", "core"],
+    "restart": ["signal", "core", "exit", "restart"],
+    "refresh": ["signal", "core", "exit", "restart", "refresh"],
+}
 
 
 @row("DEPEND-RESTART-01", "smf(7), restart_on; graph.c propagate_stop")
@@ -267,7 +275,7 @@ def test_a_disable_leaves_dependents_with_none_or_error_up(host: Target, service
     host.do(f"svcadm disable {fmri(one)}")
     host.reaches(one, "disabled")
     assert host.state(name) == "online"
-    host.do(f"svcadm restart {fmri(name)}")         # and cannot come back once stopped
+    host.do(f"svcadm restart {fmri(name)}")  # and cannot come back once stopped
     host.reaches(name, "offline")
 
 
@@ -340,8 +348,9 @@ def test_any_change_of_a_needed_instance_restarts_what_runs_on_it(host: Target, 
     one = service(QUIET)
     late = service(QUIET)
     host.do(f"svcadm disable -s {fmri(late)}")
-    name, calm = (service(needs(one, late, grouping="require_any", restart_on=on) + QUIET)
-                  for on in ("restart", "error"))
+    name, calm = (
+        service(needs(one, late, grouping="require_any", restart_on=on) + QUIET) for on in ("restart", "error")
+    )
     for dependent in (name, calm):
         host.reaches(dependent, "online")
     before = starts(host, name)

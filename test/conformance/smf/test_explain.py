@@ -37,15 +37,20 @@ def test_a_paragraph_has_its_lines_in_this_order(host: Target, service: Make) ->
     base = "http://illumos.org/msg/" if host.platform == "illumos" else "http://support.oracle.com/msg/"
     assert lines[0] == f"{fmri(name)} (conformance {name})"
     assert lines[1].startswith(" State: maintenance since ")
-    assert lines[2:] == ["Reason: Start method exited with $SMF_EXIT_ERR_CONFIG.", f"   See: {base}SMF-8000-KS",
-                         f"   See: /var/svc/log/site-conf-{name}:default.log", "Impact: This service is not running."]
+    assert lines[2:] == [
+        "Reason: Start method exited with $SMF_EXIT_ERR_CONFIG.",
+        f"   See: {base}SMF-8000-KS",
+        f"   See: /var/svc/log/site-conf-{name}:default.log",
+        "Impact: This service is not running.",
+    ]
 
 
 @row("EXPLAIN-FORM-02", "explain.c, print_manpage")
 def test_manual_pages_are_named_short_and_with_v_as_a_command(host: Target, service: Make) -> None:
     assert "   See: svc.startd(8)\n" in host.do("svcs -x svc:/system/svc/restarter:default").replace("(1M)", "(8)")
     assert "   See: man -M /usr/share/man -s 8 svc.startd\n" in host.do(
-        "svcs -xv svc:/system/svc/restarter:default").replace("-s 1M", "-s 8")
+        "svcs -xv svc:/system/svc/restarter:default"
+    ).replace("-s 1M", "-s 8")
 
 
 @row("EXPLAIN-USAGE-01", "svcs.c, -x")
@@ -59,11 +64,15 @@ def test_x_refuses_what_is_for_tables(host: Target, options: str) -> None:
 
 @both
 @row("EXPLAIN-MAINT-01", "explain.c, print_method_failure")
-@pytest.mark.parametrize(("start", "said"), [
-    ("exit 95", "Start method exited with $SMF_EXIT_ERR_FATAL. SMF-8000-KS"),
-    ("exit 100", "Start method exited with status 100. SMF-8000-KS"),
-    ("exit 1", "Start method failed repeatedly, last exited with status 1. SMF-8000-KS"),
-    ("kill -9 $$", "Start method failed repeatedly, last died on Killed (9). SMF-8000-KS")])
+@pytest.mark.parametrize(
+    ("start", "said"),
+    [
+        ("exit 95", "Start method exited with $SMF_EXIT_ERR_FATAL. SMF-8000-KS"),
+        ("exit 100", "Start method exited with status 100. SMF-8000-KS"),
+        ("exit 1", "Start method failed repeatedly, last exited with status 1. SMF-8000-KS"),
+        ("kill -9 $$", "Start method failed repeatedly, last died on Killed (9). SMF-8000-KS"),
+    ],
+)
 def test_a_failed_start_is_told_by_its_status(host: Target, service: Make, start: str, said: str) -> None:
     name = service(transient(f"sh -c '{start}'"))
     host.reaches(name, "maintenance")
@@ -213,8 +222,9 @@ def test_v_shows_the_path_to_the_cause(host: Target, service: Make) -> None:
     two = service(needs(one) + QUIET)
     three = service(needs(two) + QUIET)
     host.reaches(three, "offline")
-    assert (f"  Path: {fmri(three)}\n          {fmri(two)}\n            {fmri(one)}\n"
-            in host.do(f"svcs -xv {fmri(three)}"))
+    assert f"  Path: {fmri(three)}\n          {fmri(two)}\n            {fmri(one)}\n" in host.do(
+        f"svcs -xv {fmri(three)}"
+    )
 
 
 # ---- impact and causes

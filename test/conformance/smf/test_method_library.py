@@ -1,6 +1,5 @@
 """The libraries that methods include: smf_include.sh and its Python twin (smf_method(7))."""
 
-
 from conformance.rows import both, illumos, row, solaris
 from conformance.smf.test_methods import said, transient
 from conformance.target import Make, Target, fmri, method
@@ -11,10 +10,12 @@ from conformance.target import Make, Target, fmri, method
 @both
 @row("METHOD-INCLUDE-01", "smf_method(7), Shell Programming Support")
 def test_the_shell_library_has_its_functions_and_constants(host: Target) -> None:
-    out = host.do(". /lib/svc/share/smf_include.sh; smf_present && echo present; smf_is_globalzone && echo global; "
-                  "smf_is_nonglobalzone || echo 'not a zone'; smf_zonename; "
-                  "echo $SMF_EXIT_OK $SMF_EXIT_ERR_FATAL $SMF_EXIT_ERR_CONFIG $SMF_EXIT_MON_DEGRADE "
-                  "$SMF_EXIT_MON_OFFLINE $SMF_EXIT_ERR_NOSMF $SMF_EXIT_ERR_PERM")
+    out = host.do(
+        ". /lib/svc/share/smf_include.sh; smf_present && echo present; smf_is_globalzone && echo global; "
+        "smf_is_nonglobalzone || echo 'not a zone'; smf_zonename; "
+        "echo $SMF_EXIT_OK $SMF_EXIT_ERR_FATAL $SMF_EXIT_ERR_CONFIG $SMF_EXIT_MON_DEGRADE "
+        "$SMF_EXIT_MON_OFFLINE $SMF_EXIT_ERR_NOSMF $SMF_EXIT_ERR_PERM"
+    )
     assert out.splitlines() == ["present", "global", "not a zone", "global", "0 95 96 97 98 99 100"]
 
 
@@ -45,8 +46,13 @@ def test_illumos_has_the_constant_nodaemon(host: Target) -> None:
 @solaris
 @row("METHOD-INCLUDE-05", "Solaris 11.4 smf_method(7)")
 def test_solaris_has_temp_disable_and_temp_transient(host: Target) -> None:
-    assert host.do(". /lib/svc/share/smf_include.sh; echo $SMF_EXIT_TEMP_DISABLE $SMF_EXIT_TEMP_TRANSIENT "
-                   "${SMF_EXIT_NODAEMON-none}") == "101 102 none\n"
+    assert (
+        host.do(
+            ". /lib/svc/share/smf_include.sh; echo $SMF_EXIT_TEMP_DISABLE $SMF_EXIT_TEMP_TRANSIENT "
+            "${SMF_EXIT_NODAEMON-none}"
+        )
+        == "101 102 none\n"
+    )
 
 
 @illumos
@@ -68,8 +74,10 @@ def test_smf_method_exit_of_solaris_takes_a_short_reason_too(host: Target, servi
 @solaris
 @row("METHOD-INCLUDE-08", "Solaris 11.4 /lib/svc/share/smf_include.py")
 def test_solaris_has_the_library_for_python(host: Target) -> None:
-    out = host.do("python3 -c 'import sys; sys.path.insert(0, \"/lib/svc/share\"); import smf_include as s; "
-                  "print(s.SMF_EXIT_OK, s.SMF_EXIT_ERR_CONFIG, s.SMF_EXIT_TEMP_TRANSIENT, callable(s.smf_main))'")
+    out = host.do(
+        'python3 -c \'import sys; sys.path.insert(0, "/lib/svc/share"); import smf_include as s; '
+        "print(s.SMF_EXIT_OK, s.SMF_EXIT_ERR_CONFIG, s.SMF_EXIT_TEMP_TRANSIENT, callable(s.smf_main))'"
+    )
     assert out == "0 96 102 True\n"
 
 

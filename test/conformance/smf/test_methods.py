@@ -28,8 +28,13 @@ def test_a_method_is_told_who_and_what_it_is(host: Target, service: Make) -> Non
     name = service(transient("env"))
     host.reaches(name, "online")
     lines = said(host, name)
-    for line in (f"SMF_FMRI={fmri(name)}", "SMF_METHOD=start", "SMF_RESTARTER=svc:/system/svc/restarter:default",
-                 "SMF_ZONENAME=global", "PATH=/usr/sbin:/usr/bin"):
+    for line in (
+        f"SMF_FMRI={fmri(name)}",
+        "SMF_METHOD=start",
+        "SMF_RESTARTER=svc:/system/svc/restarter:default",
+        "SMF_ZONENAME=global",
+        "PATH=/usr/sbin:/usr/bin",
+    ):
         assert line in lines, line
 
 
@@ -62,9 +67,14 @@ def test_the_log_tells_each_step_in_these_words(host: Target, service: Make) -> 
     host.do(f"svcadm disable {fmri(name)}")
     host.reaches(name, "disabled")
     log = host.log(name)
-    steps = ['Executing start method ("sleep 100000 &"). ]', 'Method "start" exited with status 0. ]',
-             "Rereading configuration. ]", "No 'refresh' method defined.  Treating as :true. ]",
-             "Stopping because service disabled. ]", "Executing stop method (:kill). ]"]
+    steps = [
+        'Executing start method ("sleep 100000 &"). ]',
+        'Method "start" exited with status 0. ]',
+        "Rereading configuration. ]",
+        "No 'refresh' method defined.  Treating as :true. ]",
+        "Stopping because service disabled. ]",
+        "Executing stop method (:kill). ]",
+    ]
     places = [log.index(step) for step in steps]
     assert places == sorted(places)
     host.do(f"grep '^\\[ [A-Z][a-z][a-z] [ 1-3][0-9] [0-9][0-9]:[0-9][0-9]:[0-9][0-9] Exec' `svcs -L {fmri(name)}`")
@@ -121,16 +131,21 @@ def test_tokens_for_the_restarter_method_service_instance_and_fmri(host: Target,
 
 @row("METHOD-TOKEN-02", "smf_method(7), %{prop[:,]}")
 def test_property_tokens_of_a_group_and_of_the_group_application(host: Target, service: Make) -> None:
-    name = service(transient("echo %{config/word} %{plain}", more=group("config", word="deep")
-                             + group("application", plain="shallow")))
+    name = service(
+        transient(
+            "echo %{config/word} %{plain}", more=group("config", word="deep") + group("application", plain="shallow")
+        )
+    )
     host.reaches(name, "online")
     assert said(host, name)[-1] == "deep shallow"
 
 
 @row("METHOD-TOKEN-03", "smf_method(7), %{prop[:,]}")
 def test_several_values_are_put_together_with_the_separator_that_the_token_names(host: Target, service: Make) -> None:
-    several = ("<property_group name='config' type='application'><property name='words' type='astring'><astring_list>"
-               "<value_node value='a'/><value_node value='b'/></astring_list></property></property_group>")
+    several = (
+        "<property_group name='config' type='application'><property name='words' type='astring'><astring_list>"
+        "<value_node value='a'/><value_node value='b'/></astring_list></property></property_group>"
+    )
     name = service(transient("echo %{config/words} %{config/words,} %{config/words:}", more=several))
     host.reaches(name, "online")
     assert said(host, name)[-1] == "a b a,b a:b"
@@ -297,8 +312,10 @@ def test_a_start_past_its_time_is_killed_and_three_of_them_are_maintenance(host:
 @illumos
 @row("METHOD-TIME-02", "svc.startd(8), timeout_retry")
 def test_without_timeout_retry_the_first_is_maintenance(host: Target, service: Make) -> None:
-    retry = ("<property_group name='startd' type='framework'>"
-             "<propval name='timeout_retry' type='boolean' value='false'/></property_group>")
+    retry = (
+        "<property_group name='startd' type='framework'>"
+        "<propval name='timeout_retry' type='boolean' value='false'/></property_group>"
+    )
     name = service(method("start", "sleep 1000", timeout_s=1) + method("stop", ":true") + retry)
     host.reaches(name, "maintenance")
     assert host.log(name).count("Killing contract ") == 1
@@ -330,8 +347,9 @@ def test_without_a_context_it_is_root_in_the_root_folder(host: Target, service: 
 @both
 @row("METHOD-CONTEXT-02", "smf_method(7), Method Context")
 def test_a_context_gives_user_group_and_folder(host: Target, service: Make) -> None:
-    inside = ("<method_context working_directory='/var/tmp'><method_credential user='daemon' group='mail'/>"
-              "</method_context>")
+    inside = (
+        "<method_context working_directory='/var/tmp'><method_credential user='daemon' group='mail'/></method_context>"
+    )
     group_id = host.do("grep '^mail:' /etc/group").split(":")[2]
     name = service(transient("python3 -c 'import os; print(os.getcwd(), os.getuid(), os.getgid())'", inside))
     host.reaches(name, "online")
@@ -357,8 +375,10 @@ def test_an_unknown_user_is_maintenance(host: Target, service: Make) -> None:
 @both
 @row("METHOD-CONTEXT-05", "smf_method(7), environment")
 def test_a_context_adds_variables_but_none_of_smf(host: Target, service: Make) -> None:
-    inside = ("<method_context><method_environment><envvar name='CONF_WORD' value='a b'/>"
-              "<envvar name='SMF_FMRI' value='lie'/></method_environment></method_context>")
+    inside = (
+        "<method_context><method_environment><envvar name='CONF_WORD' value='a b'/>"
+        "<envvar name='SMF_FMRI' value='lie'/></method_environment></method_context>"
+    )
     name = service(transient("env", inside))
     host.reaches(name, "online")
     assert "CONF_WORD=a b" in said(host, name) and f"SMF_FMRI={fmri(name)}" in said(host, name)

@@ -15,14 +15,23 @@ def batch(host: Target, *lines: str) -> str:
 
 @illumos
 @row("SVCCFG-TOKEN-01", "svccfg.l; lex, YYLMAX")
-@pytest.mark.parametrize(("fits", "too_long"), [
-    ("x" * 1022, "x" * 1023), ("é" * 511, "é" * 511 + "x"), ('\\"' * 511, '\\"' * 511 + "x")],
-    ids=["ascii", "utf-8", "escaped"])
+@pytest.mark.parametrize(
+    ("fits", "too_long"),
+    [("x" * 1022, "x" * 1023), ("é" * 511, "é" * 511 + "x"), ('\\"' * 511, '\\"' * 511 + "x")],
+    ids=["ascii", "utf-8", "escaped"],
+)
 def test_a_token_of_more_than_1024_bytes_ends_the_batch(host: Target, service: Make, fits: str, too_long: str) -> None:
     name = service(QUIET)
-    said = host.run(batch(host, f"select {fmri(name)}", "addpg config application",
-                          f'setprop config/fits = astring: "{fits}"', f'setprop config/long = astring: "{too_long}"',
-                          "addpg never application"))
+    said = host.run(
+        batch(
+            host,
+            f"select {fmri(name)}",
+            "addpg config application",
+            f'setprop config/fits = astring: "{fits}"',
+            f'setprop config/long = astring: "{too_long}"',
+            "addpg never application",
+        )
+    )
     assert said.status == 1 and "Input string too long, limit 1024" in said.out + said.err
     host.do(f"svcprop -q -c -p config/fits {fmri(name)}")
     for absent in ("config/long", "never"):
@@ -57,13 +66,20 @@ def test_a_manifest_with_a_dotted_instance_is_not_imported(host: Target) -> None
 def test_a_value_outside_its_type_is_refused(host: Target, service: Make) -> None:
     svccfg = f"svccfg -s {fmri(service(QUIET))}"
     host.do(f"{svccfg} addpg config application")
-    for kind, good, bad in (("fmri", "svc:/site/a:web,ip", "svc:/site/a:web.ip"), ("fmri", "file:///a", "file:a"),
-                            ("fmri", "svc:/no/name", "svc:/no//name"),
-                            ("count", 2**64 - 1, 2**64), ("integer", 2**63 - 1, 2**63),
-                            ("net_address_v4", "10.0.0.255/32", "10.0.0.256"), ("net_address_v6", "fd00::1", "fd00")):
+    for kind, good, bad in (
+        ("fmri", "svc:/site/a:web,ip", "svc:/site/a:web.ip"),
+        ("fmri", "file:///a", "file:a"),
+        ("fmri", "svc:/no/name", "svc:/no//name"),
+        ("count", 2**64 - 1, 2**64),
+        ("integer", 2**63 - 1, 2**63),
+        ("net_address_v4", "10.0.0.255/32", "10.0.0.256"),
+        ("net_address_v6", "fd00::1", "fd00"),
+    ):
         host.do(f"{svccfg} setprop config/{kind} = {kind}: {good}")
-        assert host.fails(f"{svccfg} setprop config/{kind} = {kind}: {bad}") == \
-            f'svccfg: Invalid "{kind}" value "{bad}".\n'
+        assert (
+            host.fails(f"{svccfg} setprop config/{kind} = {kind}: {bad}")
+            == f'svccfg: Invalid "{kind}" value "{bad}".\n'
+        )
 
 
 @illumos
@@ -78,8 +94,18 @@ def test_svcs_checks_the_name_of_a_restarter_that_does_not_exist(host: Target) -
 def test_an_instance_is_taken_up_when_it_gets_general_enabled(host: Target, service: Make) -> None:
     name = service(QUIET)
     new = fmri(name, "new")
-    host.do(batch(host, f"select {PREFIX}{name}", "add new", "select new", "addpg general framework",
-                  "addpg config application", "setprop config/when = astring: before", "refresh"))
+    host.do(
+        batch(
+            host,
+            f"select {PREFIX}{name}",
+            "add new",
+            "select new",
+            "addpg general framework",
+            "addpg config application",
+            "setprop config/when = astring: before",
+            "refresh",
+        )
+    )
     assert host.do(f"svcs -Ho state {new}").strip() in ("-", "uninitialized")
     host.do(f"svccfg -s {new} setprop general/enabled = boolean: false")
     host.until(f'[ "`svcs -Ho state {new}`" = disabled ]')
@@ -91,9 +117,18 @@ def test_an_instance_is_taken_up_when_it_gets_general_enabled(host: Target, serv
 @row("STARTD-NEW-02", "graph.c, set_dependencies")
 def test_an_instance_that_is_taken_up_with_half_a_dependency_goes_to_maintenance(host: Target, service: Make) -> None:
     name = service(QUIET)
-    host.do(batch(host, f"select {PREFIX}{name}", "add new", "select new", "addpg needs dependency",
-                  "setprop needs/grouping = astring: require_all", "addpg general framework",
-                  "setprop general/enabled = boolean: true"))
+    host.do(
+        batch(
+            host,
+            f"select {PREFIX}{name}",
+            "add new",
+            "select new",
+            "addpg needs dependency",
+            "setprop needs/grouping = astring: require_all",
+            "addpg general framework",
+            "setprop general/enabled = boolean: true",
+        )
+    )
     host.until(f'[ "`svcs -Ho state {fmri(name, "new")}`" = maintenance ]')
 
 
@@ -103,7 +138,7 @@ def test_an_instance_without_general_complete_is_incomplete(host: Target, servic
     name = service(daemon())
     new = fmri(name, "new")
     host.do(f"svccfg -s {PREFIX}{name} add new")
-    if host.run(f"svcprop -q -c -p general/complete {new}").status:       # `add` may set it
+    if host.run(f"svcprop -q -c -p general/complete {new}").status:  # `add` may set it
         host.do(f"svccfg -s {new} addpg general framework")
         host.do(f"svccfg -s {new} setprop general/enabled = boolean: false")
         assert "incomplete" in host.do(f"svcs -aH -o state,fmri | grep {new}")

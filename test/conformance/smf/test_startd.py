@@ -5,7 +5,7 @@ import pytest
 from conformance.rows import both, illumos, row
 from conformance.target import DAEMON, PREFIX, Make, Target, daemon, duration, fmri, folder, group, method
 
-CRASHES = 20        # enough for every platform's rule of restarting too quickly
+CRASHES = 20  # enough for every platform's rule of restarting too quickly
 
 
 def value(host: Target, name: str, prop: str) -> str:
@@ -45,8 +45,11 @@ def test_while_the_start_method_runs_the_instance_is_offline_with_an_asterisk(ho
 @row("STARTD-STATE-02", "restarter.c stop_instance")
 def test_while_the_stop_method_runs_it_is_online_with_an_asterisk(host: Target, service: Make) -> None:
     at = folder("state2")
-    name = service(daemon(stop=f"sh -c 'while [ ! -f {at} ]; do sleep 0.1; done; kill `cat {at}.pid`'").replace(
-        "sleep 100000 &amp;", f"sh -c 'sleep 100000 &amp; echo $! &gt;{at}.pid'"))
+    name = service(
+        daemon(stop=f"sh -c 'while [ ! -f {at} ]; do sleep 0.1; done; kill `cat {at}.pid`'").replace(
+            "sleep 100000 &amp;", f"sh -c 'sleep 100000 &amp; echo $! &gt;{at}.pid'"
+        )
+    )
     host.reaches(name, "online")
     host.do(f"svcadm disable {fmri(name)}")
     host.until(f'[ "`svcs -Ho state {fmri(name)}`" = "online*" ]')
@@ -74,10 +77,17 @@ def test_while_the_refresh_method_runs_it_is_online_with_an_asterisk(host: Targe
 def test_the_restarter_group_has_these_properties_of_these_types(host: Target, service: Make) -> None:
     name = service(daemon())
     host.reaches(name, "online")
-    for prop, kind in (("state", "astring"), ("next_state", "astring"), ("auxiliary_state", "astring"),
-                       ("state_timestamp", "time"), ("contract", "count"), ("start_pid", "count"),
-                       ("start_method_timestamp", "time"), ("start_method_waitstatus", "integer"),
-                       ("logfile", "astring")):
+    for prop, kind in (
+        ("state", "astring"),
+        ("next_state", "astring"),
+        ("auxiliary_state", "astring"),
+        ("state_timestamp", "time"),
+        ("contract", "count"),
+        ("start_pid", "count"),
+        ("start_method_timestamp", "time"),
+        ("start_method_waitstatus", "integer"),
+        ("logfile", "astring"),
+    ):
         assert host.do(f"svcprop -t -p restarter/{prop} {fmri(name)}").split()[1] == kind, prop
 
 
@@ -106,8 +116,11 @@ def test_a_start_keeps_the_reason_of_a_restart_request_and_not_that_of_a_crash(h
     kill_members(host, name)
     host.until(f"sed -n 3p {at} | grep .")
     host.reaches(name, "online")
-    assert host.do(f"cat {at}; rm {at}").split() == ["dependencies_satisfied", "restart_request",
-                                                     "dependencies_satisfied"]
+    assert host.do(f"cat {at}; rm {at}").split() == [
+        "dependencies_satisfied",
+        "restart_request",
+        "dependencies_satisfied",
+    ]
 
 
 @both
@@ -173,7 +186,7 @@ def test_one_of_several_processes_that_exits_is_no_event(host: Target, service: 
     host.reaches(name, "online")
     host.until(f"test -f {at}")
     old = value(host, name, "restarter/contract")
-    host.do(f"svcadm refresh {fmri(name)}")         # an event that is certainly later
+    host.do(f"svcadm refresh {fmri(name)}")  # an event that is certainly later
     told(host, name, "Rereading configuration.")
     assert value(host, name, "restarter/contract") == old
     host.do(f"rm {at}")
@@ -183,10 +196,14 @@ def test_one_of_several_processes_that_exits_is_no_event(host: Target, service: 
 @row("STARTD-CONTRACT-05", "contract(5), inheritance")
 def test_a_daemon_that_leaves_its_session_is_still_in_the_contract_and_killed(host: Target, service: Make) -> None:
     at = folder("contract5")
-    leave = (f'import os; os.fork() and os._exit(0); os.setsid(); os.fork() and os._exit(0); '
-             f'open("{at}", "w").write(str(os.getpid())); os.execv("/bin/sleep", ["sleep", "100000"])')
-    name = service(method("start", f"sh -c 'python3 -c \"$0\"; while [ ! -s {at} ]; do sleep 0.1; done' '{leave}'")
-                   + method("stop", ":kill"))
+    leave = (
+        f"import os; os.fork() and os._exit(0); os.setsid(); os.fork() and os._exit(0); "
+        f'open("{at}", "w").write(str(os.getpid())); os.execv("/bin/sleep", ["sleep", "100000"])'
+    )
+    name = service(
+        method("start", f"sh -c 'python3 -c \"$0\"; while [ ! -s {at} ]; do sleep 0.1; done' '{leave}'")
+        + method("stop", ":kill")
+    )
     host.reaches(name, "online")
     pid = host.do(f"cat {at}").strip()
     assert f" {pid} " in host.do(f"svcs -Hp {fmri(name)}")
@@ -207,8 +224,11 @@ def test_a_start_method_with_any_fault_does_not_mind_that_all_have_exited(host: 
 
 @row("STARTD-CONTRACT-07", "svc.startd(8), startd/ignore_error")
 def test_ignored_signals_stop_nothing_while_another_process_lives(host: Target, service: Make) -> None:
-    name = service(method("start", "sh -c 'sleep 100000 & sleep 200000 &'") + method("stop", ":kill")
-                   + group("startd", "framework", ignore_error="core,signal"))
+    name = service(
+        method("start", "sh -c 'sleep 100000 & sleep 200000 &'")
+        + method("stop", ":kill")
+        + group("startd", "framework", ignore_error="core,signal")
+    )
     host.reaches(name, "online")
     host.do(f"kill -9 `svcs -Hp {fmri(name)} | sed 1d | awk 'NR == 1 {{ print $2 }}'`")
     host.until(f"[ `svcs -Hp {fmri(name)} | wc -l` -eq 2 ]")
@@ -253,7 +273,8 @@ def test_kill_is_no_stop_method_for_a_transient_service(host: Target, service: M
 @both
 @row("STARTD-CHILD-01", "svc.startd(8), wait model; wait.c")
 def test_a_child_service_is_online_while_its_process_lives_and_started_again_without_its_stop_method(
-        host: Target, service: Make) -> None:
+    host: Target, service: Make
+) -> None:
     stop = method("stop", "sh -c 'echo stopping; kill %{restarter/start_pid}'")
     name = service(method("start", "sleep 100000") + stop + duration("child"))
     host.reaches(name, "online")
@@ -271,9 +292,11 @@ def test_a_child_service_is_online_while_its_process_lives_and_started_again_wit
 @row("STARTD-CHILD-04", "startd/method.c, method_ready_contract; contract/process.c, contract_process_kill")
 @pytest.mark.parametrize("number", ["KILL", "ABRT"])
 def test_a_child_service_ends_as_a_whole_when_one_of_its_process_group_is_killed(
-        host: Target, service: Make, number: str) -> None:
-    name = service(method("start", "sh -c '(sleep 100001 &); exec sleep 100000'") + method("stop", ":kill")
-                   + duration("child"))
+    host: Target, service: Make, number: str
+) -> None:
+    name = service(
+        method("start", "sh -c '(sleep 100001 &); exec sleep 100000'") + method("stop", ":kill") + duration("child")
+    )
     host.reaches(name, "online")
     old = value(host, name, "restarter/start_pid")
     host.until(f"pgrep -g {old} -f 'sleep 100001'")
@@ -313,8 +336,10 @@ def test_the_fifth_start_in_a_row_is_not_run_or_on_solaris_the_tenth(host: Targe
 @illumos
 @row("STARTD-RATE-02", "svc.startd(8), critical_failure_count")
 def test_an_instance_may_have_a_rule_of_its_own(host: Target, service: Make) -> None:
-    name = service(daemon().replace("sleep 100000", "sleep 0.05")
-                   + typed("startd", critical_failure_count="3", critical_failure_period="100"))
+    name = service(
+        daemon().replace("sleep 100000", "sleep 0.05")
+        + typed("startd", critical_failure_count="3", critical_failure_period="100")
+    )
     host.reaches(name, "maintenance")
     assert host.log(name).count("Executing start method") == 2
 
@@ -322,8 +347,10 @@ def test_an_instance_may_have_a_rule_of_its_own(host: Target, service: Make) -> 
 @illumos
 @row("STARTD-RATE-04", "method.c method_rate_critical")
 def test_a_count_that_is_never_reached_switches_the_rule_off(host: Target, service: Make) -> None:
-    name = service(daemon().replace("sleep 100000", "sleep 0.2")
-                   + typed("startd", critical_failure_count="1000000", critical_failure_period="1"))
+    name = service(
+        daemon().replace("sleep 100000", "sleep 0.2")
+        + typed("startd", critical_failure_count="1000000", critical_failure_period="1")
+    )
     host.until(f"grep 'Executing start method' `svcs -L {fmri(name)}` | sed -n 6p | grep .")
     assert "Restarting too quickly" not in host.log(name)
 
@@ -406,19 +433,23 @@ def test_what_starts_degraded_is_watched_and_stopped_like_one_online(host: Targe
     assert value(host, name, "restarter/contract") == ""
 
 
-WAITING_STOP = ('sh -c "pkill -TERM -c %{restarter/contract}; '
-                'while kill -0 %{restarter/start_pid} 2>/dev/null; do sleep 0.1; done"')
+WAITING_STOP = (
+    'sh -c "pkill -TERM -c %{restarter/contract}; while kill -0 %{restarter/start_pid} 2>/dev/null; do sleep 0.1; done"'
+)
 
 
 @illumos
 @row("STARTD-BLOCKED-01", "method.c method_run, the wait for an empty contract; restarter.c inst_lookup_by_id")
 @pytest.mark.parametrize("stop", [":kill", WAITING_STOP], ids=["kill", "method"])
-def test_a_request_during_a_kill_blocks_other_services_and_during_a_method_it_does_not(host: Target, service: Make,
-                                                                                       stop: str) -> None:
+def test_a_request_during_a_kill_blocks_other_services_and_during_a_method_it_does_not(
+    host: Target, service: Make, stop: str
+) -> None:
     place = folder("blocked")
     host.do(f"rm -rf {place}; mkdir {place}")
-    host.put(f"{place}/slow", f"trap ': > {place}/told' TERM\n: > {place}/ready\n"
-                              f"while [ -f {place}/slow ]; do sleep 0.1; done\n")
+    host.put(
+        f"{place}/slow",
+        f"trap ': > {place}/told' TERM\n: > {place}/ready\nwhile [ -f {place}/slow ]; do sleep 0.1; done\n",
+    )
     try:
         other = service(daemon(f"sh -c ': > {place}/started; {DAEMON}'"))
         host.reaches(other, "online")

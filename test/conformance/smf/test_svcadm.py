@@ -16,8 +16,9 @@ def test_no_subcommand_and_an_unknown_one_are_usage_errors(host: Target) -> None
 @both
 @row("SVCADM-MATCH-01", "svcadm.c, no match")
 def test_a_pattern_without_match_is_named(host: Target) -> None:
-    assert host.fails(f"svcadm enable {PREFIX}ghost") == \
-        f"svcadm: Pattern '{PREFIX}ghost' doesn't match any instances\n"
+    assert (
+        host.fails(f"svcadm enable {PREFIX}ghost") == f"svcadm: Pattern '{PREFIX}ghost' doesn't match any instances\n"
+    )
 
 
 @both
@@ -56,8 +57,10 @@ def test_a_restart_gives_another_contract(host: Target, service: Make) -> None:
 def test_clear_of_what_is_not_in_maintenance_is_refused(host: Target, service: Make) -> None:
     name = service(daemon())
     host.reaches(name, "online")
-    assert host.fails(f"svcadm clear {fmri(name)}") == \
-        f'svcadm: Instance "{fmri(name)}" is not in a maintenance or degraded state.\n'
+    assert (
+        host.fails(f"svcadm clear {fmri(name)}")
+        == f'svcadm: Instance "{fmri(name)}" is not in a maintenance or degraded state.\n'
+    )
 
 
 @row("SVCADM-MARK-01", "startd/restarter.c, event_from_tty")
@@ -102,8 +105,9 @@ def test_s_returns_when_the_instance_is_there(host: Target, service: Make) -> No
 def test_s_of_what_ends_in_maintenance_is_3(host: Target, service: Make) -> None:
     name = service(BROKEN)
     host.reaches(name, "maintenance")
-    assert host.fails(f"svcadm enable -s {fmri(name)}", 3) == \
-        f'svcadm: Instance "{fmri(name)}" is in maintenance state.\n'
+    assert (
+        host.fails(f"svcadm enable -s {fmri(name)}", 3) == f'svcadm: Instance "{fmri(name)}" is in maintenance state.\n'
+    )
 
 
 @both
@@ -113,8 +117,10 @@ def test_s_of_what_needs_something_disabled_is_4(host: Target, service: Make) ->
     host.do(f"svcadm disable -s {fmri(base)}")
     top = service(depends("base", fmri(base)) + daemon())
     host.reaches(top, "offline")
-    assert host.fails(f"svcadm enable -s {fmri(top)}", 4) == \
-        f'svcadm: Instance "{fmri(top)}" has unsatisfied dependencies.\n'
+    assert (
+        host.fails(f"svcadm enable -s {fmri(top)}", 4)
+        == f'svcadm: Instance "{fmri(top)}" has unsatisfied dependencies.\n'
+    )
 
 
 # ---- enable and disable
@@ -156,13 +162,15 @@ def test_r_names_the_alternatives_of_require_any_and_skips_optional_ones(host: T
     one = service(QUIET)
     two = service(QUIET)
     three = service(QUIET)
-    name = service(depends("any", fmri(one), fmri(two), grouping="require_any")
-                   + depends("maybe", fmri(three), grouping="optional_all") + QUIET)
+    name = service(
+        depends("any", fmri(one), fmri(two), grouping="require_any")
+        + depends("maybe", fmri(three), grouping="optional_all")
+        + QUIET
+    )
     for other in (name, one, two, three):
         host.do(f"svcadm disable {fmri(other)}")
         host.reaches(other, "disabled")
-    assert host.do(f"svcadm enable -r {fmri(name)}") == \
-        f"{fmri(name)} requires one of:\n  {fmri(one)}\n  {fmri(two)}\n"
+    assert host.do(f"svcadm enable -r {fmri(name)}") == f"{fmri(name)} requires one of:\n  {fmri(one)}\n  {fmri(two)}\n"
     assert [host.state(n) for n in (one, two, three)] == ["disabled"] * 3
 
 
@@ -200,8 +208,8 @@ def test_an_abbreviation_of_several_instances_does_nothing(host: Target, service
     name = service(QUIET)
     host.do(f"svccfg -s {PREFIX}{name} add other")
     assert host.fails(f"svcadm disable conf-{name}") == (
-        f"svcadm: Partial FMRI 'conf-{name}' matches multiple instances:\n"
-        f"    {fmri(name)}\n    {fmri(name, 'other')}\n")
+        f"svcadm: Partial FMRI 'conf-{name}' matches multiple instances:\n    {fmri(name)}\n    {fmri(name, 'other')}\n"
+    )
     assert host.do(f"svcprop -c -p general/enabled {fmri(name)}") == "true\n"
 
 
@@ -242,10 +250,17 @@ def test_t_is_not_for_degraded_and_other_states_are_usage_errors(host: Target, s
 
 
 @row("SVCADM-V-02", "svcadm.c, -v")
-@pytest.mark.parametrize(("command", "said"), [
-    ("enable", "% enabled."), ("disable -t", "% temporarily disabled."), ("enable -t", "% temporarily enabled."),
-    ("refresh", "Action refresh set for %."), ("restart", "Action restart set for %."),
-    ("mark maintenance", "Action maint_on set for %.")])
+@pytest.mark.parametrize(
+    ("command", "said"),
+    [
+        ("enable", "% enabled."),
+        ("disable -t", "% temporarily disabled."),
+        ("enable -t", "% temporarily enabled."),
+        ("refresh", "Action refresh set for %."),
+        ("restart", "Action restart set for %."),
+        ("mark maintenance", "Action maint_on set for %."),
+    ],
+)
 def test_v_has_a_sentence_for_each_action(host: Target, service: Make, command: str, said: str) -> None:
     name = service(daemon())
     host.reaches(name, "online")
@@ -289,24 +304,30 @@ def test_disable_s_of_what_fails_to_stop_is_3(host: Target, service: Make) -> No
     name = service(daemon(stop="sh -c 'exit 95'"))
     host.reaches(name, "online")
     pid = host.do(f"svcs -Hp {fmri(name)}").split("\n")[1].split()[1]
-    assert host.fails(f"svcadm disable -s {fmri(name)}", 3) == \
-        f'svcadm: Instance "{fmri(name)}" is in maintenance state.\n'
+    assert (
+        host.fails(f"svcadm disable -s {fmri(name)}", 3)
+        == f'svcadm: Instance "{fmri(name)}" is in maintenance state.\n'
+    )
     host.do(f"kill -9 {pid}")
 
 
 @row("SVCADM-SYNC-06", "synch.c, file_has_potential")
 def test_a_missing_file_is_hopeless(host: Target, service: Make) -> None:
     name = service(depends("file", f"file://localhost{folder('nowhere')}", kind="path") + QUIET)
-    assert host.fails(f"svcadm enable -s {fmri(name)}", 4) == \
-        f'svcadm: Instance "{fmri(name)}" has unsatisfied dependencies.\n'
+    assert (
+        host.fails(f"svcadm enable -s {fmri(name)}", 4)
+        == f'svcadm: Instance "{fmri(name)}" has unsatisfied dependencies.\n'
+    )
 
 
 @row("SVCADM-SYNC-07", "synch.c, fmri_has_potential")
 def test_an_absent_service_is_not_hopeless_so_that_s_waits(host: Target, service: Make) -> None:
     name = service(depends("ghost", "svc:/site/conf-ghost:default") + QUIET)
     out = folder("waits")
-    host.do(f"svcadm enable -s {fmri(name)} >{out} 2>&1 & echo $! >{out}.pid; sleep 4; kill `cat {out}.pid`; "
-            f"test ! -s {out}; rm {out} {out}.pid")
+    host.do(
+        f"svcadm enable -s {fmri(name)} >{out} 2>&1 & echo $! >{out}.pid; sleep 4; kill `cat {out}.pid`; "
+        f"test ! -s {out}; rm {out} {out}.pid"
+    )
 
 
 @row("SVCADM-SYNC-08", "synch.c, exclude")
@@ -349,10 +370,12 @@ def test_a_milestone_disables_the_rest_for_now_and_all_brings_it_back(lone: Targ
     host.do("svcadm milestone multi-user")
     host.reaches("tied", "disabled")
     assert host.do(f"svcprop -p general_ovr/enabled {fmri('tied')}") == "false\n"
-    host.until("[ `svcs -Ho state milestone/multi-user-server` = disabled ]")     # it may be later than `tied`
+    host.until("[ `svcs -Ho state milestone/multi-user-server` = disabled ]")  # it may be later than `tied`
     assert host.do("svcs -Ho state milestone/multi-user").strip() == "online"
-    assert host.do("svcprop -p options_ovr/milestone svc:/system/svc/restarter:default") == \
-        "svc:/milestone/multi-user:default\n"
+    assert (
+        host.do("svcprop -p options_ovr/milestone svc:/system/svc/restarter:default")
+        == "svc:/milestone/multi-user:default\n"
+    )
     host.do("svcadm milestone all")
     host.reaches("tied", "online")
     host.until("[ `svcs -Ho state milestone/multi-user-server` = online ]")

@@ -1,4 +1,5 @@
 """svcbundle(8), which Solaris 11 has and illumos has not."""
+
 from conformance.rows import illumos, row, solaris
 from conformance.target import Target
 
@@ -17,9 +18,14 @@ def test_a_manifest_is_printed_valid_transient_and_behind_multi_user(host: Targe
     host.do(f"{MINIMUM} > /var/tmp/conf-bundle.xml && svccfg validate /var/tmp/conf-bundle.xml")
     text = host.do("cat /var/tmp/conf-bundle.xml; rm /var/tmp/conf-bundle.xml")
     assert text.startswith('<?xml version="1.0" ?>\n<!DOCTYPE service_bundle\n')
-    for part in ('<service_fmri value="svc:/milestone/multi-user"/>', 'name="duration" value="transient"',
-                 'exec="/bin/echo started"', 'exec=":true"', 'timeout_seconds="60"',
-                 '<instance enabled="true" name="default"/>'):
+    for part in (
+        '<service_fmri value="svc:/milestone/multi-user"/>',
+        'name="duration" value="transient"',
+        'exec="/bin/echo started"',
+        'exec=":true"',
+        'timeout_seconds="60"',
+        '<instance enabled="true" name="default"/>',
+    ):
         assert part in text
 
 
@@ -35,8 +41,10 @@ def test_a_daemon_is_killed_to_stop_it(host: Target) -> None:
 @row("SVCBUNDLE-PROPERTY-01", "svcbundle(8), instance-property")
 def test_a_manifest_is_imported_with_its_properties(host: Target) -> None:
     file = "/var/tmp/conf-bundle.xml"
-    host.do(f"{MINIMUM} -s enabled=false -s instance-property=config:done:boolean:false"
-            f" -s service-property=config:word:astring:a:b -o {file} && svccfg import {file}")
+    host.do(
+        f"{MINIMUM} -s enabled=false -s instance-property=config:done:boolean:false"
+        f" -s service-property=config:word:astring:a:b -o {file} && svccfg import {file}"
+    )
     try:
         assert host.do("svcprop -p config/done svc:/site/conf-bundle:default").strip() == "false"
         assert host.do("svcprop -p config/word svc:/site/conf-bundle:default").strip() == "a:b"

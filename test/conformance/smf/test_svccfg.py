@@ -17,8 +17,10 @@ def test_an_unknown_option_is_a_usage_error(host: Target) -> None:
 @both
 @row("SVCCFG-LANG-01", "svccfg_main.c, vmessage")
 def test_operands_are_one_command_and_its_error_has_no_place(host: Target) -> None:
-    assert host.fails(f"svccfg select {PREFIX}ghost") == \
-        f"svccfg: Pattern '{PREFIX}ghost' doesn't match any instances or services\n"
+    assert (
+        host.fails(f"svccfg select {PREFIX}ghost")
+        == f"svccfg: Pattern '{PREFIX}ghost' doesn't match any instances or services\n"
+    )
 
 
 @both
@@ -34,20 +36,31 @@ def test_an_error_in_a_file_has_its_line_and_ends_the_run(host: Target, service:
 
 @row("SVCCFG-LANG-03", "svccfg_engine.c, engine_source")
 def test_an_error_on_standard_input_names_it(host: Target) -> None:
-    assert host.fails("printf 'list\\naddpg a b\\n' | svccfg >/dev/null") == \
-        "svccfg (<stdin>, line 2): An entity is not selected.\n"
+    assert (
+        host.fails("printf 'list\\naddpg a b\\n' | svccfg >/dev/null")
+        == "svccfg (<stdin>, line 2): An entity is not selected.\n"
+    )
 
 
 @row("SVCCFG-LANG-04", "svccfg_engine.c, engine_source")
 def test_a_file_that_is_not_there_is_said(host: Target) -> None:
-    assert host.fails("svccfg -f /var/tmp/conf-ghost") == \
-        "svccfg: Could not open /var/tmp/conf-ghost: No such file or directory.\n"
+    assert (
+        host.fails("svccfg -f /var/tmp/conf-ghost")
+        == "svccfg: Could not open /var/tmp/conf-ghost: No such file or directory.\n"
+    )
 
 
 @row("SVCCFG-LANG-05", "svccfg.y, unknown_cmd and errors")
-@pytest.mark.parametrize(("command", "said"), [
-    ("frobnicate", 'Unknown command "frobnicate".'), ("addpg one", "Syntax error."), ("select", "Syntax error."),
-    ("setprop a/b", "Syntax error."), ("setprop a/b = astring: x y", "Syntax error.")])
+@pytest.mark.parametrize(
+    ("command", "said"),
+    [
+        ("frobnicate", 'Unknown command "frobnicate".'),
+        ("addpg one", "Syntax error."),
+        ("select", "Syntax error."),
+        ("setprop a/b", "Syntax error."),
+        ("setprop a/b = astring: x y", "Syntax error."),
+    ],
+)
 def test_what_is_no_command_is_said(host: Target, command: str, said: str) -> None:
     assert host.fails(f"svccfg {command}") == f"svccfg: {said}\n"
 
@@ -73,8 +86,10 @@ def test_s_selects_and_end_ends(host: Target, service: Make) -> None:
 @row("SVCCFG-PROP-01", "lscf_setprop")
 def test_a_new_property_needs_a_type_and_an_existing_group(host: Target, service: Make) -> None:
     name = service(QUIET)
-    assert host.fails(f"svccfg -s {fmri(name)} setprop config/x = astring: y") == \
-        'svccfg: No such property group "config".\n'
+    assert (
+        host.fails(f"svccfg -s {fmri(name)} setprop config/x = astring: y")
+        == 'svccfg: No such property group "config".\n'
+    )
     host.do(f"svccfg -s {fmri(name)} addpg config application")
     assert host.fails(f"svccfg -s {fmri(name)} setprop config/x = y") == "svccfg: Type required for new properties.\n"
     host.do(f"svccfg -s {fmri(name)} setprop config/x = astring: y")
@@ -83,19 +98,26 @@ def test_a_new_property_needs_a_type_and_an_existing_group(host: Target, service
 
 
 @row("SVCCFG-PROP-02", "lscf_setprop")
-@pytest.mark.parametrize(("command", "said"), [
-    ("setprop x = astring: y", "Property names must contain a `/'."),
-    ("setprop config/x = string: y", 'Unknown type "string:".'),
-    ("setprop config/x = integer: many", 'Invalid "integer" value "many".'),
-    ("setprop config/x = boolean: perhaps", 'Invalid "boolean" value "perhaps".'),
-    ("setprop config/x = astring: \\(a b\\)",
-     "Multiple string values or string values with spaces must be quoted with '\"'."),
-    ("delprop config/ghost", "No such property config/ghost."), ("delpg ghost", 'No such property group "ghost".'),
-    ("delpg config/x", 'Invalid property group name "config/x".'),
-    ("addpg config application", "Property group already exists."),
-    ("addpropvalue config/new y", "Type required for new properties."),
-    ("addpropvalue config/word count: 1", 'Property "word" is not of type "count:".'),
-    ("delpropvalue config/ghost y", "No such property config/ghost.")])
+@pytest.mark.parametrize(
+    ("command", "said"),
+    [
+        ("setprop x = astring: y", "Property names must contain a `/'."),
+        ("setprop config/x = string: y", 'Unknown type "string:".'),
+        ("setprop config/x = integer: many", 'Invalid "integer" value "many".'),
+        ("setprop config/x = boolean: perhaps", 'Invalid "boolean" value "perhaps".'),
+        (
+            "setprop config/x = astring: \\(a b\\)",
+            "Multiple string values or string values with spaces must be quoted with '\"'.",
+        ),
+        ("delprop config/ghost", "No such property config/ghost."),
+        ("delpg ghost", 'No such property group "ghost".'),
+        ("delpg config/x", 'Invalid property group name "config/x".'),
+        ("addpg config application", "Property group already exists."),
+        ("addpropvalue config/new y", "Type required for new properties."),
+        ("addpropvalue config/word count: 1", 'Property "word" is not of type "count:".'),
+        ("delpropvalue config/ghost y", "No such property config/ghost."),
+    ],
+)
 def test_each_mistake_with_a_property_has_its_sentence(host: Target, service: Make, command: str, said: str) -> None:
     name = service(QUIET)
     host.do(change(name, "addpg config application", "setprop config/word = astring: a"))
@@ -114,8 +136,15 @@ def test_another_type_for_an_existing_property_is_refused(host: Target, service:
 @row("SVCCFG-PROP-04", "lscf_setpropvalue")
 def test_values_are_added_and_deleted_by_pattern(host: Target, service: Make) -> None:
     name = service(QUIET)
-    host.do(change(name, "addpg config application", "addpropvalue config/many astring: one",
-                   "addpropvalue config/many two", "addpropvalue config/many three"))
+    host.do(
+        change(
+            name,
+            "addpg config application",
+            "addpropvalue config/many astring: one",
+            "addpropvalue config/many two",
+            "addpropvalue config/many three",
+        )
+    )
     assert value(host, name, "config/many") == "one two three"
     host.do(f"svccfg -s {fmri(name)} delpropvalue config/many 't*'")
     assert value(host, name, "config/many") == "one"
@@ -124,8 +153,15 @@ def test_values_are_added_and_deleted_by_pattern(host: Target, service: Make) ->
 @row("SVCCFG-PROP-05", "lscf_delprop")
 def test_delprop_takes_a_property_and_delpg_the_group(host: Target, service: Make) -> None:
     name = service(QUIET)
-    host.do(change(name, "addpg config application", "setprop config/a = astring: x", "setprop config/b = count: 1",
-                   "delprop config/a"))
+    host.do(
+        change(
+            name,
+            "addpg config application",
+            "setprop config/a = astring: x",
+            "setprop config/b = count: 1",
+            "delprop config/a",
+        )
+    )
     host.fails(f"svcprop -q -c -p config/a {fmri(name)}")
     host.do(f"svccfg -s {fmri(name)} delpg config")
     host.fails(f"svcprop -q -c -p config {fmri(name)}")
@@ -135,11 +171,21 @@ def test_delprop_takes_a_property_and_delpg_the_group(host: Target, service: Mak
 @row("SVCCFG-LIST-01", "listprop, list_prop_info")
 def test_listprop_lines_its_columns_up_and_quotes_for_people(host: Target, service: Make) -> None:
     name = service(QUIET)
-    host.do(change(name, "addpg config application", "setprop config/longest = astring: \"two words\"",
-                   "setprop config/n = count: 7", 'setprop config/two = astring: ("a" "b")'))
+    host.do(
+        change(
+            name,
+            "addpg config application",
+            'setprop config/longest = astring: "two words"',
+            "setprop config/n = count: 7",
+            'setprop config/two = astring: ("a" "b")',
+        )
+    )
     assert host.do(f"svccfg -s {fmri(name)} listprop config") == (
-        "config          application\n" 'config/longest  astring  "two words"\n' "config/n        count    7\n"
-        'config/two      astring  "a" "b"\n')
+        "config          application\n"
+        'config/longest  astring  "two words"\n'
+        "config/n        count    7\n"
+        'config/two      astring  "a" "b"\n'
+    )
     assert host.do(f"svccfg -s {fmri(name)} listprop config/n") == "config/n  count    7\n"
 
 
@@ -183,7 +229,7 @@ def test_setenv_of_an_instance_is_in_its_method_context(host: Target, service: M
 def test_a_service_can_be_made_by_hand(host: Target, service: Make) -> None:
     name = service(QUIET)
     host.do(f"svccfg -s {PREFIX}{name} add other")
-    host.do(f"svccfg -s svc:/{PREFIX}{name}:other 'addpg general framework' || true")       # Solaris may have made it
+    host.do(f"svccfg -s svc:/{PREFIX}{name}:other 'addpg general framework' || true")  # Solaris may have made it
     host.do(f"svccfg -s svc:/{PREFIX}{name}:other setprop general/complete = astring: yes")
     host.do(f"svccfg -s svc:/{PREFIX}{name}:other setprop general/enabled = boolean: true")
     host.until(f'[ "`svcs -Ho state svc:/{PREFIX}{name}:other`" = online ]')
@@ -218,10 +264,14 @@ def test_solaris_accepts_a_dot_in_an_instance_name(host: Target, service: Make) 
 def test_what_may_be_running_is_not_deleted_without_f(host: Target, service: Make) -> None:
     name = service(daemon())
     host.reaches(name, "online")
-    assert host.fails(f"svccfg delete {fmri(name)}") == \
-        f"svccfg: Instance {fmri(name)} may be running.  Use delete -f if it is not.\n"
-    assert host.fails(f"svccfg delete {PREFIX}{name}") == \
-        f"svccfg: Instance {fmri(name)} may be running.  Use delete -f if it is not.\n"
+    assert (
+        host.fails(f"svccfg delete {fmri(name)}")
+        == f"svccfg: Instance {fmri(name)} may be running.  Use delete -f if it is not.\n"
+    )
+    assert (
+        host.fails(f"svccfg delete {PREFIX}{name}")
+        == f"svccfg: Instance {fmri(name)} may be running.  Use delete -f if it is not.\n"
+    )
     assert host.state(name) == "online"
 
 
@@ -237,8 +287,10 @@ def test_a_disabled_service_is_deleted_with_its_instances(host: Target, service:
 @row("SVCCFG-DELETE-03", "lscf_instance_delete, external dependencies")
 def test_dependencies_put_in_by_others_survive_a_delete(host: Target, service: Make) -> None:
     target = service(QUIET)
-    dependent = (f"<dependent name='conf-tie' grouping='require_all' restart_on='none'>"
-                 f"<service_fmri value='{fmri(target)}'/></dependent>")
+    dependent = (
+        f"<dependent name='conf-tie' grouping='require_all' restart_on='none'>"
+        f"<service_fmri value='{fmri(target)}'/></dependent>"
+    )
     service(dependent + QUIET)
     host.do(f"svccfg delete -f {fmri(target)}")
     assert "conf-tie" in host.do(f"svccfg -s {fmri(target)} listpg")
@@ -291,11 +343,16 @@ def test_refresh_makes_changes_count_and_asks_for_an_instance(host: Target, serv
 @both
 @row("SVCCFG-EXPORT-01", "svccfg(8), export; service_bundle.dtd.1")
 def test_what_is_exported_is_a_manifest_that_gives_the_same_service(host: Target, service: Make) -> None:
-    context = ("<method_context working_directory='/var/tmp'><method_credential user='root' group='root'/>"
-               "<method_environment><envvar name='A' value='b c'/></method_environment></method_context>")
-    body = (depends("net", "svc:/milestone/network:default", restart_on="refresh")
-            + method("start", "sleep 100000 &", inside=context)
-            + method("stop", ":kill") + group("config", word="a <b> & 'c'"))
+    context = (
+        "<method_context working_directory='/var/tmp'><method_credential user='root' group='root'/>"
+        "<method_environment><envvar name='A' value='b c'/></method_environment></method_context>"
+    )
+    body = (
+        depends("net", "svc:/milestone/network:default", restart_on="refresh")
+        + method("start", "sleep 100000 &", inside=context)
+        + method("stop", ":kill")
+        + group("config", word="a <b> & 'c'")
+    )
     name = service(body)
     path = folder("export")
     host.do(f"svccfg export {PREFIX}{name} > {path}")
@@ -311,7 +368,9 @@ def test_an_instance_in_exports_operand_is_ignored_with_a_warning(host: Target, 
     name = service(QUIET)
     said = host.run(f"svccfg export {fmri(name)}")
     assert (said.status, said.err) == (
-        0, "svccfg: Only services may be exported; ignoring instance portion of argument.\n")
+        0,
+        "svccfg: Only services may be exported; ignoring instance portion of argument.\n",
+    )
     assert "<create_default_instance enabled=" in said.out
 
 
@@ -338,10 +397,14 @@ def test_a_profile_says_what_is_enabled_and_can_be_applied(host: Target, service
     out = host.do("svccfg extract")
     assert f'<service name="{PREFIX}{name}"' in out.replace("'", '"')
     path = folder("profile")
-    host.put(str(path), "<?xml version='1.0'?>"
-             "<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>"
-             f"<service_bundle type='profile' name='conf'><service name='{PREFIX}{name}' version='1' type='service'>"
-             + group("config", word="two") + "<instance name='default' enabled='false'/></service></service_bundle>")
+    host.put(
+        str(path),
+        "<?xml version='1.0'?>"
+        "<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>"
+        f"<service_bundle type='profile' name='conf'><service name='{PREFIX}{name}' version='1' type='service'>"
+        + group("config", word="two")
+        + "<instance name='default' enabled='false'/></service></service_bundle>",
+    )
     host.do(f"svccfg apply {path}; rm {path}")
     host.reaches(name, "disabled")
     assert value(host, name, "config/word") == "two"
@@ -357,7 +420,9 @@ def test_solaris_tells_layers_and_deletes_customizations(host: Target, service: 
     host.do(f"svccfg -s {PREFIX}{name} setprop config/word = mine")
     out = host.do(f"svccfg -s {PREFIX}{name} listprop -l all config/word")
     assert [line.split() for line in out.splitlines()] == [
-        ["config/word", "astring", "manifest", "shipped"], ["config/word", "astring", "admin", "mine"]]
+        ["config/word", "astring", "manifest", "shipped"],
+        ["config/word", "astring", "admin", "mine"],
+    ]
     host.do(f"svccfg -s {PREFIX}{name} delcust config")
     assert value(host, name, "config/word") == "shipped"
 

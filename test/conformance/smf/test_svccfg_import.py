@@ -44,8 +44,10 @@ def test_an_administrators_value_is_kept_and_a_conflict_is_said(host: Target, se
     customise(host, name, "setprop config/word = mine")
     assert reimport(host, name, QUIET + group("config", word="one")) == ""
     assert value(host, name, "config/word") == "mine"
-    assert reimport(host, name, QUIET + group("config", word="two")) == \
-        f'svccfg: Conflict upgrading svc:/{PREFIX}{name} (property "config/word" has different values).\n'
+    assert (
+        reimport(host, name, QUIET + group("config", word="two"))
+        == f'svccfg: Conflict upgrading svc:/{PREFIX}{name} (property "config/word" has different values).\n'
+    )
     assert value(host, name, "config/word") == "mine"
 
 
@@ -83,20 +85,30 @@ def test_a_group_that_the_manifest_drops_goes_unless_it_was_changed(host: Target
     assert reimport(host, name, QUIET) == ""
     host.fails(f"svcprop -q -c -p config {fmri(name)}")
     customise(host, other, "setprop config/word = mine")
-    assert reimport(host, other, QUIET) == \
-        f'svccfg: Conflict upgrading svc:/{PREFIX}{other} (property "config/word" has different values).\n'
+    assert (
+        reimport(host, other, QUIET)
+        == f'svccfg: Conflict upgrading svc:/{PREFIX}{other} (property "config/word" has different values).\n'
+    )
     assert value(host, other, "config/word") == "mine"
 
 
 @row("SVCCFG-IMPORT-11", "svccfg_libscf.c, process_old_pg, report_pg_diffs")
-@pytest.mark.parametrize(("commands", "after", "said"), [
-    (["delpg config"], {"word": "two"}, "(property group config is missing)"),
-    (["delprop config/word"], {"word": "two"}, '(property "config/word" is missing).'),
-    (["addpg extra application", "setprop extra/a = astring: mine"], {},
-     '(new property "extra/a" has different values).'),
-    (["setprop config/b = count: 1"], {"word": "one", "b": "x"}, '(new property "config/b" has different type).')])
-def test_each_conflict_has_its_sentence(host: Target, service: Make, commands: list[str], after: dict[str, str],
-                                        said: str) -> None:
+@pytest.mark.parametrize(
+    ("commands", "after", "said"),
+    [
+        (["delpg config"], {"word": "two"}, "(property group config is missing)"),
+        (["delprop config/word"], {"word": "two"}, '(property "config/word" is missing).'),
+        (
+            ["addpg extra application", "setprop extra/a = astring: mine"],
+            {},
+            '(new property "extra/a" has different values).',
+        ),
+        (["setprop config/b = count: 1"], {"word": "one", "b": "x"}, '(new property "config/b" has different type).'),
+    ],
+)
+def test_each_conflict_has_its_sentence(
+    host: Target, service: Make, commands: list[str], after: dict[str, str], said: str
+) -> None:
     name = service(QUIET + group("config", word="one"))
     customise(host, name, *commands)
     body = group("config", **after) if after else group("config", word="one") + group("extra", a="theirs")
@@ -112,19 +124,27 @@ def test_previous_is_what_was_there_before_the_import(host: Target, service: Mak
     assert value(host, name, "config/word", "-s previous") == "one"
     assert value(host, name, "config/word", "-s last-import") == "two"
     assert sorted(host.do(f"svccfg -s {fmri(name)} listsnap").split()) == [
-        "initial", "last-import", "previous", "running", "start"]
+        "initial",
+        "last-import",
+        "previous",
+        "running",
+        "start",
+    ]
 
 
 @row("SVCCFG-IMPORT-13", "svccfg_libscf.c, lscf_dependent_import, upgrade_dependents")
 def test_dependents_collide_and_go_with_their_manifest(host: Target, service: Make) -> None:
     target = service(QUIET)
-    tie = (f"<dependent name='conf-tie' grouping='require_all' restart_on='none'>"
-           f"<service_fmri value='{fmri(target)}'/></dependent>")
+    tie = (
+        f"<dependent name='conf-tie' grouping='require_all' restart_on='none'>"
+        f"<service_fmri value='{fmri(target)}'/></dependent>"
+    )
     name = service(tie + QUIET)
     other = service(QUIET)
     host.put(f"/var/tmp/conf-{other}.xml", manifest(other, tie + QUIET))
-    assert f'Could not create "conf-tie" dependency in {fmri(target)} (already exists).' in \
-        host.fails(f"svccfg import /var/tmp/conf-{other}.xml")
+    assert f'Could not create "conf-tie" dependency in {fmri(target)} (already exists).' in host.fails(
+        f"svccfg import /var/tmp/conf-{other}.xml"
+    )
     reimport(host, name, QUIET)
     host.fails(f"svcprop -q -c -p conf-tie {fmri(target)}")
     assert reimport(host, other, tie + QUIET) == ""
@@ -157,19 +177,30 @@ def test_a_folder_is_counted_and_what_is_known_is_passed_over(host: Target, serv
     assert host.run(f"SVCCFG_CHECKHASH=1 svccfg import {path}") == (0, "", "")
     host.put(f"{path}/b.xml", "<x/>")
     said = host.run(f"svccfg import {path}; rm -r {path}")
-    assert said.err.splitlines() == ["svccfg: document has no DTD", "svccfg: Loaded 2 smf(7) service descriptions",
-                                     "svccfg: 1 smf(7) service descriptions failed to load"]
+    assert said.err.splitlines() == [
+        "svccfg: document has no DTD",
+        "svccfg: Loaded 2 smf(7) service descriptions",
+        "svccfg: 1 smf(7) service descriptions failed to load",
+    ]
 
 
 @both
 @row("SVCCFG-IMPORT-15", "svccfg_xml.c, lxml_get_bundle_file")
-@pytest.mark.parametrize(("old", "new", "said"), [
-    ("</service>", "", "couldn't parse document"), ("<!DOCTYPE", "<!-- ", "couldn't parse document"),
-    ("service_bundle.dtd.1", "x.dtd", "document DTD unknown; not service bundle?"),
-    ("type='manifest'", "type='profile'", "document is not a manifest."),
-    ("<create_default_instance enabled='true'/>", "<single_instance/><create_default_instance enabled='true'/>",
-     "Document is not valid."),
-    ("version='1'>", "version='1'><bogus/>", "Document is not valid.")])
+@pytest.mark.parametrize(
+    ("old", "new", "said"),
+    [
+        ("</service>", "", "couldn't parse document"),
+        ("<!DOCTYPE", "<!-- ", "couldn't parse document"),
+        ("service_bundle.dtd.1", "x.dtd", "document DTD unknown; not service bundle?"),
+        ("type='manifest'", "type='profile'", "document is not a manifest."),
+        (
+            "<create_default_instance enabled='true'/>",
+            "<single_instance/><create_default_instance enabled='true'/>",
+            "Document is not valid.",
+        ),
+        ("version='1'>", "version='1'><bogus/>", "Document is not valid."),
+    ],
+)
 def test_what_is_no_manifest_is_said(host: Target, old: str, new: str, said: str) -> None:
     path = folder("import15")
     host.put(str(path), manifest("never", QUIET).replace(old, new, 1))
@@ -182,8 +213,10 @@ def test_what_is_no_manifest_is_said(host: Target, old: str, new: str, said: str
 @row("SVCCFG-IMPORT-07", "svccfg(8), dependents")
 def test_a_dependent_becomes_a_dependency_of_the_other_service(host: Target, service: Make) -> None:
     target = service(QUIET)
-    name = service(f"<dependent name='conf-tie' grouping='require_all' restart_on='none'>"
-                   f"<service_fmri value='{fmri(target)}'/></dependent>" + QUIET)
+    name = service(
+        f"<dependent name='conf-tie' grouping='require_all' restart_on='none'>"
+        f"<service_fmri value='{fmri(target)}'/></dependent>" + QUIET
+    )
     assert value(host, target, "conf-tie/entities") == f"svc:/{PREFIX}{name}"
     assert value(host, target, "conf-tie/external") == "true"
     assert value(host, name, "dependents/conf-tie") == fmri(target)
@@ -195,8 +228,10 @@ def test_a_broken_manifest_changes_nothing(host: Target, service: Make) -> None:
     name = service(QUIET)
     host.put(f"/var/tmp/conf-{name}.xml", manifest(name, QUIET).replace("</service>", ""))
     host.fails(f"svccfg import /var/tmp/conf-{name}.xml")
-    assert host.fails("svccfg import /var/tmp/conf-ghost.xml") == \
-        "svccfg: Unable to stat file /var/tmp/conf-ghost.xml.  No such file or directory\n"
+    assert (
+        host.fails("svccfg import /var/tmp/conf-ghost.xml")
+        == "svccfg: Unable to stat file /var/tmp/conf-ghost.xml.  No such file or directory\n"
+    )
     host.reaches(name, "online")
 
 

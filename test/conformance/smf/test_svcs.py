@@ -1,4 +1,5 @@
 """svcs: what it lists, its columns, its words (svcs(1), cmd/svc/svcs)."""
+
 import re
 
 import pytest
@@ -73,8 +74,10 @@ def test_the_time_is_iso_and_19_wide(host: Target, service: Make) -> None:
 def test_a_line_of_chosen_columns_is_as_wide_as_they_are(host: Target, service: Make) -> None:
     name = service(daemon())
     host.reaches(name, "online")
-    assert re.fullmatch(rf"online         - {{13}}[ \d]\d:\d\d:\d\d {{1,6}}\d+ {fmri(name)}\n",
-                        host.do(f"svcs -Ho state,nstate,stime,ctid,fmri {fmri(name)}"))
+    assert re.fullmatch(
+        rf"online         - {{13}}[ \d]\d:\d\d:\d\d {{1,6}}\d+ {fmri(name)}\n",
+        host.do(f"svcs -Ho state,nstate,stime,ctid,fmri {fmri(name)}"),
+    )
 
 
 @row("SVCS-COL-04", "svcs.c, columns")
@@ -100,7 +103,10 @@ def test_short_states(host: Target, service: Make) -> None:
     for name, state in ((on, "online"), (off, "disabled"), (bad, "maintenance")):
         host.reaches(name, state)
     assert [host.do(f"svcs -Ho sta,nsta {fmri(name)}").split() for name in (on, off, bad)] == [
-        ["ON", "-"], ["DIS", "-"], ["MNT", "-"]]
+        ["ON", "-"],
+        ["DIS", "-"],
+        ["MNT", "-"],
+    ]
 
 
 @row("SVCS-CTID-01", "svcs.c, CTID")
@@ -162,8 +168,18 @@ def test_l_shows_everything_in_order(host: Target, service: Make) -> None:
     host.reaches(name, "online")
     lines = host.do(f"svcs -l {fmri(name)}").splitlines()
     keys = [line.split()[0] for line in lines if line]
-    assert keys == ["fmri", "name", "enabled", "state", "next_state", "state_time", "logfile", "restarter",
-                    "contract_id", "dependency"]
+    assert keys == [
+        "fmri",
+        "name",
+        "enabled",
+        "state",
+        "next_state",
+        "state_time",
+        "logfile",
+        "restarter",
+        "contract_id",
+        "dependency",
+    ]
     assert lines[0] == f"fmri         {fmri(name)}"
     assert lines[keys.index("next_state")] == "next_state   none"
     assert lines[-1] == f"dependency   require_all/restart {fmri(base)} (online)"
@@ -185,8 +201,10 @@ def test_l_refuses_columns(host: Target) -> None:
 
 
 @row("SVCS-USAGE-02", "svcs.c, main")
-@pytest.mark.parametrize("options", ["-l", "-d", "-D", "-l -H x", "-l -o fmri x", "-d -D x", "-l -d x",
-                                     "-d -s fmri x", "-d -a x", "-l -R x y", "-z"])
+@pytest.mark.parametrize(
+    "options",
+    ["-l", "-d", "-D", "-l -H x", "-l -o fmri x", "-d -D x", "-l -d x", "-d -s fmri x", "-d -a x", "-l -R x y", "-z"],
+)
 def test_what_does_not_go_together_is_a_usage_error(host: Target, options: str) -> None:
     said = host.run(f"svcs {options}")
     assert (said.status, said.out) == (2, "") and said.err
@@ -202,8 +220,16 @@ def test_a_with_operands_is_ignored_with_a_warning(host: Target, service: Make) 
 @row("SVCS-MATCH-03", "svcs(1), abbreviations")
 def test_what_abbreviates_a_name_and_what_does_not(host: Target, service: Make) -> None:
     name = service(daemon())
-    for good in (f"conf-{name}", f"{PREFIX}{name}", f"{PREFIX}{name}:default", f"conf-{name}:default", f"*{name}*",
-                 f"svc:/{PREFIX}{name}", f"svc://localhost/{PREFIX}{name}:default", f"svc:/*{name}:def*"):
+    for good in (
+        f"conf-{name}",
+        f"{PREFIX}{name}",
+        f"{PREFIX}{name}:default",
+        f"conf-{name}:default",
+        f"*{name}*",
+        f"svc:/{PREFIX}{name}",
+        f"svc://localhost/{PREFIX}{name}:default",
+        f"svc:/*{name}:def*",
+    ):
         assert host.do(f"svcs -Ho fmri '{good}'") == f"{fmri(name)}\n", good
     for bad in ("site", f"{PREFIX}{name[:-1]}", f"onf-{name}", "site/conf", f"{name}:default"):
         host.fails(f"svcs -H '{bad}'")
@@ -233,9 +259,12 @@ def test_the_asterisk_is_not_shown_beside_a_column_of_the_next_state(host: Targe
 def test_short_forms_of_maintenance_degraded_and_disabled(host: Target, service: Make) -> None:
     name = service(QUIET)
     host.reaches(name, "online")
-    for command, state, short, letter in (("mark degraded", "degraded", "DGD", "D"), ("clear", "online", "ON", "1"),
-                                          ("mark maintenance", "maintenance", "MNT", "m"),
-                                          ("disable", "disabled", "DIS", "d")):
+    for command, state, short, letter in (
+        ("mark degraded", "degraded", "DGD", "D"),
+        ("clear", "online", "ON", "1"),
+        ("mark maintenance", "maintenance", "MNT", "m"),
+        ("disable", "disabled", "DIS", "d"),
+    ):
         host.do(f"svcadm {command} {fmri(name)}")
         host.reaches(name, state)
         assert host.do(f"svcs -Ho sta,s {fmri(name)}").split() == [short, letter]
@@ -247,8 +276,10 @@ def test_v_adds_next_state_and_contract(host: Target, service: Make) -> None:
     host.reaches(name, "online")
     assert host.run("svcs -v").out.splitlines()[0].split() == ["STATE", "NSTATE", "STIME", "CTID", "FMRI"]
     words = host.do(f"svcs -Hv {fmri(name)}").split()
-    assert (words[:2], words[3:]) == (["online", "-"], [host.do(f"svcprop -p restarter/contract {fmri(name)}").strip(),
-                                                       fmri(name)])
+    assert (words[:2], words[3:]) == (
+        ["online", "-"],
+        [host.do(f"svcprop -p restarter/contract {fmri(name)}").strip(), fmri(name)],
+    )
 
 
 @row("SVCS-V-02", "svcs.c, print_header")
@@ -283,9 +314,11 @@ def test_r_lists_the_instances_of_a_restarter(host: Target, service: Make) -> No
 
 @row("SVCS-R-02", "svcs.c, add_restarter")
 def test_r_wants_a_whole_instance(host: Target) -> None:
-    assert host.fails("svcs -R system/svc/restarter") == \
-        'svcs: Restarter FMRI "system/svc/restarter" does not designate an instance.\n'
-    assert host.fails("svcs -R 'a b'") == "svcs: Restarter FMRI \"a b\" is invalid.\n"
+    assert (
+        host.fails("svcs -R system/svc/restarter")
+        == 'svcs: Restarter FMRI "system/svc/restarter" does not designate an instance.\n'
+    )
+    assert host.fails("svcs -R 'a b'") == 'svcs: Restarter FMRI "a b" is invalid.\n'
 
 
 @row("SVCS-DEP-03", "svcs.c, walk_dependencies")
@@ -329,8 +362,9 @@ def test_lv_shows_application_groups(host: Target, service: Make) -> None:
 @pytest.mark.parametrize("command", ["svcs -H", "svcadm refresh", "svcprop"])
 def test_a_zone_that_does_not_run_is_invalid(host: Target, command: str) -> None:
     name, *rest = command.split()
-    assert host.fails(f"{name} -z conf-ghost {' '.join(rest)} milestone/network") == \
-        f"{name}: invalid zone 'conf-ghost'\n"
+    assert (
+        host.fails(f"{name} -z conf-ghost {' '.join(rest)} milestone/network") == f"{name}: invalid zone 'conf-ghost'\n"
+    )
 
 
 @illumos
@@ -357,8 +391,11 @@ def test_l_tells_the_state_of_each_entity(host: Target, service: Make) -> None:
     host.reaches(one, "online")
     path = folder("here")
     host.do(f"touch {path}")
-    name = service(depends("a", fmri(one), fmri("ghost"), restart_on="error")
-                   + depends("f", f"file://localhost{path}", kind="path") + QUIET)
+    name = service(
+        depends("a", fmri(one), fmri("ghost"), restart_on="error")
+        + depends("f", f"file://localhost{path}", kind="path")
+        + QUIET
+    )
     out = host.do(f"svcs -l {fmri(name)}; rm {path}")
     assert f"dependency   require_all/error {fmri(one)} (online) {fmri('ghost')} (absent)\n" in out
     assert f"dependency   require_all/none file://localhost{path} (online)\n" in out

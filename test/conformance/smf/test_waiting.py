@@ -23,12 +23,15 @@ def test_restart_s_waits_until_it_is_online_again(host: Target, service: Make) -
 def test_restart_s_of_what_fails_to_start_again_is_3(host: Target, service: Make) -> None:
     marker = folder("wait-good")
     host.do(f"touch {marker}")
-    name = service(method("start", f"sh -c 'test -f {marker} || exit 96'") + method("stop", ":true")
-                   + duration("transient"))
+    name = service(
+        method("start", f"sh -c 'test -f {marker} || exit 96'") + method("stop", ":true") + duration("transient")
+    )
     host.reaches(name, "online")
     host.do(f"rm {marker}")
-    assert host.fails(f"svcadm restart -s {fmri(name)}", 3) == \
-        f'svcadm: Instance "{fmri(name)}" is in maintenance state.\n'
+    assert (
+        host.fails(f"svcadm restart -s {fmri(name)}", 3)
+        == f'svcadm: Instance "{fmri(name)}" is in maintenance state.\n'
+    )
 
 
 @solaris

@@ -1,4 +1,5 @@
 """COMSTAR: logical units on volumes, views, iSCSI targets (stmfadm(8), itadm(8)). Only on lab hosts."""
+
 from typing import Iterator
 
 import pytest
@@ -31,8 +32,10 @@ def unit(host: Target) -> Iterator[str]:
     guid = host.do(f"stmfadm create-lu {DEVICE}").split()[-1]
     yield guid
     switch(host, "enable")
-    host.run(f"itadm delete-target -f {IQN}; stmfadm delete-lu {guid}; stmfadm delete-tg conf; "
-             f"stmfadm delete-tg conf2; {IMPORT}; zpool destroy -f {POOL}")
+    host.run(
+        f"itadm delete-target -f {IQN}; stmfadm delete-lu {guid}; stmfadm delete-tg conf; "
+        f"stmfadm delete-tg conf2; {IMPORT}; zpool destroy -f {POOL}"
+    )
     switch(host, "disable")
 
 
@@ -101,8 +104,9 @@ def test_the_name_of_a_target_needs_a_year_and_a_month(host: Target, unit: str) 
 @row("ITADM-TARGET-01", "cmd/itadm/itadm.c, main, create_target, delete_target")
 def test_itadm_needs_its_service_and_ends_with_the_errors_number(host: Target, unit: str) -> None:
     assert host.do(f"itadm create-target -n {IQN}") == f"Target {IQN} successfully created\n"
-    assert host.fails(f"itadm create-target -n {IQN}", 17) == (f"iSCSI target {IQN} already configured\n"
-                                                               "itadm create-target failed with error 17\n")
+    assert host.fails(f"itadm create-target -n {IQN}", 17) == (
+        f"iSCSI target {IQN} already configured\nitadm create-target failed with error 17\n"
+    )
     assert "online or busy" in host.fails(f"itadm delete-target {IQN}", 16)
     switch(host, "disable", "iscsi/target")
     assert "service must be online" in host.fails(f"itadm delete-target -f {IQN}")

@@ -1,4 +1,5 @@
 """Shared disks as raw devices: their names, their slices, their caches (sd(4D), fsync(3C), zpool(8))."""
+
 import pytest
 
 from conformance.rows import row

@@ -1,4 +1,5 @@
 """UFS, mount table, vfstab and df (mount(8), mount_ufs(8), umount(8), fsck(8), fsck_ufs(8), newfs(8), fstyp(8))."""
+
 from typing import Iterator
 
 import pytest
@@ -29,8 +30,10 @@ def ufs(host: Target) -> Iterator[Ufs]:
     made = Ufs(host, host.spare_disk)
     host.do(f"mkdir -p {PLACE}; newfs {made.raw} </dev/null; cp /etc/vfstab {VFSTAB}")
     yield made
-    host.run(f"umount {PLACE}; cp {VFSTAB} /etc/vfstab; rm -f {VFSTAB}; rmdir {PLACE}; "
-             f"dd if=/dev/zero of={made.raw} bs=1024 count=64 conv=notrunc")
+    host.run(
+        f"umount {PLACE}; cp {VFSTAB} /etc/vfstab; rm -f {VFSTAB}; rmdir {PLACE}; "
+        f"dd if=/dev/zero of={made.raw} bs=1024 count=64 conv=notrunc"
+    )
 
 
 @both
@@ -126,7 +129,8 @@ def test_nothing_is_written_to_a_read_only_mount(host: Target, ufs: Ufs) -> None
 def test_a_second_mount_of_the_same_is_busy(host: Target, ufs: Ufs) -> None:
     ufs.mount()
     assert host.fails(f"mount -F ufs {ufs.block} {PLACE}", 32) == (
-        f"mount: {ufs.block} is already mounted or {PLACE} is busy\n")
+        f"mount: {ufs.block} is already mounted or {PLACE} is busy\n"
+    )
 
 
 @both
@@ -138,9 +142,13 @@ def test_an_empty_disk_is_not_this_fstype(host: Target, ufs: Ufs) -> None:
 
 @both
 @row("UFS-MOUNT-08", "cmd/fs.d/mount.c")
-@pytest.mark.parametrize(("place", "said"), [
-    ("var/tmp", "mount: Mount point var/tmp is not an absolute pathname.\n"),
-    ("/var/tmp/conf-none", "mount: Mount point /var/tmp/conf-none does not exist.\n")])
+@pytest.mark.parametrize(
+    ("place", "said"),
+    [
+        ("var/tmp", "mount: Mount point var/tmp is not an absolute pathname.\n"),
+        ("/var/tmp/conf-none", "mount: Mount point /var/tmp/conf-none does not exist.\n"),
+    ],
+)
 def test_a_mount_point_has_to_be_there(host: Target, ufs: Ufs, place: str, said: str) -> None:
     assert host.fails(f"mount -F ufs {ufs.block} {place}") == said
 
@@ -155,7 +163,8 @@ def test_an_unknown_type_is_not_applicable(host: Target, ufs: Ufs) -> None:
 @row("UFS-MOUNT-10", "mount(8), -V")
 def test_mount_v_capital_only_tells_the_command(host: Target, ufs: Ufs) -> None:
     assert host.do(f"mount -F ufs -V -o nologging {ufs.block} {PLACE}") == (
-        f"mount -F ufs -o nologging {ufs.block} {PLACE}\n")
+        f"mount -F ufs -o nologging {ufs.block} {PLACE}\n"
+    )
     assert PLACE not in host.do("mount")
 
 
@@ -164,7 +173,7 @@ def test_mount_v_capital_only_tells_the_command(host: Target, ufs: Ufs) -> None:
 def test_an_option_that_is_none_is_ignored_with_a_warning(host: Target, ufs: Ufs) -> None:
     said = host.run(f"mount -F ufs -o purple {ufs.block} {PLACE}")
     assert said.status == 0
-    assert said.err == f"mount: {ufs.block} on {PLACE} - WARNING ignoring option \"purple\"\n"
+    assert said.err == f'mount: {ufs.block} on {PLACE} - WARNING ignoring option "purple"\n'
 
 
 @both
@@ -191,8 +200,7 @@ def test_a_file_system_in_use_is_busy(host: Target, ufs: Ufs) -> None:
 @both
 @row("UFS-UMOUNT-02", "cmd/fs.d/umount.c")
 def test_what_is_not_mounted_is_not_unmounted(host: Target, ufs: Ufs) -> None:
-    assert host.fails(f"umount {PLACE}") == (
-        f"umount: warning: {PLACE} not in mnttab\numount: {PLACE} not mounted\n")
+    assert host.fails(f"umount {PLACE}") == (f"umount: warning: {PLACE} not in mnttab\numount: {PLACE} not mounted\n")
 
 
 @both
@@ -218,10 +226,16 @@ def test_fsck_tells_its_phases_and_sums(host: Target, ufs: Ufs) -> None:
     ufs.mount()
     host.do(f"touch {PLACE}/a {PLACE}/b; umount {PLACE}")
     said = host.do(f"fsck -F ufs -y {ufs.raw}").splitlines()
-    assert said[:8] == [f"** {ufs.raw}", f"** Last Mounted on {PLACE}", "** Phase 1 - Check Blocks and Sizes",
-                        "** Phase 2 - Check Pathnames", "** Phase 3a - Check Connectivity",
-                        "** Phase 3b - Verify Shadows/ACLs", "** Phase 4 - Check Reference Counts",
-                        "** Phase 5 - Check Cylinder Groups"]
+    assert said[:8] == [
+        f"** {ufs.raw}",
+        f"** Last Mounted on {PLACE}",
+        "** Phase 1 - Check Blocks and Sizes",
+        "** Phase 2 - Check Pathnames",
+        "** Phase 3a - Check Connectivity",
+        "** Phase 3b - Verify Shadows/ACLs",
+        "** Phase 4 - Check Reference Counts",
+        "** Phase 5 - Check Cylinder Groups",
+    ]
     assert said[8].startswith("4 files, ")
     assert said[8].endswith("% fragmentation)")
 
@@ -250,8 +264,9 @@ def test_fsck_m_goes_with_no_other_option(host: Target, ufs: Ufs) -> None:
 def test_preening_leaves_alone_what_is_okay(host: Target, ufs: Ufs) -> None:
     ufs.mount()
     host.do(f"umount {PLACE}")
-    assert host.do(f"fsck -F ufs -o p {ufs.raw}").strip() in (f"{ufs.raw}: is {state}."
-                                                             for state in ("logging", "stable", "clean"))
+    assert host.do(f"fsck -F ufs -o p {ufs.raw}").strip() in (
+        f"{ufs.raw}: is {state}." for state in ("logging", "stable", "clean")
+    )
 
 
 @illumos
@@ -291,14 +306,16 @@ def test_df_counts_blocks_and_files(host: Target, ufs: Ufs) -> None:
 @row("NFS-MOUNT-01", "nfs/mount/mount.c")
 def test_a_server_that_nobody_knows_is_an_unknown_host(host: Target, ufs: Ufs) -> None:
     assert host.fails(f"mount -F nfs conf-nobody.invalid:/x {PLACE}", 33).endswith(
-        "nfs mount: conf-nobody.invalid: Unknown host\n")
+        "nfs mount: conf-nobody.invalid: Unknown host\n"
+    )
 
 
 @both
 @row("NFS-MOUNT-02", "nfs/mount/mount.c")
 def test_nfs_wants_a_server(host: Target, ufs: Ufs) -> None:
     assert host.fails(f"mount -F nfs -o purple=1 {PLACE} {PLACE}", 33).endswith(
-        "nfs mount: nfs file system; use [host:]path\n")
+        "nfs mount: nfs file system; use [host:]path\n"
+    )
 
 
 @both

@@ -1,4 +1,5 @@
 """What share(8) refuses, and what the SMB server of illumos does behind sharetab(5) (sharemgr, libshare, smbd)."""
+
 from typing import Iterator
 
 import pytest
@@ -19,8 +20,10 @@ def pool(host: Target) -> Iterator[str]:
         pytest.skip("no disk here may be overwritten (set CONF_DISK to one)")
     if host.run(f"svcs -Ho state {SERVER}").out != "disabled\n":
         pytest.skip("this host has no SMB server, or uses it")
-    host.do(f"zpool create -f -o cachefile=none {POOL} {host.spare_disk} && mkdir -p {TOP}/sub && "
-            f"zfs create -o mountpoint={TOP}/own {POOL}/own")
+    host.do(
+        f"zpool create -f -o cachefile=none {POOL} {host.spare_disk} && mkdir -p {TOP}/sub && "
+        f"zfs create -o mountpoint={TOP}/own {POOL}/own"
+    )
     yield POOL
     host.run(f"{ROWS} | while read place name kind; do unshare -F $kind $place; done; svcadm disable -s {SERVER}")
     host.do(f"zpool list {POOL} || zpool import {POOL}; zpool destroy -f {POOL}")

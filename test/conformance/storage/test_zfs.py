@@ -1,4 +1,5 @@
 """ZFS pools: what zpool prints, refuses and takes (zpool(8), zpoolprops(7), cmd/zpool)."""
+
 import re
 from typing import Callable, Iterator
 
@@ -41,14 +42,33 @@ def other(host: Target, hosts: Callable[[str], Target]) -> Target:
 @row("ZPOOL-LIST-01", "zpool(8), list")
 def test_default_columns_of_illumos(host: Target, pool: str) -> None:
     assert host.do(f"zpool list {pool}").splitlines()[0].split() == [
-        "NAME", "SIZE", "ALLOC", "FREE", "CKPOINT", "EXPANDSZ", "FRAG", "CAP", "DEDUP", "HEALTH", "ALTROOT"]
+        "NAME",
+        "SIZE",
+        "ALLOC",
+        "FREE",
+        "CKPOINT",
+        "EXPANDSZ",
+        "FRAG",
+        "CAP",
+        "DEDUP",
+        "HEALTH",
+        "ALTROOT",
+    ]
 
 
 @solaris
 @row("ZPOOL-LIST-02", "Solaris 11.4 zpool(8), list")
 def test_default_columns_of_solaris(host: Target, pool: str) -> None:
     assert host.do(f"zpool list {pool}").splitlines()[0].split() == [
-        "NAME", "SIZE", "ALLOC", "FREE", "CAP", "DEDUP", "HEALTH", "ALTROOT"]
+        "NAME",
+        "SIZE",
+        "ALLOC",
+        "FREE",
+        "CAP",
+        "DEDUP",
+        "HEALTH",
+        "ALTROOT",
+    ]
 
 
 @both
@@ -158,8 +178,10 @@ def test_a_pool_that_uses_a_spare_of_another_pool_is_not_exported(host: Target) 
         assert "active shared spare" in host.fails("zpool export confone")
         host.do("zpool export conftwo")
     finally:
-        host.run("zpool import -d /var/tmp conftwo; zpool destroy -f conftwo; zpool destroy -f confone; "
-                 f"rm {' '.join(files)}")
+        host.run(
+            "zpool import -d /var/tmp conftwo; zpool destroy -f conftwo; zpool destroy -f confone; "
+            f"rm {' '.join(files)}"
+        )
 
 
 @both
@@ -190,7 +212,8 @@ def test_an_exported_pool_is_listed_and_imported(host: Target, pool: str) -> Non
 def test_a_pool_is_imported_once(host: Target, pool: str) -> None:
     assert host.fails(f"zpool import {pool}") == (
         f"cannot import '{pool}': a pool with that name is already created/imported,\n"
-        "and no additional pools with that name were found\n")
+        "and no additional pools with that name were found\n"
+    )
 
 
 @both
@@ -211,7 +234,8 @@ def test_an_alternate_root_is_no_business_of_the_cache_file(host: Target, pool: 
     host.do(f"zpool export {pool}; zpool import -R /var/tmp/conf-root {pool}")
     assert re.search(rf"^{pool} +altroot +/var/tmp/conf-root ", host.do(f"zpool get all {pool}"), re.M)
     assert host.do(f"zpool get -H -o value altroot {pool}; zpool get -H -o value cachefile {pool}") == (
-        "/var/tmp/conf-root\nnone\n")
+        "/var/tmp/conf-root\nnone\n"
+    )
 
 
 @both
@@ -227,7 +251,8 @@ def test_n_mounts_nothing(host: Target, pool: str) -> None:
 def test_d_is_searched_instead_of_dev_dsk(host: Target, pool: str) -> None:
     host.do(f"zpool export {pool}; mkdir -p /var/tmp/conf-empty")
     assert host.fails(f"zpool import -d /var/tmp/conf-empty {pool}") == (
-        f"cannot import '{pool}': no such pool available\n")
+        f"cannot import '{pool}': no such pool available\n"
+    )
     host.do(f"zpool import -d /var/tmp/conf-empty -d /dev/dsk -o cachefile=none {pool}; rmdir /var/tmp/conf-empty")
 
 
@@ -236,7 +261,10 @@ def test_d_is_searched_instead_of_dev_dsk(host: Target, pool: str) -> None:
 def test_nothing_to_import_is_said_and_is_no_error(host: Target) -> None:
     host.do("mkdir -p /var/tmp/conf-empty")
     assert host.run("zpool import -d /var/tmp/conf-empty; rmdir /var/tmp/conf-empty") == (
-        0, "", "no pools available to import\n")
+        0,
+        "",
+        "no pools available to import\n",
+    )
 
 
 # ---- two hosts
@@ -248,15 +276,20 @@ def test_a_pool_in_use_elsewhere_is_refused_in_three_lines_on_illumos(host: Targ
     said = other.fails(f"zpool import {pool}")
     assert re.fullmatch(
         rf"cannot import '{pool}': pool was previously in use from another system\.\nLast accessed by \S+ "
-        r"\(hostid=[0-9a-f]+\) at .+\nThe pool can be imported, use 'zpool import -f' to import the pool\.\n", said)
+        r"\(hostid=[0-9a-f]+\) at .+\nThe pool can be imported, use 'zpool import -f' to import the pool\.\n",
+        said,
+    )
 
 
 @solaris
 @row("ZPOOL-INUSE-02", "Solaris 11.4 zpool(8), import")
 def test_a_pool_in_use_elsewhere_is_refused_in_two_lines_on_solaris(host: Target, pool: str, other: Target) -> None:
     said = other.fails(f"zpool import {pool}")
-    assert re.fullmatch(rf"cannot import '{pool}': pool may be in use from other system, it was last accessed by \S+ "
-                        r"\(hostid: 0x[0-9a-f]+\) on .+\nuse '-f' to import anyway\n", said)
+    assert re.fullmatch(
+        rf"cannot import '{pool}': pool may be in use from other system, it was last accessed by \S+ "
+        r"\(hostid: 0x[0-9a-f]+\) on .+\nuse '-f' to import anyway\n",
+        said,
+    )
 
 
 @both
@@ -283,9 +316,11 @@ def test_with_multihost_even_force_is_refused(host: Target, pool: str, other: Ta
     name = host.do("uname -n").strip()
     last = "Export the pool on the other system, then run 'zpool import'.\n"
     assert other.fails(f"zpool import {pool}") == (
-        f"cannot import '{pool}': pool is imported on {name} (hostid: 0x{number})\n{last}")
+        f"cannot import '{pool}': pool is imported on {name} (hostid: 0x{number})\n{last}"
+    )
     assert other.fails(f"zpool import -f {pool}") == (
-        f"cannot import '{pool}': pool is imported on host '{name}' (hostid={number}).\n{last}")
+        f"cannot import '{pool}': pool is imported on host '{name}' (hostid={number}).\n{last}"
+    )
     assert "status: The pool is currently imported by another system.\n" in other.do("zpool import")
 
 
@@ -319,12 +354,12 @@ def test_what_is_mounted_is_not_mounted_again(host: Target, pool: str) -> None:
 @row("ZPOOL-DEVICE-01", "zpool(8), Virtual Devices: shorthand names")
 def test_a_disk_may_be_named_without_its_folder(host: Target, pool: str, disk: str) -> None:
     short = disk.rpartition("/")[2]
-    assert f"'{pool}'" in host.fails(f"zpool create conftwo {short}")      # it is in use: so it has been found
+    assert f"'{pool}'" in host.fails(f"zpool create conftwo {short}")  # it is in use: so it has been found
     host.do(f"zpool destroy {pool}; zpool create -f -o cachefile=none {pool} {short}")
-    assert host.fails(f"zpool offline {pool} {short}") == \
-        f"cannot offline {short}: no valid replicas\n"
+    assert host.fails(f"zpool offline {pool} {short}") == f"cannot offline {short}: no valid replicas\n"
     assert host.fails("zpool create confghost c9t9d9s9") == (
-        "cannot open 'c9t9d9s9': no such device in /dev/dsk\nmust be a full path or shorthand device name\n")
+        "cannot open 'c9t9d9s9': no such device in /dev/dsk\nmust be a full path or shorthand device name\n"
+    )
 
 
 @both
@@ -332,7 +367,8 @@ def test_a_disk_may_be_named_without_its_folder(host: Target, pool: str, disk: s
 def test_a_name_that_is_taken_is_not_taken_again(host: Target, pool: str, disk: str) -> None:
     assert host.fails(f"zpool create -f {pool} {disk}") == (
         "invalid vdev specification\nthe following errors must be manually repaired:\n"
-        f"{disk} is part of active pool '{pool}'\n")
+        f"{disk} is part of active pool '{pool}'\n"
+    )
     assert host.do(f"zpool list -Ho health {pool}") == "ONLINE\n"
 
 

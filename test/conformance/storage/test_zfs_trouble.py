@@ -1,4 +1,5 @@
 """ZFS pools in trouble: suspended, full, in use by mounts elsewhere, two of one name (zpool(8), cmd/zpool, spa.c)."""
+
 import re
 from typing import Iterator
 
@@ -65,7 +66,8 @@ def test_a_suspended_pool_in_use_is_busy(host: Target, suspended: str) -> None:
 @row("ZPOOL-SUSPENDED-04", "zfs_ioctl.c, ZFS_IOC_OBJSET_STATS and POOL_CHECK_SUSPENDED; libzfs_util.c, EAGAIN")
 def test_a_dataset_of_a_suspended_pool_is_refused_at_once(host: Target, suspended: str) -> None:
     assert host.fails(f"zfs list -H -o name {suspended}") == (
-        f"cannot open '{suspended}': pool I/O is currently suspended\n")
+        f"cannot open '{suspended}': pool I/O is currently suspended\n"
+    )
 
 
 @illumos
@@ -96,12 +98,14 @@ def test_a_resilver_hides_that_a_pool_is_suspended(host: Target, pool: str) -> N
 @both
 @row("ZPOOL-LOFS-01", "zfs_vfsops.c, zfs_umount: vfs_count; lofs(4FS)")
 def test_a_file_system_that_lofs_shows_elsewhere_keeps_its_pool_busy(host: Target, pool: str) -> None:
-    host.do(f"zfs create {pool}/home; mkdir -p /{pool}/home/ann {FOLDER}.lofs; "
-            f"mount -F lofs /{pool}/home/ann {FOLDER}.lofs")
+    host.do(
+        f"zfs create {pool}/home; mkdir -p /{pool}/home/ann {FOLDER}.lofs; mount -F lofs /{pool}/home/ann {FOLDER}.lofs"
+    )
     try:
         assert re.search(rf"^/{pool}/home/ann - {FOLDER}.lofs lofs - no ", host.do("mount -p"), re.M)
         assert host.fails(f"zpool export {pool}") == (
-            f"cannot unmount '/{pool}/home': Device busy\ncannot export '{pool}': pool is busy\n")
+            f"cannot unmount '/{pool}/home': Device busy\ncannot export '{pool}': pool is busy\n"
+        )
     finally:
         host.do(f"umount {FOLDER}.lofs; rmdir {FOLDER}.lofs")
     host.do(f"zpool export {pool}; zpool import -o cachefile=none {pool}")
@@ -112,7 +116,8 @@ def test_a_file_system_that_lofs_shows_elsewhere_keeps_its_pool_busy(host: Targe
 def test_a_mount_point_may_have_a_blank(host: Target, pool: str) -> None:
     host.do(f"zfs set mountpoint='{FOLDER} of ann/our files' {pool}")
     assert host.run(f"cd '{FOLDER} of ann/our files' && zpool export {pool}").err.startswith(
-        f"cannot unmount '{FOLDER} of ann/our files': Device busy\n")
+        f"cannot unmount '{FOLDER} of ann/our files': Device busy\n"
+    )
     host.do(f"zpool export {pool}; rm -r '{FOLDER} of ann'; zpool import -o cachefile=none {pool}")
     host.do(f"zfs set mountpoint=/{pool} {pool}; rm -r '{FOLDER} of ann'")
 
@@ -167,12 +172,15 @@ def test_of_two_pools_of_one_name_the_wanted_one_is_imported_by_its_guid(host: T
     guids = []
     try:
         for name in ("a", "b"):
-            host.do(f"dd if=/dev/zero of={FOLDER}/{name} bs=1024k count=64; "
-                    f"zpool create -o cachefile=none {POOL} {FOLDER}/{name}; echo {name} > /{POOL}/which")
+            host.do(
+                f"dd if=/dev/zero of={FOLDER}/{name} bs=1024k count=64; "
+                f"zpool create -o cachefile=none {POOL} {FOLDER}/{name}; echo {name} > /{POOL}/which"
+            )
             guids.append(host.do(f"zpool list -H -o guid {POOL}").strip())
             host.do(f"zpool export {POOL}")
         assert host.fails(f"zpool import -d {FOLDER} {POOL}") == (
-            f"cannot import '{POOL}': more than one matching pool\nimport by numeric ID instead\n")
+            f"cannot import '{POOL}': more than one matching pool\nimport by numeric ID instead\n"
+        )
         listed = host.do(f"zpool import -d {FOLDER}")
         assert sorted(re.findall(r"^ *id: (\d+)$", listed, re.M)) == sorted(guids)
         host.do(f"zpool import -d {FOLDER} -o cachefile=none {guids[1]}")
@@ -197,7 +205,7 @@ def test_a_stale_half_is_imported_without_complaint_and_the_missing_half_is_deta
         host.do(f"mv {FOLDER}/away/b {FOLDER} && mv {FOLDER}/a {FOLDER}/away")
         host.do(f"zpool import -d {FOLDER} -o cachefile=none {POOL}")
         assert host.do(f"ls /{POOL}") == ""
-        missing, = re.findall(r"^\s+(\d+) +UNAVAIL", host.do(f"zpool status {POOL}"), re.M)
+        (missing,) = re.findall(r"^\s+(\d+) +UNAVAIL", host.do(f"zpool status {POOL}"), re.M)
         host.do(f"zpool detach {POOL} {missing}")
         assert host.do(f"zpool list -H -o health {POOL}") == "ONLINE\n"
     finally:

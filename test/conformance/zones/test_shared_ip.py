@@ -1,4 +1,5 @@
 """Addresses of zones that share the host's IP stack (ipadm(8), zones(7); vplat.c, ip_if.c and libipadm of illumos)."""
+
 import itertools
 from typing import Iterator
 
@@ -9,9 +10,11 @@ from conformance.target import Target
 from conformance.zone import Zone
 
 PORTS = itertools.count(4701)
-LISTEN = ("/usr/bin/python3 -c 'import socket as s; x = s.socket(); x.setsockopt(s.SOL_SOCKET, s.SO_REUSEADDR, 1); "
-          "x.bind((\"\", {0})); x.listen(9); print(flush=True); x.settimeout(60); [x.accept() for _ in range(99)]' "
-          "< /dev/null > /tmp/heard{0} 2>&1 &")
+LISTEN = (
+    "/usr/bin/python3 -c 'import socket as s; x = s.socket(); x.setsockopt(s.SOL_SOCKET, s.SO_REUSEADDR, 1); "
+    'x.bind(("", {0})); x.listen(9); print(flush=True); x.settimeout(60); [x.accept() for _ in range(99)]\' '
+    "< /dev/null > /tmp/heard{0} 2>&1 &"
+)
 ASK = "/usr/bin/python3 -c 'import socket; socket.create_connection((\"{}\", {}), 5)'"
 
 
@@ -46,12 +49,13 @@ def plain(host: Target, name: str) -> str:
 
 @both
 @row("SHARED-IP-01", "ip.c, the comment on ipif_zoneid; ipclassifier.c, IPCL_ZONE_MATCH; zones(7)")
-def test_a_server_in_a_zone_is_asked_only_through_addresses_of_the_zone(host: Target, shared: Zone,
-                                                                        address: str) -> None:
+def test_a_server_in_a_zone_is_asked_only_through_addresses_of_the_zone(
+    host: Target, shared: Zone, address: str
+) -> None:
     shared.adm("boot")
     port = next(PORTS)
     asked = plain(host, address)
-    host.do(f"zlogin {shared.name} \"" + LISTEN.format(port).replace('"', '\\"') + "\"")
+    host.do(f'zlogin {shared.name} "' + LISTEN.format(port).replace('"', '\\"') + '"')
     host.until(f"zlogin {shared.name} test -s /tmp/heard{port}")
     host.do(f"ping {asked}")
     host.fails(ASK.format(asked, port))
@@ -75,10 +79,12 @@ def test_an_address_goes_with_its_zone_and_leaves_its_name_behind(host: Target, 
 
 @both
 @row("SHARED-IP-03", "ipadm_addr.c, i_ipadm_set_zone; ip_if.c, ip_sioctl_slifzone")
-def test_only_a_zone_that_is_up_takes_an_address_and_never_an_interfaces_first(host: Target, shared: Zone,
-                                                                              interface: str, address: str) -> None:
+def test_only_a_zone_that_is_up_takes_an_address_and_never_an_interfaces_first(
+    host: Target, shared: Zone, interface: str, address: str
+) -> None:
     assert "Invalid argument" in host.fails(f"ipadm set-addrprop -t -p zone={shared.name} {address}")
     shared.adm("boot")
-    first = host.do(f"ipadm show-addr -p -o addrobj {interface}/ 2>/dev/null || ipadm show-addr -p -o addrobj | "
-                    f"grep ^{interface}/").split()[0]
+    first = host.do(
+        f"ipadm show-addr -p -o addrobj {interface}/ 2>/dev/null || ipadm show-addr -p -o addrobj | grep ^{interface}/"
+    ).split()[0]
     assert "not supported" in host.fails(f"ipadm set-addrprop -t -p zone={shared.name} {first}")

@@ -1,4 +1,5 @@
 """What the scripts of a zone's brand do when it is attached, halted and detached."""
+
 import re
 from contextlib import contextmanager
 from typing import Iterator
@@ -105,8 +106,10 @@ def test_a_kernel_zone_that_another_host_has_is_taken_by_force_alone(host: Targe
     other = host.second()
     if other is None or host.spare_disk is None:
         pytest.skip("there is no second host with the same disks")
-    host.do(f"zonecfg -z {zone_name} 'create -b; set brand=solaris-kz; set zonepath={host.zones}/{zone_name}; "
-            f"add device; set storage=dev:{host.spare_disk}; set bootpri=0; end; add keysource; set raw=k1; end'")
+    host.do(
+        f"zonecfg -z {zone_name} 'create -b; set brand=solaris-kz; set zonepath={host.zones}/{zone_name}; "
+        f"add device; set storage=dev:{host.spare_disk}; set bootpri=0; end; add keysource; set raw=k1; end'"
+    )
     host.do(f"mkdir -p {host.zones}; zoneadm -z {zone_name} install && zoneadm -z {zone_name} boot")
     other.do(f"mkdir -p {host.zones}; chmod 700 {host.zones}")
     other.do(f"zonecfg -z {zone_name} -f -", host.do(f"zonecfg -z {zone_name} export"))
@@ -151,9 +154,11 @@ def test_a_zone_whose_parent_directory_is_no_dataset_is_not_attached(host: Targe
     pooled.adm("detach")
     dataset = f"conf-zp/{pooled.name}"
     path = "/conf-zp/plain/zone"
-    host.do(f"zfs unmount {dataset}/ROOT/zbe && zfs set mountpoint={path} {dataset} && "
-            f"zfs set mountpoint={path}/root {dataset}/ROOT/zbe && zfs mount -a && "
-            f"zonecfg -z {pooled.name} set zonepath={path}")
+    host.do(
+        f"zfs unmount {dataset}/ROOT/zbe && zfs set mountpoint={path} {dataset} && "
+        f"zfs set mountpoint={path}/root {dataset}/ROOT/zbe && zfs mount -a && "
+        f"zonecfg -z {pooled.name} set zonepath={path}"
+    )
     pooled.fails("attach")
     log = host.do(f"cat /var/tmp/{pooled.name}.attach_log.*; rm /var/tmp/{pooled.name}.attach_log.*")
     assert "The parent directory of the zonepath must be a ZFS dataset" in log
@@ -213,8 +218,10 @@ def test_a_kernel_zone_is_no_others_whose_configuration_has_another_key(host: Ta
     other = host.second()
     if other is None or host.spare_disk is None:
         pytest.skip("there is no second host with the same disks")
-    text = (f"create -b; set brand=solaris-kz; set zonepath={host.zones}/{zone_name}; add device; "
-            f"set storage=dev:{host.spare_disk}; set bootpri=0; end; add keysource; set raw=k1; end")
+    text = (
+        f"create -b; set brand=solaris-kz; set zonepath={host.zones}/{zone_name}; add device; "
+        f"set storage=dev:{host.spare_disk}; set bootpri=0; end; add keysource; set raw=k1; end"
+    )
     host.do(f"mkdir -p {host.zones}; zonecfg -z {zone_name} '{text}' && zoneadm -z {zone_name} install")
     other.do(f"mkdir -p {host.zones}; chmod 700 {host.zones}; zonecfg -z {zone_name} '{text.replace('k1', 'k2')}'")
     try:
@@ -249,12 +256,14 @@ def test_a_halt_waits_for_the_last_script_of_the_brand_and_a_shutdown_does_not(p
 @row("ZONE-SHUTDOWN-TWICE-01", "zoneadmd.c, zone_graceful_shutdown")
 def test_a_second_shutdown_is_refused_while_the_first_goes_on(host: Target, zone: Zone) -> None:
     zone.adm("boot")
-    host.until(f"[ \"`svcs -z {zone.name} -Ho state milestone/multi-user-server`\" = online ]")
+    host.until(f'[ "`svcs -z {zone.name} -Ho state milestone/multi-user-server`" = online ]')
     mark = "/root/conf-stopping"
     slow = "svc:/site/conf-slow:default"
     stop = method("stop", f"sh -c 'touch {mark}; while test -e {mark}; do sleep 0.1; done'")
-    host.put(f"{zone.path}/root/root/conf-slow.xml",
-             manifest("slow", method("start", ":true") + stop + duration("transient"), enabled=False))
+    host.put(
+        f"{zone.path}/root/root/conf-slow.xml",
+        manifest("slow", method("start", ":true") + stop + duration("transient"), enabled=False),
+    )
     host.do(f"zlogin {zone.name} 'svccfg import /root/conf-slow.xml && svcadm enable -st {slow}'")
     host.do(f"zoneadm -z {zone.name} shutdown > /dev/null 2>&1 &")
     try:
@@ -267,11 +276,14 @@ def test_a_second_shutdown_is_refused_while_the_first_goes_on(host: Target, zone
 
 @illumos
 @row("ZONE-BHYVE-HALT-01", "omniosorg/pkg5, bhyve/support: it waits 1800 s")
-def test_a_halt_waits_for_a_virtual_machine_that_hangs_until_its_process_is_killed(host: Target,
-                                                                                   zone_name: str) -> None:
+def test_a_halt_waits_for_a_virtual_machine_that_hangs_until_its_process_is_killed(
+    host: Target, zone_name: str
+) -> None:
     host.do(f"zonecfg -z {zone_name} 'create -b; set brand=bhyve; set zonepath={host.zones}/{zone_name}'")
-    host.do(f"zoneadm -z {zone_name} install && touch {host.zones}/{zone_name}/root/etc/hangs && "
-            f"zoneadm -z {zone_name} boot")
+    host.do(
+        f"zoneadm -z {zone_name} install && touch {host.zones}/{zone_name}/root/etc/hangs && "
+        f"zoneadm -z {zone_name} boot"
+    )
     try:
         host.do(f"zoneadm -z {zone_name} halt & sleep 1; kill -0 $! && pkill -KILL -z {zone_name} bhyve; wait $!")
         assert host.do(f"zoneadm -z {zone_name} list -p").split(":")[2] == "installed"
@@ -291,5 +303,7 @@ def test_a_shutdown_waits_only_for_the_stop_timeout_of_the_zones_service(lone: T
         assert "unable to shutdown zone" in lone.fails(f"timeout 60 zoneadm -z {zone.name} shutdown")
     finally:
         lone.do(set_timeout.format(100))
-        lone.run(f"pkill -KILL -z {zone.name} bhyve; zoneadm -z {zone.name} halt; zoneadm -z {zone.name} uninstall -F; "
-                 f"zonecfg -z {zone.name} delete -F")
+        lone.run(
+            f"pkill -KILL -z {zone.name} bhyve; zoneadm -z {zone.name} halt; zoneadm -z {zone.name} uninstall -F; "
+            f"zonecfg -z {zone.name} delete -F"
+        )

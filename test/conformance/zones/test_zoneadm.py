@@ -1,4 +1,5 @@
 """zoneadm: what it lists, the life of a zone, boot arguments, errors (zoneadm(8))."""
+
 import re
 
 from conformance.rows import both, illumos, row, solaris
@@ -50,8 +51,9 @@ def test_a_colon_in_the_path_has_a_backslash(host: Target, zone_name: str) -> No
 
 @both
 @row("ZONEADM-LIST-06", "zoneadm.c, uuid and zoneid")
-def test_a_zone_has_no_id_unless_it_runs_and_no_uuid_before_it_is_installed(host: Target, zone: Zone,
-                                                                            zone_name: str) -> None:
+def test_a_zone_has_no_id_unless_it_runs_and_no_uuid_before_it_is_installed(
+    host: Target, zone: Zone, zone_name: str
+) -> None:
     assert zone.field(0) == "-" and re.fullmatch(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", zone.field(4))
     host.do(f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}'")
     assert host.do(f"zoneadm -z {zone_name} list -p").split(":")[4] == ""
@@ -65,8 +67,9 @@ def test_the_columns_have_their_widths(host: Target, zone: Zone) -> None:
     lines = host.do("zoneadm list -cv").splitlines()
     assert lines[0].rstrip() == f"{'ID':>4} {'NAME':<16} {'STATUS':<10} {'PATH':<30} {'BRAND':<8} IP"
     mine = next(line for line in lines if f" {zone.name} " in line)
-    assert mine.rstrip() == (f"{'-':>4} {zone.name:<16} {'installed':<10} {zone.path:<30} {zone.field(5):<8} "
-                             f"{zone.field(6)}")
+    assert mine.rstrip() == (
+        f"{'-':>4} {zone.name:<16} {'installed':<10} {zone.path:<30} {zone.field(5):<8} {zone.field(6)}"
+    )
 
 
 @both
@@ -125,6 +128,7 @@ def test_what_is_so_already_is_said_and_is_no_error(host: Target, zone: Zone) ->
         found = host.run(f"zoneadm -z {zone.name} {command}")
         assert found.status == 0
         return found.out + found.err
+
     assert "zone is already halted" in said("halt")
     zone.adm("ready")
     assert "zone is already ready" in said("ready")
@@ -185,7 +189,7 @@ def test_an_incomplete_zone_must_be_uninstalled(host: Target, zone: Zone) -> Non
 @row("ZONEADM-BOOT-01", "zoneadm(8), boot")
 def test_services_come_up_after_boot_has_returned(host: Target, zone: Zone) -> None:
     zone.adm("boot")
-    host.until(f"[ \"`zlogin {zone.name} svcs -Ho state milestone/multi-user-server`\" = online ]")
+    host.until(f'[ "`zlogin {zone.name} svcs -Ho state milestone/multi-user-server`" = online ]')
     assert host.do(f"zlogin {zone.name} svcprop -p restarter/state milestone/multi-user-server") == "online\n"
 
 
@@ -331,7 +335,7 @@ def test_a_zone_is_moved_and_back(host: Target, zone: Zone) -> None:
 @row("ZONEADM-BOOTARGS-01", "zoneadm(8), boot -- -s")
 def test_s_boots_to_single_user(host: Target, zone: Zone) -> None:
     zone.adm("boot -- -s")
-    host.until(f"[ \"`zlogin {zone.name} svcs -Ho state milestone/single-user`\" = online ]")
+    host.until(f'[ "`zlogin {zone.name} svcs -Ho state milestone/single-user`" = online ]')
     assert host.do(f"zlogin {zone.name} svcs -Ho state milestone/multi-user").strip() == "disabled"
 
 
@@ -339,9 +343,9 @@ def test_s_boots_to_single_user(host: Target, zone: Zone) -> None:
 @row("ZONEADM-BOOTARGS-02", "zoneadm(8), boot -- -m milestone=")
 def test_m_boots_to_a_milestone_this_time(host: Target, zone: Zone) -> None:
     zone.adm("boot -- -m verbose,milestone=none")
-    host.until(f"[ \"`zlogin {zone.name} svcs -Ho state milestone/multi-user`\" = disabled ]")
+    host.until(f'[ "`zlogin {zone.name} svcs -Ho state milestone/multi-user`" = disabled ]')
     zone.adm("reboot")
-    host.until(f"[ \"`zlogin {zone.name} svcs -Ho state milestone/multi-user-server`\" = online ]")
+    host.until(f'[ "`zlogin {zone.name} svcs -Ho state milestone/multi-user-server`" = online ]')
 
 
 @both
@@ -350,10 +354,10 @@ def test_the_configured_boot_arguments_hold_where_none_are_given(host: Target, z
     host.do(f"zonecfg -z {zone.name} 'set bootargs=\"-m milestone=single-user\"'")
     try:
         zone.adm("boot")
-        host.until(f"[ \"`zlogin {zone.name} svcs -Ho state milestone/multi-user`\" = disabled ]")
+        host.until(f'[ "`zlogin {zone.name} svcs -Ho state milestone/multi-user`" = disabled ]')
         zone.adm("halt")
         zone.adm("boot -- -v")
-        host.until(f"[ \"`zlogin {zone.name} svcs -Ho state milestone/multi-user-server`\" = online ]")
+        host.until(f'[ "`zlogin {zone.name} svcs -Ho state milestone/multi-user-server`" = online ]')
     finally:
         host.do(f"zonecfg -z {zone.name} clear bootargs")
 

@@ -1,4 +1,5 @@
 """The configuration of zones: zonecfg and /etc/zones (zonecfg(8), zones(7))."""
+
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import Target
 from conformance.zone import Zone
@@ -31,8 +32,10 @@ def test_a_configuration_is_made_exported_and_deleted(host: Target, zone_name: s
 @both
 @row("ZONECFG-EXPORT-01", "zonecfg(8), export and -f")
 def test_what_is_exported_configures_a_zone_of_the_same_kind(host: Target, zone_name: str) -> None:
-    host.do(f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}; set hostid=1845715f; add attr; "
-            "set name=owner; set type=string; set value=\"one; two\"; end'")
+    host.do(
+        f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}; set hostid=1845715f; add attr; "
+        'set name=owner; set type=string; set value="one; two"; end\''
+    )
     text = host.do(f"zonecfg -z {zone_name} export")
     host.do(f"zonecfg -z {zone_name} delete -F")
     host.put(f"/var/tmp/{zone_name}", text)
@@ -98,14 +101,17 @@ def test_illumos_has_no_templates_of_solaris(host: Target, zone_name: str) -> No
 def test_a_zone_is_in_the_index_and_has_a_file_of_its_own(host: Target, zone_name: str) -> None:
     host.do(f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}'")
     assert host.do(f"grep '^{zone_name}:' /etc/zones/index").startswith(
-        f"{zone_name}:configured:{host.zones}/{zone_name}:")
+        f"{zone_name}:configured:{host.zones}/{zone_name}:"
+    )
     host.do(f"test -f /etc/zones/{zone_name}.xml")
 
 
 @row("ZONECFG-INFO-01", "zonecfg(8), info")
 def test_info_prints_properties_and_resources(host: Target, zone_name: str) -> None:
-    host.do(f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}; add fs; set dir=/mnt; "
-            "set special=/usr; set type=lofs; end'")
+    host.do(
+        f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}; add fs; set dir=/mnt; "
+        "set special=/usr; set type=lofs; end'"
+    )
     out = host.do(f"zonecfg -z {zone_name} info")
     assert f"zonepath: {host.zones}/{zone_name}\n" in out and "autoboot: false\n" in out
     assert "fs:\n\tdir: /mnt\n\tspecial: /usr\n" in out
@@ -131,15 +137,18 @@ def test_without_a_terminal_delete_needs_f(host: Target, zone_name: str) -> None
 def test_the_configuration_of_a_running_zone_is_not_deleted(host: Target, zone: Zone) -> None:
     zone.adm("boot")
     assert host.fails(f"zonecfg -z {zone.name} delete -F") == (
-        f"{zone.name}: Zone state is invalid for the requested operation\n")
+        f"{zone.name}: Zone state is invalid for the requested operation\n"
+    )
     assert zone.state() == "running"
 
 
 @both
 @row("ZONECFG-PATH-01", "zonecfg.c, set zonepath of an installed zone")
 def test_an_installed_zone_keeps_its_path(host: Target, zone: Zone) -> None:
-    assert f"Zone {zone.name} already installed; set zonepath not allowed." in host.run(
-        f"zonecfg -z {zone.name} set zonepath=/elsewhere").err
+    assert (
+        f"Zone {zone.name} already installed; set zonepath not allowed."
+        in host.run(f"zonecfg -z {zone.name} set zonepath=/elsewhere").err
+    )
     assert zone.field(3) == zone.path
 
 
@@ -157,8 +166,10 @@ def test_what_one_host_exports_configures_the_zone_on_another(host: Target, zone
     other = host.second()
     if other is None:
         return
-    host.do(f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}; add attr; set name=a; "
-            "set type=string; set value=b; end'")
+    host.do(
+        f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}; add attr; set name=a; "
+        "set type=string; set value=b; end'"
+    )
     text = host.do(f"zonecfg -z {zone_name} export")
     other.do(f"zonecfg -z {zone_name} -f -", text)
     try:
@@ -185,8 +196,10 @@ def test_a_zone_without_a_path_is_not_saved(host: Target, zone_name: str) -> Non
 @both
 @row("ZONECFG-VERIFY-02", "zonecfg.c, verify of a shared-IP net")
 def test_an_address_is_wanted_of_a_shared_interface(host: Target, zone_name: str) -> None:
-    said = host.fails(f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}; "
-                      "set ip-type=shared; add net; set physical=net0; end'")
+    said = host.fails(
+        f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}; "
+        "set ip-type=shared; add net; set physical=net0; end'"
+    )
     assert "address not specified" in said
 
 
@@ -236,8 +249,10 @@ def test_the_default_of_solaris_has_an_automatic_interface_and_is_said(host: Tar
 @solaris
 @row("ZONECFG-PRIORITY-01", "Solaris 11.4, Zones Boot Ordering")
 def test_solaris_knows_boot_priorities_and_smf_dependencies(host: Target, zone_name: str) -> None:
-    host.do(f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}; set boot-priority=high; "
-            "add smf-dependency; set fmri=svc:/milestone/network:default; set grouping=require_any; end'")
+    host.do(
+        f"zonecfg -z {zone_name} 'create -b; set zonepath={host.zones}/{zone_name}; set boot-priority=high; "
+        "add smf-dependency; set fmri=svc:/milestone/network:default; set grouping=require_any; end'"
+    )
     assert "boot-priority: high\n" in host.do(f"zonecfg -z {zone_name} info boot-priority")
     assert "svc:/milestone/network:default" in host.do(f"zonecfg -z {zone_name} info smf-dependency")
     host.fails(f"zonecfg -z {zone_name} set boot-priority=urgent")

@@ -1,4 +1,5 @@
 """Zones and the rest of the host: zlogin, SMF, what is seen from inside (zlogin(1), svcs(1))."""
+
 from conformance.rows import both, illumos, row, solaris
 from conformance.target import Target
 from conformance.zone import Zone
@@ -44,17 +45,23 @@ def test_a_zone_may_have_a_host_id_of_its_own(host: Target, zone: Zone) -> None:
 @row("ZONES-SMF-01", "svcadm(8), -z")
 def test_services_of_a_zone_are_ruled_from_the_global_zone(host: Target, zone: Zone) -> None:
     zone.adm("boot")
-    host.until(f"[ \"`zlogin {zone.name} svcs -Ho state milestone/multi-user-server`\" = online ]")
+    host.until(f'[ "`zlogin {zone.name} svcs -Ho state milestone/multi-user-server`" = online ]')
     host.do(f"svcadm -z {zone.name} disable -t milestone/multi-user-server")
-    host.until(f"[ \"`svcs -z {zone.name} -Ho state milestone/multi-user-server`\" = disabled ]")
+    host.until(f'[ "`svcs -z {zone.name} -Ho state milestone/multi-user-server`" = disabled ]')
     assert host.do(f"svcprop -z {zone.name} -p restarter/state milestone/multi-user-server") == "disabled\n"
 
 
 @solaris
 @row("ZONES-SMF-09", "Solaris 11.4 svcs(1), svcprop(1), svcadm(8) and svccfg(8): no option names a zone")
 def test_the_commands_of_smf_have_no_zone_options_on_solaris(host: Target) -> None:
-    for command in ("svcs -Z", "svcs -z global", "svcs -z conf-ghost", "svcprop -z global", "svcadm -z global refresh",
-                    "svccfg -z global list"):
+    for command in (
+        "svcs -Z",
+        "svcs -z global",
+        "svcs -z conf-ghost",
+        "svcprop -z global",
+        "svcadm -z global refresh",
+        "svccfg -z global list",
+    ):
         host.fails(f"{command} milestone/network", 2)
 
 
@@ -71,7 +78,9 @@ def test_z_capital_lists_running_zones_beside_the_global_one(host: Target, zone:
     host.until(f"zlogin {zone.name} svcs -H milestone/multi-user")
     out = host.do("svcs -HZo zone,fmri milestone/multi-user")
     assert [line.split() for line in out.splitlines()] == [
-        ["global", "svc:/milestone/multi-user:default"], [zone.name, "svc:/milestone/multi-user:default"]]
+        ["global", "svc:/milestone/multi-user:default"],
+        [zone.name, "svc:/milestone/multi-user:default"],
+    ]
 
 
 @illumos
@@ -85,12 +94,12 @@ def test_illumos_has_one_service_for_all_zones(host: Target, zone: Zone) -> None
 @row("ZONES-SMF-04", "Solaris 11.4, Zone SMF Instance Service States")
 def test_solaris_has_an_instance_for_each_zone_that_boots_it(host: Target, zone: Zone) -> None:
     instance = f"svc:/system/zones/zone:{zone.name}"
-    host.until(f"[ \"`svcs -Ho state {instance}`\" = disabled ]")
+    host.until(f'[ "`svcs -Ho state {instance}`" = disabled ]')
     host.do(f"svcadm enable {instance}")
-    host.until(f"[ \"`svcs -Ho state {instance}`\" = online ]")
+    host.until(f'[ "`svcs -Ho state {instance}`" = online ]')
     assert zone.state() == "running"
     host.do(f"svcadm disable {instance}")
-    host.until(f"[ \"`svcs -Ho state {instance}`\" = disabled ]")
+    host.until(f'[ "`svcs -Ho state {instance}`" = disabled ]')
     assert zone.state() == "installed"
 
 
@@ -109,7 +118,7 @@ def test_detaching_takes_the_instance_and_attaching_makes_it(host: Target, zone:
     zone.adm("detach")
     host.fails(f"svcs -H {instance}")
     zone.adm("attach")
-    host.until(f"[ \"`svcs -Ho state {instance}`\" = disabled ]")
+    host.until(f'[ "`svcs -Ho state {instance}`" = disabled ]')
 
 
 @solaris
@@ -117,11 +126,11 @@ def test_detaching_takes_the_instance_and_attaching_makes_it(host: Target, zone:
 def test_a_disable_does_not_leave_maintenance_and_a_clear_does(host: Target, zone: Zone) -> None:
     instance = f"svc:/system/zones/zone:{zone.name}"
     host.do(f"svcadm mark maintenance {instance}")
-    host.until(f"[ \"`svcs -Ho state {instance}`\" = maintenance ]")
+    host.until(f'[ "`svcs -Ho state {instance}`" = maintenance ]')
     host.do(f"svcadm enable {instance}; svcadm disable {instance}; svcadm refresh {instance}")
     assert host.do(f"svcs -Ho state {instance}").strip() == "maintenance"
     host.do(f"svcadm clear {instance}")
-    host.until(f"[ \"`svcs -Ho state {instance}`\" = disabled ]")
+    host.until(f'[ "`svcs -Ho state {instance}`" = disabled ]')
 
 
 @solaris
@@ -129,14 +138,14 @@ def test_a_disable_does_not_leave_maintenance_and_a_clear_does(host: Target, zon
 def test_the_instance_is_as_the_zones_goals(host: Target, zone: Zone) -> None:
     instance = f"svc:/system/zones/zone:{zone.name}"
     host.do(f"svcadm enable {instance}")
-    host.until(f"[ \"`svcs -Ho state {instance}`\" = online ]")
+    host.until(f'[ "`svcs -Ho state {instance}`" = online ]')
     assert host.do(f"zlogin {zone.name} svcs -Ho state milestone/goals").strip() == "online"
     host.do(f"zlogin {zone.name} svcadm mark maintenance milestone/goals")
-    host.until(f"[ \"`svcs -Ho state {instance}`\" = maintenance ]")
+    host.until(f'[ "`svcs -Ho state {instance}`" = maintenance ]')
     host.do(f"zlogin {zone.name} svcadm clear milestone/goals")
-    host.until(f"[ \"`svcs -Ho state {instance}`\" = online ]")
+    host.until(f'[ "`svcs -Ho state {instance}`" = online ]')
     host.do(f"svcadm disable {instance}")
-    host.until(f"[ \"`svcs -Ho state {instance}`\" = disabled ]")
+    host.until(f'[ "`svcs -Ho state {instance}`" = disabled ]')
 
 
 @solaris
@@ -190,7 +199,7 @@ def test_a_zone_sees_itself_and_rules_no_zone(host: Target, zone: Zone) -> None:
 @row("ZONES-INSIDE-02", "reboot(8), halt(8) in a zone")
 def test_a_zone_may_end_itself(host: Target, zone: Zone) -> None:
     zone.adm("boot")
-    host.until(f"[ \"`zlogin {zone.name} svcs -Ho state milestone/multi-user-server`\" = online ]")
+    host.until(f'[ "`zlogin {zone.name} svcs -Ho state milestone/multi-user-server`" = online ]')
     host.run(f"zlogin {zone.name} /usr/sbin/halt")
     host.until(f"zoneadm -z {zone.name} list -p | grep :installed:")
 
@@ -199,13 +208,15 @@ def test_a_zone_may_end_itself(host: Target, zone: Zone) -> None:
 @row("ZONES-AUTOBOOT-01", "illumos svc:/system/zones, method svc-zones")
 def test_the_zones_service_boots_what_has_autoboot_and_shuts_all_down(lone: Target, host: Target) -> None:
     name = "conf-auto"
-    lone.do(f"mkdir -p {lone.zones}; chmod 700 {lone.zones}; "
-            f"zonecfg -z {name} 'create -b; set zonepath={lone.zones}/{name}; set autoboot=true'")
+    lone.do(
+        f"mkdir -p {lone.zones}; chmod 700 {lone.zones}; "
+        f"zonecfg -z {name} 'create -b; set zonepath={lone.zones}/{name}; set autoboot=true'"
+    )
     try:
         lone.do(f"zoneadm -z {name} install; svcadm disable -s svc:/system/zones; svcadm enable svc:/system/zones")
         lone.until(f"zoneadm -z {name} list -p | grep :running:")
         lone.do("svcadm disable svc:/system/zones")
-        lone.until("[ \"`svcs -Ho state svc:/system/zones`\" = disabled ]")
+        lone.until('[ "`svcs -Ho state svc:/system/zones`" = disabled ]')
         assert lone.do(f"zoneadm -z {name} list -p").split(":")[2] == "installed"
     finally:
         lone.run(f"zoneadm -z {name} halt")

@@ -1,4 +1,5 @@
 """One browser for each file: Playwright's event loop must be gone before other tests run theirs."""
+
 import pytest
 
 from lab.console.window import chromium, opened

@@ -1,4 +1,5 @@
 """The demonstration's shop with a monitor and an alert, for a console outside of the lab."""
+
 import os
 from contextlib import contextmanager
 
@@ -33,8 +34,9 @@ def running(folder, timeout="3s", more=MONITOR + ALERT):
 def owner(lab, group):
     """Where it is online, once it is, as every host says."""
     site = Site(lab, shop.NODES, group)
-    return site.until(f"{group} is online", lambda: len(said := set(map(site.owner, site.nodes))) == 1 and said.pop(),
-                      120)
+    return site.until(
+        f"{group} is online", lambda: len(said := set(map(site.owner, site.nodes))) == 1 and said.pop(), 120
+    )
 
 
 def sockets(lab):

@@ -1,4 +1,5 @@
 """A stand-in for a coordinator's socket, for clusters that no lab can be: very large, or with impossible names."""
+
 import json
 import socketserver
 import threading
@@ -9,18 +10,43 @@ LINKS = ("private", "public")
 
 def status_of(name, hosts, groups):
     """All is well, and the groups are spread evenly."""
-    return {"cluster": name, "node": hosts[0], "leader": hosts[0], "version": 1, "config_version": 1, "waits": "",
-            "health": "ok", "problems": [], "maintenance": [], "arbiter": {}, "host": {}, "fence": {},
-            "nodes": {host: {"state": "up", "links": dict.fromkeys(LINKS, "up")} for host in hosts},
-            "groups": {group: {"state": "online", "wanted": "online", "owner": hosts[index % len(hosts)], "epoch": 1,
-                               "serving": True, "cause": {"code": "first-start"},
-                               "why": "first start", "since": "2026-01-01T00:00:00Z", "failures": [], "watch": {},
-                               "monitors": {}, "resources": dict.fromkeys(("data", "zone", "ip"), "online")}
-                       for index, group in enumerate(groups)}}
+    return {
+        "cluster": name,
+        "node": hosts[0],
+        "leader": hosts[0],
+        "version": 1,
+        "config_version": 1,
+        "waits": "",
+        "health": "ok",
+        "problems": [],
+        "maintenance": [],
+        "arbiter": {},
+        "host": {},
+        "fence": {},
+        "nodes": {host: {"state": "up", "links": dict.fromkeys(LINKS, "up")} for host in hosts},
+        "groups": {
+            group: {
+                "state": "online",
+                "wanted": "online",
+                "owner": hosts[index % len(hosts)],
+                "epoch": 1,
+                "serving": True,
+                "cause": {"code": "first-start"},
+                "why": "first start",
+                "since": "2026-01-01T00:00:00Z",
+                "failures": [],
+                "watch": {},
+                "monitors": {},
+                "resources": dict.fromkeys(("data", "zone", "ip"), "online"),
+            }
+            for index, group in enumerate(groups)
+        },
+    }
 
 
 class StandIn(socketserver.ThreadingUnixStreamServer):
     """`asked` has every request; with `status` None it hangs up on everybody."""
+
     daemon_threads = True
     request_queue_size = 64
 
@@ -40,16 +66,33 @@ class StandIn(socketserver.ThreadingUnixStreamServer):
     def answer(self, request, status):
         hosts = status["nodes"]
         make = {
-            "rights": lambda: {"rights": self.rights.get(request.get("as_user")) or {
-                "read": True, "manage": True, "configure": True, "groups": []}},
-            "status": lambda: {"status": status}, "watch": lambda: {"status": status},
-            "links": lambda: {"links": {"links": [
-                {"from": one, "to": other, "link": link, "state": "up"}
-                for one in hosts for other in hosts.keys() - {one} for link in LINKS]}},
-            "quorum": lambda: {"quorum": {"majority": [len(hosts) // 2 + 1], "holders": {
-                host: {"kind": "node", "state": "answers", "answers": True} for host in hosts}}},
-            "incidents": lambda: {"incidents": []}, "journal": lambda: {"entries": self.entries[-request["lines"]:]},
-            "note": dict, "request": dict}.get(request["op"])
+            "rights": lambda: {
+                "rights": self.rights.get(request.get("as_user"))
+                or {"read": True, "manage": True, "configure": True, "groups": []}
+            },
+            "status": lambda: {"status": status},
+            "watch": lambda: {"status": status},
+            "links": lambda: {
+                "links": {
+                    "links": [
+                        {"from": one, "to": other, "link": link, "state": "up"}
+                        for one in hosts
+                        for other in hosts.keys() - {one}
+                        for link in LINKS
+                    ]
+                }
+            },
+            "quorum": lambda: {
+                "quorum": {
+                    "majority": [len(hosts) // 2 + 1],
+                    "holders": {host: {"kind": "node", "state": "answers", "answers": True} for host in hosts},
+                }
+            },
+            "incidents": lambda: {"incidents": []},
+            "journal": lambda: {"entries": self.entries[-request["lines"] :]},
+            "note": dict,
+            "request": dict,
+        }.get(request["op"])
         return {"ok": True, **make()} if make else {"ok": False, "error": f"unknown op {request['op']!r}"}
 
 

@@ -1,4 +1,5 @@
 """Alerts arrive once, and are resolved, although the node that should send them cannot. Two nodes and a witness."""
+
 import json
 import os
 import signal
@@ -44,19 +45,25 @@ class Alerting(Site):
 
     def about(self, topic, nodes=NODES):
         """The alerts about the problem with this code; "": about incidents."""
-        return [one for node in nodes for one in self.received(node)
-                if one["kinds"] and one["incident"].get("problem", {}).get("code", "") == topic]
+        return [
+            one
+            for node in nodes
+            for one in self.received(node)
+            if one["kinds"] and one["incident"].get("problem", {}).get("code", "") == topic
+        ]
 
     def until_opened(self, topic, nodes=NODES):
         return self.until(f"{topic or 'the incident'} is sent", lambda: self.about(topic, nodes), WITHIN_S)[0]
 
     def until_resolved(self, opened):
         """Wait for the end, and until no node has anything to send. Each of the two was then sent once."""
+
         def messages():
             return [one for node in NODES for one in self.received(node) if one["key"] == opened["key"]]
 
         def is_idle():
             return not any(one["waiting"] for one in self.control("n1").ask(op="alerts")["alerts"])
+
         self.until(f"{opened['key']} is resolved", lambda: any(one["resolved"] for one in messages()), WITHIN_S)
         self.until("nothing waits", is_idle, WITHIN_S)
         assert sorted(one["resolved"] for one in messages()) == [False, True]
@@ -89,8 +96,17 @@ class Alerting(Site):
 @pytest.fixture(scope="module")
 def running(tmp_path_factory):
     folder = tmp_path_factory.mktemp("alerting")
-    file = layout(folder, "alr", NET, NODES, f"quorum: {{holders: {{w1: {{type: witness, address: {WITNESS}}}}}}}",
-                  server=RESOURCE, files={"/opt/keep": KEEP}, more=MORE, timeout_s=RESTARTS_WITHIN_S)
+    file = layout(
+        folder,
+        "alr",
+        NET,
+        NODES,
+        f"quorum: {{holders: {{w1: {{type: witness, address: {WITNESS}}}}}}}",
+        server=RESOURCE,
+        files={"/opt/keep": KEEP},
+        more=MORE,
+        timeout_s=RESTARTS_WITHIN_S,
+    )
     clients = {"third": {"addresses": {"public": f"{WITNESS}/24"}}}
     file.write_text(json.dumps({**json.loads(file.read_text()), "clients": clients}))
     with Lab.up(file) as lab:
@@ -114,10 +130,18 @@ def observer(running):
     site = running.site
     site.set_broken(False)
     running.until("ok", commands=False)
-    site.until("the server has been good", lambda: site.status(site.owner("n1") or "n1")["groups"]["tcp"]["watch"]
-               .get("server", {}).get("state") == "good", WITHIN_S)
-    site.until("each alertd works",
-               lambda: site.control("n1").ask(op="alerts")["senders"] == dict.fromkeys(NODES, "ok"), WITHIN_S)
+    site.until(
+        "the server has been good",
+        lambda: (
+            site.status(site.owner("n1") or "n1")["groups"]["tcp"]["watch"].get("server", {}).get("state") == "good"
+        ),
+        WITHIN_S,
+    )
+    site.until(
+        "each alertd works",
+        lambda: site.control("n1").ask(op="alerts")["senders"] == dict.fromkeys(NODES, "ok"),
+        WITHIN_S,
+    )
     site.forget("alerts")
     return running
 

@@ -1,4 +1,5 @@
 """What goes wrong around the console is said in words; nothing is lost, and text stays text."""
+
 import re
 
 import pytest
@@ -46,8 +47,18 @@ def test_a_name_with_markup_stays_text_in_the_page_the_command_and_the_request(w
 
 
 def test_ten_thousand_events_come_in_pages(window, annex):
-    annex.entries = [{"time": "2026-01-01T00:00:00Z", "severity": "error", "code": "NOTE", "group": "", "host": "n1",
-                      "text": f"{MARKUP} {number}", "remedy": "see `svcs -x`"} for number in range(10_000)]
+    annex.entries = [
+        {
+            "time": "2026-01-01T00:00:00Z",
+            "severity": "error",
+            "code": "NOTE",
+            "group": "",
+            "host": "n1",
+            "text": f"{MARKUP} {number}",
+            "remedy": "see `svcs -x`",
+        }
+        for number in range(10_000)
+    ]
     window.go("cluster/annex/events")
     window.button("Load older events").click()
     expect(window.main).to_contain_text("1–100 of 10000")
@@ -149,13 +160,20 @@ def with_problems(*problems):
 
 
 def test_the_problems_are_shown_with_their_remedies_as_text_and_in_japanese(window, show):
-    show(with_problems(
-        Problem("group-owner-down", MARKUP, "n1", f"group {MARKUP} may not be serving", f"see {MARKUP}", MARKUP),
-        Problem("layout-failed", "n1", "n1", "n1 cannot take the configuration: the disk is full", "free space")))
+    show(
+        with_problems(
+            Problem("group-owner-down", MARKUP, "n1", f"group {MARKUP} may not be serving", f"see {MARKUP}", MARKUP),
+            Problem("layout-failed", "n1", "n1", "n1 cannot take the configuration: the disk is full", "free space"),
+        )
+    )
     rows = window.field("Problems").locator("tbody tr")
     expect(window.main.locator(".pill")).to_have_text("critical")
-    expect(rows).to_have_text([re.compile(f"critical.*{MARKUP} may not be serving.*see {MARKUP}"),
-                               re.compile("warning.*n1 cannot take the configuration: the disk is full.*free space")])
+    expect(rows).to_have_text(
+        [
+            re.compile(f"critical.*{MARKUP} may not be serving.*see {MARKUP}"),
+            re.compile("warning.*n1 cannot take the configuration: the disk is full.*free space"),
+        ]
+    )
     expect(window.chip("n1", MARKUP)).to_contain_text("down")
     expect(window.page.locator("img[src=x]")).to_have_count(0)
     assert window.findings() == []
@@ -182,8 +200,13 @@ def test_the_health_of_an_earlier_coordinator_is_unknown_and_its_maintenance_can
         return {key: value for key, value in entry.items() if key not in keys}
 
     drain = {"what": "node n2", "done": "drained", "reason": "patch", "by": "ann", "since": 1, "until": None}
-    show({**without(STATUS, "health", "problems"), "maintenance": [drain],
-          "groups": {name: without(group, "serving", "cause") for name, group in STATUS["groups"].items()}})
+    show(
+        {
+            **without(STATUS, "health", "problems"),
+            "maintenance": [drain],
+            "groups": {name: without(group, "serving", "cause") for name, group in STATUS["groups"].items()},
+        }
+    )
     expect(window.main.locator(".pill")).to_have_text("unknown")
     expect(window.main).to_contain_text("earlier version of Sundog")
     expect(window.chip("n2", "constructor")).to_contain_text("online (unverified)")

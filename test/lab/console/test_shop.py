@@ -1,4 +1,5 @@
 """The console in a browser, on a lab cluster with pools, a zone and addresses."""
+
 import re
 import shlex
 
@@ -15,9 +16,24 @@ from unit.console.typed import type_errors
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(300)]
 MONITOR = shop_site.MONITOR.replace("every: 1s", "every: 5s")
-VIEWS = ["", *(f"cluster/shop/{view}" for view in (
-    "overview", "groups", "groups/db", "hosts", "monitors", "incidents", "events?severity=warning", "what-if?fail=n1",
-    "operations", "configuration"))]
+VIEWS = [
+    "",
+    *(
+        f"cluster/shop/{view}"
+        for view in (
+            "overview",
+            "groups",
+            "groups/db",
+            "hosts",
+            "monitors",
+            "incidents",
+            "events?severity=warning",
+            "what-if?fail=n1",
+            "operations",
+            "configuration",
+        )
+    ),
+]
 
 
 @pytest.fixture(scope="module")
@@ -115,8 +131,12 @@ def test_a_restart_brings_a_group_back_on_its_host(window, ask, lab):
 
 def test_maintenance_begins_and_ends_by_clicks(window, ask, lab):
     host = owner(lab, "db")
-    for view, name, row in (("hosts", "Drain", host), ("monitors", "Freeze", None), ("operations", "Suspend", None),
-                            ("operations", "Stretch time-outs", None)):
+    for view, name, row in (
+        ("hosts", "Drain", host),
+        ("monitors", "Freeze", None),
+        ("operations", "Suspend", None),
+        ("operations", "Stretch time-outs", None),
+    ):
         window.go(f"cluster/shop/{view}")
         carry_out(window, name, row and window.row(row), Reason="it's <b>patch</b> day")
         window.go("cluster/shop/overview")
@@ -165,8 +185,9 @@ def test_a_change_that_fails_is_rolled_back_and_its_draft_stays(window, ask, ale
     expect(window.main).to_contain_text("Valid, not applied yet")
     fill_in(window, "Review and apply")
     window.button("Apply", window.dialog).click()
-    expect(window.dialog).to_contain_text(re.compile("The change was rolled back: db: .*monitor none fails"),
-                                          timeout=120_000)
+    expect(window.dialog).to_contain_text(
+        re.compile("The change was rolled back: db: .*monitor none fails"), timeout=120_000
+    )
     window.confirm("Cancel")
     until(lambda: ask("export")["version"] == before["version"] + 2)
     assert ask("export")["source"] == before["source"]
@@ -197,10 +218,13 @@ def test_axe_finds_nothing_in_any_view_in_japanese_on_a_dark_phone(browser, cons
 
 def test_trials_show_their_results_and_pass_axe(window, alert):
     for view, name, fields, result in (
-            ("monitors", "Test", {}, "good"), ("monitors", "Replay", {}, "Failures with these settings"),
-            ("operations", "Test", {}, "Sent."), ("operations", "Preflight", {}, "active"),
-            ("operations", "Allow a user", {"User": "nosuchuser"}, "n3: "),
-            ("operations", "Rehearse", {"Number of faults": "2"}, "Worst time away")):
+        ("monitors", "Test", {}, "good"),
+        ("monitors", "Replay", {}, "Failures with these settings"),
+        ("operations", "Test", {}, "Sent."),
+        ("operations", "Preflight", {}, "active"),
+        ("operations", "Allow a user", {"User": "nosuchuser"}, "n3: "),
+        ("operations", "Rehearse", {"Number of faults": "2"}, "Worst time away"),
+    ):
         window.go(f"cluster/shop/{view}")
         fill_in(window, name, **fields)
         window.button(name, window.dialog).click()

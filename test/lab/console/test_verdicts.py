@@ -2,6 +2,7 @@
 
 Three nodes, a witness and a quorum disk vote. Every test begins and ends with a healthy cluster and the group on n2.
 """
+
 import json
 import os
 import signal
@@ -40,8 +41,10 @@ with socket.create_server(("127.0.0.1", 8080)) as listener:
             except OSError:
                 pass
 """
-RESOURCE = ("exec, start: /usr/bin/python3 /opt/server.py &, probe: /usr/bin/test ! -e /tmp/broken, "
-            "watch: {every: 2s, standby: off}")
+RESOURCE = (
+    "exec, start: /usr/bin/python3 /opt/server.py &, probe: /usr/bin/test ! -e /tmp/broken, "
+    "watch: {every: 2s, standby: off}"
+)
 #: Without restarts and failovers a failure lasts, so that all nodes can be asked.
 #: One check that takes most of its `within` is a warning for a day, and the cluster would never be ok again.
 MORE = """    recovery: {restarts: 0, moves: 0}
@@ -58,8 +61,18 @@ fence: {n1: [{type: manual}], n2: [{type: manual}], n3: [{type: manual}]}
 @pytest.fixture(scope="module")
 def running(tmp_path_factory):
     folder = tmp_path_factory.mktemp("verdicts")
-    file = layout(folder, "ver", NET, NODES, QUORUM, disks={DISK: {"size": "8M", "faults": True}}, server=RESOURCE,
-                  files={"/opt/server.py": SERVER}, more=MORE, timeout_s=RESTARTS_WITHIN_S)
+    file = layout(
+        folder,
+        "ver",
+        NET,
+        NODES,
+        QUORUM,
+        disks={DISK: {"size": "8M", "faults": True}},
+        server=RESOURCE,
+        files={"/opt/server.py": SERVER},
+        more=MORE,
+        timeout_s=RESTARTS_WITHIN_S,
+    )
     clients = {"third": {"addresses": {"public": f"{WITNESS}/24"}}}
     file.write_text(json.dumps({**json.loads(file.read_text()), "clients": clients}))
     configuration = folder / "cluster.yaml"
@@ -151,10 +164,16 @@ def test_a_dead_witness_and_a_dead_quorum_disk_are_lost_votes_and_no_node_is_bla
 def test_a_node_that_comes_back_with_an_old_vote_file_has_lost_its_vote(observer, site):
     site.sh("n3", "cp /var/sundog/ledger /tmp/old-ledger")
     run(site, "n3", "sundog node drain n1 --reason newer && sundog node resume n1")
-    run(site, "n3", f"svcadm disable -s {COORDINATOR}; cat /tmp/old-ledger > /var/sundog/ledger; "
-                    f"svcadm enable {COORDINATOR}")
-    site.until("n3 finds its vote file old", lambda: site.status("n3").get("lease_s")
-               and site.control("n3").quorum()["this_node"]["distrust"], WITHIN_S)
+    run(
+        site,
+        "n3",
+        f"svcadm disable -s {COORDINATOR}; cat /tmp/old-ledger > /var/sundog/ledger; svcadm enable {COORDINATOR}",
+    )
+    site.until(
+        "n3 finds its vote file old",
+        lambda: site.status("n3").get("lease_s") and site.control("n3").quorum()["this_node"]["distrust"],
+        WITHIN_S,
+    )
     observer.until("degraded", has=[("vote-lost", "n3", "n3")], lacks=["node-down", "report-missing"])
     run(site, "n3", f"svcadm disable -s {COORDINATOR}; rm /var/sundog/ledger; svcadm enable {COORDINATOR}")
     recovers(observer)
@@ -210,8 +229,11 @@ def test_a_full_var_sundog_is_shown_on_every_node(observer, site):
 
 def test_the_reason_of_a_drain_makes_no_group_unhealthy(observer, site):
     run(site, "n1", "sundog node drain n2 --reason 'x; stays: y'")
-    observer.until("degraded", has=[("maintenance", "node n2", "n2")],
-                   lacks=["group-unhealthy", "group-in-transition", "group-on-drained-node", "check-unknown"])
+    observer.until(
+        "degraded",
+        has=[("maintenance", "node n2", "n2")],
+        lacks=["group-unhealthy", "group-in-transition", "group-on-drained-node", "check-unknown"],
+    )
     observer.until_metric("group_ill", [0])
     observer.until_metric("problem", [1], code="maintenance", planned="true")
     for node in NODES:

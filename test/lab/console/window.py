@@ -1,4 +1,5 @@
 """Debian's Chromium with the console in it, driven as a person would: by roles and labels."""
+
 from contextlib import contextmanager
 
 from axe_playwright_python.sync_playwright import Axe
@@ -10,9 +11,22 @@ PATIENCE_MS = 60_000
 DESKTOP = {"width": 1360, "height": 860}
 PHONE = {"width": 360, "height": 740}
 #: The pages of the address bar take half of an idle browser's time. The rest is of Playwright's list, which this hides.
-UNWANTED = ("WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "WebUIOmniboxFullPopup", "AimEnabled", "LensOverlay",
-            "AvoidUnnecessaryBeforeUnloadCheckSync", "DestroyProfileOnBrowserClose", "HttpsUpgrades", "MediaRouter",
-            "NetworkTimeServiceQuerying", "OptimizationHints", "PaintHolding", "PreconnectToSearch", "Translate")
+UNWANTED = (
+    "WebUIOmniboxPopup",
+    "WebUIOmniboxAimPopup",
+    "WebUIOmniboxFullPopup",
+    "AimEnabled",
+    "LensOverlay",
+    "AvoidUnnecessaryBeforeUnloadCheckSync",
+    "DestroyProfileOnBrowserClose",
+    "HttpsUpgrades",
+    "MediaRouter",
+    "NetworkTimeServiceQuerying",
+    "OptimizationHints",
+    "PaintHolding",
+    "PreconnectToSearch",
+    "Translate",
+)
 
 
 @contextmanager
@@ -20,9 +34,16 @@ def chromium():
     """It reaches loopback only. The consoles of tests make their own certificates."""
     expect.set_options(timeout=PATIENCE_MS)
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path="/usr/bin/chromium-headless-shell", args=[
-            "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-gpu",
-            "--ignore-certificate-errors", f"--disable-features={','.join(UNWANTED)}"])
+        browser = playwright.chromium.launch(
+            executable_path="/usr/bin/chromium-headless-shell",
+            args=[
+                "--no-proxy-server",
+                "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+                "--disable-gpu",
+                "--ignore-certificate-errors",
+                f"--disable-features={','.join(UNWANTED)}",
+            ],
+        )
         try:
             yield browser
         finally:
@@ -65,9 +86,12 @@ class Window:
 
     def go(self, place):
         """Returns when the view is drawn with all its answers."""
-        self.page.evaluate("""(hash) => location.hash === hash || new Promise((drawn) => {
+        self.page.evaluate(
+            """(hash) => location.hash === hash || new Promise((drawn) => {
             addEventListener("hashchange", () => setTimeout(drawn), {once: true});
-            location.hash = hash; })""", f"#/{place}")
+            location.hash = hash; })""",
+            f"#/{place}",
+        )
         self.settle()
 
     def settle(self):

@@ -1,4 +1,5 @@
 """Lab hosts on which a test runs the SMF methods of resources itself."""
+
 from pathlib import Path
 from typing import Callable, Optional, Sequence
 
@@ -21,8 +22,9 @@ class Site:
 
     def method(self, node: str, words: str) -> int:
         """Exit status of the method, as svc.startd would see it."""
-        return self.lab.exec(node, ["/bin/sh", "-c", f"SMF_FMRI=svc:/test {METHOD} {words}"], check=False,
-                             timeout=90).returncode
+        return self.lab.exec(
+            node, ["/bin/sh", "-c", f"SMF_FMRI=svc:/test {METHOD} {words}"], check=False, timeout=90
+        ).returncode
 
     def run_on_n2(self, argv: Sequence[str], *, timeout_s: float = 60, input: Optional[str] = None) -> Done:
         return self.run_on("n2", argv, timeout_s=timeout_s, input=input)
@@ -58,9 +60,12 @@ class Site:
 
     def install(self, node: str, zone: str) -> None:
         """Unless an earlier test has. The pool is let go of."""
-        self.sh(node, f"zpool import -f -o cachefile=none tank && {{ test -d /tank/{zone} || {{ zonecfg -z {zone} -f "
-                      f"/etc/sundog/files/{zone}.cfg && zoneadm -z {zone} install && zoneadm -z {zone} detach; }}; }} "
-                      "&& zpool export tank")
+        self.sh(
+            node,
+            f"zpool import -f -o cachefile=none tank && {{ test -d /tank/{zone} || {{ zonecfg -z {zone} -f "
+            f"/etc/sundog/files/{zone}.cfg && zoneadm -z {zone} install && zoneadm -z {zone} detach; }}; }} "
+            "&& zpool export tank",
+        )
 
     def take(self, node: str, zone: str) -> None:
         """Start the pool by force, and the zone on it."""
@@ -71,9 +76,12 @@ class Site:
 
     def permits(self, node: str) -> None:
         """Put the permit server in the coordinator's place, under SMF."""
-        self.sh(node, f"""mkdir -p /var/run/sundog
-svccfg -s {COORDINATOR.rpartition(':')[0]} setprop start/exec = astring: '"{PERMITS}"'
-svccfg -s {COORDINATOR.rpartition(':')[0]} delpg failfast
+        self.sh(
+            node,
+            f"""mkdir -p /var/run/sundog
+svccfg -s {COORDINATOR.rpartition(":")[0]} setprop start/exec = astring: '"{PERMITS}"'
+svccfg -s {COORDINATOR.rpartition(":")[0]} delpg failfast
 svcadm refresh {COORDINATOR}
-svcadm enable {COORDINATOR}""")
+svcadm enable {COORDINATOR}""",
+        )
         self.until(lambda: self.gives_permits(node))

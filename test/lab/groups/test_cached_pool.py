@@ -1,4 +1,5 @@
 """A pool that an administrator has created and left imported is in the cache file, and so there at the next boot."""
+
 from pathlib import Path
 
 import pytest

@@ -1,4 +1,5 @@
 """sundogd and failfast on three lab hosts: what their death, their key and their identity do to a group."""
+
 from contextlib import closing
 from pathlib import Path
 from typing import Iterator
@@ -82,8 +83,11 @@ def test_what_a_start_method_that_was_killed_has_begun_is_ended_before_another_n
 
 
 def test_frames_of_another_key_are_counted_and_their_node_is_no_member(site: Kept) -> None:
-    site.sh("n3", f"svcadm disable -s {COORDINATOR}; cp -p /etc/sundog/key /root/key; "
-            f"head -c 32 /dev/urandom | base64 > /etc/sundog/key; svcadm enable {COORDINATOR}")
+    site.sh(
+        "n3",
+        f"svcadm disable -s {COORDINATOR}; cp -p /etc/sundog/key /root/key; "
+        f"head -c 32 /dev/urandom | base64 > /etc/sundog/key; svcadm enable {COORDINATOR}",
+    )
     site.until("n1 counts what n3 sends", lambda: site.status("n1")["counters"]["dropped"].get("key"))
     assert "WRONG-KEY" in site.sh("n1", "sundog log --local")
     site.until("n3 is out", lambda: site.status("n1")["nodes"]["n3"]["state"] == "out")
@@ -92,8 +96,10 @@ def test_frames_of_another_key_are_counted_and_their_node_is_no_member(site: Kep
 
 def test_svcadm_on_the_group_instance_speaks_for_the_whole_cluster(site: Kept) -> None:
     site.sh("n1", f"svcadm disable {GROUP}")
-    site.until("the group is offline everywhere",
-               lambda: all(site.status(node)["groups"]["tcp"]["state"] == "offline" for node in NODES))
+    site.until(
+        "the group is offline everywhere",
+        lambda: all(site.status(node)["groups"]["tcp"]["state"] == "offline" for node in NODES),
+    )
     site.sh("n2", f"svcadm enable {GROUP}")
     site.until("the group is online where it was enabled", lambda: site.owner("n3") == "n2")
 
@@ -133,8 +139,15 @@ def test_a_daemon_that_stays_dead_costs_the_host_and_not_the_group(site: Kept) -
 
 def with_a_twin(folder: Path) -> Path:
     """n3 has the hostid of n2."""
-    file = layout(folder, "svc", 84, NODES, server="service, fmri: 'svc:/site/web:default'",
-                  files={"/lib/svc/manifest/site/web.xml": WEB}, hostids={"n2": "00c0ffee", "n3": "00c0ffee"})
+    file = layout(
+        folder,
+        "svc",
+        84,
+        NODES,
+        server="service, fmri: 'svc:/site/web:default'",
+        files={"/lib/svc/manifest/site/web.xml": WEB},
+        hostids={"n2": "00c0ffee", "n3": "00c0ffee"},
+    )
     cluster = folder / "cluster.yaml"
     # It comes later than the others, and a new cluster waits for every vote.
     cluster.write_text(cluster.read_text().replace("  n3: {", "  n3: {votes: 0, "))

@@ -1,4 +1,5 @@
 """One incident history: every node, the console's API and /metrics tell the same."""
+
 import json
 import time
 
@@ -19,8 +20,9 @@ echo serves
 """
 #: A good check that needs most of its limit is a warning for a day, and the cluster would never be "ok" again.
 CHECK_S = 8
-SERVER = ("exec, start: /usr/bin/sleep 100000 &, probe: /usr/bin/sh /opt/probe, "
-          f"watch: {{every: 1s, within: {CHECK_S}s}}")
+SERVER = (
+    f"exec, start: /usr/bin/sleep 100000 &, probe: /usr/bin/sh /opt/probe, watch: {{every: 1s, within: {CHECK_S}s}}"
+)
 LATER = "  later: {nodes: [n1, n2, n3], resources: {server: {type: exec, start: /usr/bin/sleep 100001 &}}}"
 HANGS_S = 6
 WITHIN_S = 120
@@ -29,8 +31,18 @@ WITHIN_S = 120
 @pytest.fixture(scope="module")
 def observer(tmp_path_factory):
     folder = tmp_path_factory.mktemp("incidents")
-    with Lab.up(layout(folder, "inc", 147, NODES, server=SERVER, files={"/opt/probe": PROBE}, timeout_s=4,
-                       more="recovery: {restarts: 0}")) as lab:
+    with Lab.up(
+        layout(
+            folder,
+            "inc",
+            147,
+            NODES,
+            server=SERVER,
+            files={"/opt/probe": PROBE},
+            timeout_s=4,
+            more="recovery: {restarts: 0}",
+        )
+    ) as lab:
         for node in NODES:
             lab.wait_booted(node, 60)
         site = Site(lab, NODES)
@@ -53,6 +65,7 @@ def agreed(observer, op, key, claim, **words):
         except (LabError, SundogError):
             return None
         return [first] if observer.client.ask(op, "site", **words).json.get(key) == first else None
+
     return site.until(f"all agree on the {key}", answer, WITHIN_S)[0]
 
 
@@ -70,8 +83,13 @@ def metrics_agree(observer, group):
     labels = {"cluster": "site", "group": group, "window": "1d", "cause": "unplanned"}
 
     def scraped():
-        return sum(one.value for family in text_string_to_metric_families(observer.client.get("/metrics").text)
-                   for one in family.samples if (one.name, one.labels) == ("sundog_group_away_seconds", labels))
+        return sum(
+            one.value
+            for family in text_string_to_metric_families(observer.client.get("/metrics").text)
+            for one in family.samples
+            if (one.name, one.labels) == ("sundog_group_away_seconds", labels)
+        )
+
     observer.site.until("/metrics has the downtime", lambda: scraped() == pytest.approx(away_s, abs=0.1), WITHIN_S)
     return away_s
 
@@ -89,16 +107,21 @@ def test_a_power_cut_has_one_id_and_a_group_created_after_it_has_no_outage(obser
     site.until("the group is online elsewhere", lambda: site.owner(other) not in (None, owner), WITHIN_S)
     mailed = site.control(other).ask(op="incidents")["incidents"][-1]
     reboot(site, owner)
-    cut = agreed(observer, "incidents", "incidents",
-                 lambda found: found and found[-1]["nodes"] and found[-1]["nodes"][0]["back"])[-1]
+    cut = agreed(
+        observer, "incidents", "incidents", lambda found: found and found[-1]["nodes"] and found[-1]["nodes"][0]["back"]
+    )[-1]
     assert (cut["id"], cut["nodes"][0]["node"], cut["late"]) == (mailed["id"], owner, False)
     assert json.loads(site.sh(owner, f"sundog incident show {mailed['id']} --json"))["incident"] == cut
     assert metrics_agree(observer, "tcp") >= cut["groups"][0]["away_s"] >= 3
 
     text = site.lab.path(other, "/etc/sundog/cluster.yaml").read_text().replace("groups:\n", f"groups:\n{LATER}\n")
-    site.lab.exec(other, ["/bin/sh", "-c", "cat > /var/tmp/new.yaml; sundog apply --yes /var/tmp/new.yaml"], input=text,
-                  timeout=WITHIN_S)
-    start, = agreed(observer, "timeline", "moves", bool, group="later")
+    site.lab.exec(
+        other,
+        ["/bin/sh", "-c", "cat > /var/tmp/new.yaml; sundog apply --yes /var/tmp/new.yaml"],
+        input=text,
+        timeout=WITHIN_S,
+    )
+    (start,) = agreed(observer, "timeline", "moves", bool, group="later")
     assert (start["from"], start["away_s"], [one["kind"] for one in start["phases"]]) == (None, None, ["started"])
     assert metrics_agree(observer, "later") == 0
 
@@ -108,11 +131,12 @@ def test_drain_and_init_6_are_no_incident(observer):
     owner, before = settled(observer)
     other = next(node for node in NODES if node != owner)
     site.lab.exec(other, ["sundog", "node", "drain", owner, "--reason", "patches"], timeout=WITHIN_S)
-    site.sh(owner, "init 5", check=False)               # as `init 6`, but the test says when the host boots
+    site.sh(owner, "init 5", check=False)  # as `init 6`, but the test says when the host boots
 
     def is_out():
         found = site.control(other).ask(op="incidents", planned=True)["incidents"]
         return any(node["node"] == owner and not node["back"] for one in found for node in one["nodes"])
+
     site.until("the node is out", is_out, WITHIN_S)
     site.until("the host is off", lambda: owner not in site.lab.init_pids(), WITHIN_S)
     reboot(site, owner)
@@ -125,17 +149,22 @@ def test_drain_and_init_6_are_no_incident(observer):
 def test_a_database_that_hangs_is_down_from_its_last_good_answer(observer):
     site = observer.site
     owner, before = settled(observer)
-    site.sh(owner, "sundog group restart tcp")          # planned work keeps it apart from a recent incident
+    site.sh(owner, "sundog group restart tcp")  # planned work keeps it apart from a recent incident
 
     def check():
         return site.status(owner).get("groups", {}).get("tcp", {}).get("watch", {}).get("server", {}).get("state")
+
     site.until("its check is good", lambda: check() == "good", WITHIN_S)
     site.sh(owner, "touch /var/tmp/hangs")
     site.until("its check gets no answer", lambda: check() == "unknown", WITHIN_S)
     time.sleep(HANGS_S)
     site.sh(owner, "touch /var/tmp/refuses")
-    hang = agreed(observer, "incidents", "incidents", lambda found: len(found) > len(before) and found[-1]["ended"]
-                  and found[-1]["groups"][0]["node"] != owner)[-1]
+    hang = agreed(
+        observer,
+        "incidents",
+        "incidents",
+        lambda found: len(found) > len(before) and found[-1]["ended"] and found[-1]["groups"][0]["node"] != owner,
+    )[-1]
     away_s = hang["groups"][0]["away_s"]
     assert away_s > HANGS_S + CHECK_S and hang["headline"].startswith(f"resource server of tcp failed on {owner}")
     moves = agreed(observer, "timeline", "moves", lambda moves: moves[-1]["from"] == owner, group="tcp")

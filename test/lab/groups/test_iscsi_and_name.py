@@ -1,4 +1,5 @@
 """A group that serves a volume by iSCSI, under a name that a real BIND has: the same disk wherever it runs."""
+
 import json
 import subprocess
 import time
@@ -24,9 +25,15 @@ DEVICE = "/dev/zvol/rdsk/tank/disk1"
 KEY = "/etc/sundog/dns.key"
 RESOURCES = {
     "data": {"type": "zpool", "pool": "tank"},
-    "disks": {"type": "iscsi-target", "target": TARGET, "volumes": ["tank/disk1"], "initiators": [ANN],
-              "needs": ["data"]},
-    "name": {"type": "hostname", "name": NAME, "server": SERVER, "key_file": KEY, "needs": ["disks"]}}
+    "disks": {
+        "type": "iscsi-target",
+        "target": TARGET,
+        "volumes": ["tank/disk1"],
+        "initiators": [ANN],
+        "needs": ["data"],
+    },
+    "name": {"type": "hostname", "name": NAME, "server": SERVER, "key_file": KEY, "needs": ["disks"]},
+}
 # It asks nobody, and keeps all its files in the test's folder.
 NAMED = """include "{folder}/dns.key";
 options {{ directory "{folder}"; listen-on {{ {server}; }}; listen-on-v6 {{ none; }}; pid-file none;
@@ -40,15 +47,24 @@ ZONE = f"$TTL 60\n@ SOA ns root 1 60 60 600 60\n@ NS ns\nns A {SERVER}\n"
 class Unhurried(Site):
     def until(self, what: str, claim: Callable[[], Any], within_s: float = 30.0) -> Any:
         """Most of this test is waiting, and each question costs the coordinator time."""
+
         def seldom() -> Any:
             time.sleep(0.5)
             return claim()
+
         return super().until(what, seldom, within_s)
 
 
 def lay_out(folder: Path) -> Path:
-    place = layout(folder, "lun", NET, NODES, "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t0d0s0}}}",
-                   disks={"c0t0d0s0": {"size": "8M"}, "c0t1d0s0": {"size": "96M"}}, timeout_s=10)
+    place = layout(
+        folder,
+        "lun",
+        NET,
+        NODES,
+        "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t0d0s0}}}",
+        disks={"c0t0d0s0": {"size": "8M"}, "c0t1d0s0": {"size": "96M"}},
+        timeout_s=10,
+    )
     config = yaml.safe_load((folder / "cluster.yaml").read_text())
     config["groups"] = {"shop": {"nodes": list(NODES), "resources": RESOURCES}}
     (folder / "cluster.yaml").write_text(json.dumps(config, indent=1))
@@ -64,8 +80,10 @@ def lay_out(folder: Path) -> Path:
 
 @pytest.fixture
 def site(tmp_path: Path) -> Iterator[Site]:
-    with Lab.up(lay_out(tmp_path)) as lab, \
-            lab.popen("dns", ["/usr/sbin/named", "-g", "-4", "-n", "1", "-c", f"{tmp_path}/named.conf"]) as named:
+    with (
+        Lab.up(lay_out(tmp_path)) as lab,
+        lab.popen("dns", ["/usr/sbin/named", "-g", "-4", "-n", "1", "-c", f"{tmp_path}/named.conf"]) as named,
+    ):
         try:
             for node in NODES:
                 lab.wait_booted(node, WITHIN_S)
@@ -89,8 +107,12 @@ def is_served(site: Site, node: str, guid: str) -> None:
     """Once the group is online there: by that GUID, to Ann alone, and the name leads there."""
     site.until(f"the group is online on {node}", lambda: site.owner(node) == node, WITHIN_S)
     assert sh(site, node, "stmfadm list-lu -v").split()[:6] == ["LU", "Name:", guid, "Operational", "Status:", "Online"]
-    assert [line.split()[-1] for line in sh(site, node, f"stmfadm list-view -l {guid}").splitlines()] \
-        == ["0", ANN, TARGET, "0"]
+    assert [line.split()[-1] for line in sh(site, node, f"stmfadm list-view -l {guid}").splitlines()] == [
+        "0",
+        ANN,
+        TARGET,
+        "0",
+    ]
     assert sh(site, node, "itadm list-target").split()[-3:-1] == [TARGET, "online"]
     assert sh(site, node, "zfs get -H -o value sync tank/disk1") == "always\n"
     assert resolved(site, NAME) == f"10.{NET}.0.{node[1]}"
@@ -105,8 +127,11 @@ def move(site: Site, away: str, to: str, guid: str) -> None:
 
 def test_initiators_find_the_same_disk_by_the_same_name_after_a_move_and_a_power_cut(site: Site) -> None:
     # As the manual has it: the pool stays imported, and COMSTAR's services have never run.
-    guid = sh(site, "n1", "zpool create -o cachefile=none tank c0t1d0s0 && zfs create -V 8m tank/disk1 && "
-                          f"stmfadm create-lu {DEVICE}").split()[-1]
+    guid = sh(
+        site,
+        "n1",
+        f"zpool create -o cachefile=none tank c0t1d0s0 && zfs create -V 8m tank/disk1 && stmfadm create-lu {DEVICE}",
+    ).split()[-1]
     boots = site.lab.init_pids()
     site.start()
     first = site.until("the group is online", lambda: site.owner("n1"), WITHIN_S)

@@ -1,4 +1,5 @@
 """A page that was good and then answers 403 is a failure, also after restarts and on a node that never saw it good."""
+
 import json
 from pathlib import Path
 
@@ -32,10 +33,18 @@ MONITORS = """    monitors:
 
 
 def test_a_lost_page_fails_the_group_over_and_is_bad_on_the_next_node_too(tmp_path: Path) -> None:
-    file = layout(tmp_path, "data", NET, NODES, disks={DISK: {"size": "8M"}},
-                  quorum=f"quorum: {{holders: {{disk1: {{type: disk, device: /dev/rdsk/{DISK}}}}}}}",
-                  server="exec, start: /usr/bin/python3 /opt/server.py", files={"/opt/server.py": SERVER},
-                  more=MONITORS, timeout_s=RESTARTS_WITHIN_S)
+    file = layout(
+        tmp_path,
+        "data",
+        NET,
+        NODES,
+        disks={DISK: {"size": "8M"}},
+        quorum=f"quorum: {{holders: {{disk1: {{type: disk, device: /dev/rdsk/{DISK}}}}}}}",
+        server="exec, start: /usr/bin/python3 /opt/server.py",
+        files={"/opt/server.py": SERVER},
+        more=MONITORS,
+        timeout_s=RESTARTS_WITHIN_S,
+    )
     with Lab.up(file) as lab:
         site = Site(lab, NODES)
 
@@ -53,8 +62,11 @@ def test_a_lost_page_fails_the_group_over_and_is_bad_on_the_next_node_too(tmp_pa
         second = next(node for node in NODES if node != first)
         site.until("a page that was never good is unknown", lambda: is_forbidden(first, "page", "unknown"), 60)
         site.sh(first, "touch /var/tmp/index.html")
-        site.until("the standby has stored the good result",
-                   lambda: site.sh(second, "cat /var/sundog/verified-monitors", check=False), 60)
+        site.until(
+            "the standby has stored the good result",
+            lambda: site.sh(second, "cat /var/sundog/verified-monitors", check=False),
+            60,
+        )
         site.until_fit(second, first, 60)
 
         site.sh(first, f"svcadm disable -s {MONITOR}; rm /var/tmp/index.html; svcadm enable {MONITOR}")

@@ -1,4 +1,5 @@
 """The monitor on a lab host: it comes up with the coordinator, sees what goes wrong, and stays away when told to."""
+
 from pathlib import Path
 from typing import Any, Iterator
 
@@ -15,14 +16,24 @@ test -e /var/tmp/ill && { echo refused; exit 1; }
 echo serves
 """
 ALERTS = 'alerts: {file: {type: command, run: "/usr/bin/cat >> /var/tmp/told"}}'
-SERVER = ("exec, start: /usr/bin/sleep 100000 &, probe: /usr/bin/sh /opt/probe, watch: {every: 1s, within: 1s}")
+SERVER = "exec, start: /usr/bin/sleep 100000 &, probe: /usr/bin/sh /opt/probe, watch: {every: 1s, within: 1s}"
 
 
 @pytest.fixture(scope="module")
 def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     folder: Path = tmp_path_factory.mktemp("monitor")
-    with Lab.up(layout(folder, "mon", 83, ("n1",), server=SERVER, files={"/opt/probe": PROBE}, more=ALERTS,
-                       timeout_s=RESTARTS_WITHIN_S)) as lab:
+    with Lab.up(
+        layout(
+            folder,
+            "mon",
+            83,
+            ("n1",),
+            server=SERVER,
+            files={"/opt/probe": PROBE},
+            more=ALERTS,
+            timeout_s=RESTARTS_WITHIN_S,
+        )
+    ) as lab:
         lab.wait_booted("n1", 60)
         site = Site(lab, ("n1",))
         site.start()

@@ -1,4 +1,5 @@
 """A node that has lost its link, and has it again, can take the group back: its old failure does not count."""
+
 import os
 from pathlib import Path
 

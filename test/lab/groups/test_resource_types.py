@@ -1,4 +1,5 @@
 """Every resource type on real lab hosts, by the methods that SMF runs: start, stop and probe, each twice."""
+
 import json
 import os
 import re
@@ -43,8 +44,10 @@ files:
 """
 ZONE = "create -b\nset zonepath=/tank/web1\nset brand=sparse\nset autoboot=false\nset ip-type=shared\n"
 OTHER = "create -b\nset zonepath=/tank/web3\nset autoboot=false\nset ip-type=shared\n"
-ALONE = ("create\nset zonepath=/tank/web4\nset autoboot=false\nselect anet linkname=net0\n"
-         "set allowed-address=10.79.0.106/24\nend\n")
+ALONE = (
+    "create\nset zonepath=/tank/web4\nset autoboot=false\nselect anet linkname=net0\n"
+    "set allowed-address=10.79.0.106/24\nend\n"
+)
 ASK = "python3 -c 'import socket; print(socket.create_connection((\"{}\", 80), 5).recv(9))' 2>&1 || true"
 LISTEN = """zlogin {} 'python3 -c "
 import socket
@@ -74,9 +77,15 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     (folder / "web2.cfg").write_text(ZONE.replace("web1", "web2"))
     (folder / "web3.cfg").write_text(OTHER)
     (folder / "web4.cfg").write_text(ALONE)
-    (folder / "lab.yaml").write_text(LAB.format(number=os.getpid() % 100000, permits=HERE / "permits.py",
-                                                zone=folder / "web1.cfg", other=folder / "web3.cfg",
-                                                alone=folder / "web4.cfg"))
+    (folder / "lab.yaml").write_text(
+        LAB.format(
+            number=os.getpid() % 100000,
+            permits=HERE / "permits.py",
+            zone=folder / "web1.cfg",
+            other=folder / "web3.cfg",
+            alone=folder / "web4.cfg",
+        )
+    )
     with Lab.up(folder / "lab.yaml") as lab:
         for node in lab.spec.nodes:
             lab.wait_booted(node, 60)
@@ -140,9 +149,11 @@ def test_another_machine_that_answers_for_an_address_is_told_of(site: Site) -> N
 
 
 def test_a_host_that_would_take_the_address_away_and_one_that_hears_two_owners_are_unfit(site: Site) -> None:
-    look = ("PYTHONPATH=/usr/lib/sundog/lib python3 -c 'from sundog.config.fields import Cidr; from sundog.resource "
-            "import floating_ip as f; from sundog.solaris.host import Host; print(f.preflight(Host(), "
-            "f.Params(Cidr(\"10.79.0.107/24\"))))'; rm -rf /var/run/sundog/addresses")
+    look = (
+        "PYTHONPATH=/usr/lib/sundog/lib python3 -c 'from sundog.config.fields import Cidr; from sundog.resource "
+        "import floating_ip as f; from sundog.solaris.host import Host; print(f.preflight(Host(), "
+        'f.Params(Cidr("10.79.0.107/24"))))\'; rm -rf /var/run/sundog/addresses'
+    )
     assert site.sh("n3", look) == "[]"
     site.sh("n3", "netadm enable -p ncp Automatic")
     assert "profile Automatic is reactive" in site.sh("n3", look)
@@ -182,8 +193,10 @@ def test_an_older_pool_of_the_same_name_is_never_taken_for_the_groups(site: Site
     words = "zpool start group=g resource=r pool=tank"
     other = site.sh("n1", "zpool create -o cachefile=none tank c0t2d0s0; zpool list -H -o guid tank; zpool export tank")
     ours = (set(re.findall(r"id: (\d+)", site.sh("n2", "zpool import"))) - {other}).pop()
-    look = ("PYTHONPATH=/usr/lib/sundog/lib python3 -c 'from sundog.resource import zpool; from sundog.solaris.host "
-            "import Host; print(zpool.preflight(Host(), zpool.Params(\"tank\"), {\"pool tank\": \"%s\"}))'")
+    look = (
+        "PYTHONPATH=/usr/lib/sundog/lib python3 -c 'from sundog.resource import zpool; from sundog.solaris.host "
+        'import Host; print(zpool.preflight(Host(), zpool.Params("tank"), {"pool tank": "%s"}))\''
+    )
     try:
         assert site.method("n2", words) == 96
         assert "several pools tank" in site.sh("n2", "tail -1 /var/tmp/asked")
@@ -246,8 +259,12 @@ def test_nested_shares_start_in_any_order_and_a_lost_smb_share_is_noticed(site: 
     server = "svc:/network/smb/server:default"
     instance = "svc:/system/sundog/resource/smb-share:g"
     site.sh("n1", "zpool import -o cachefile=none tank && mkdir -p /tank/files/win")
-    site.lab.exec("n1", ["svccfg"], input=f"select {instance[:-2]}\nadd g\nselect g\naddpg sundog application\n"
-                  "setprop sundog/path = astring: /tank/files/win\nsetprop sundog/name = astring: win\nrefresh\n")
+    site.lab.exec(
+        "n1",
+        ["svccfg"],
+        input=f"select {instance[:-2]}\nadd g\nselect g\naddpg sundog application\n"
+        "setprop sundog/path = astring: /tank/files/win\nsetprop sundog/name = astring: win\nrefresh\n",
+    )
     try:
         assert site.method("n1", f"smb-share start {who} {smb}") == 0
         assert site.method("n1", f"nfs-share start {who} {nfs}") == 0
@@ -264,11 +281,12 @@ def test_nested_shares_start_in_any_order_and_a_lost_smb_share_is_noticed(site: 
 
 
 def test_a_zone_is_configured_attached_booted_and_moves_and_its_server_is_reached_through_its_own_address_only(
-        site: Site) -> None:
+    site: Site,
+) -> None:
     pool = "group=g resource=d pool=tank"
     words = "zone=web2 config=/etc/sundog/files/web2.cfg"
     assert site.method("n2", f"zpool start {pool}") == 0
-    assert site.method("n2", f"zone start group=g resource=z {words}") == 1       # never installed
+    assert site.method("n2", f"zone start group=g resource=z {words}") == 1  # never installed
     site.sh("n2", "zoneadm -z web2 install && zoneadm -z web2 detach")
     both_ways(site, "n2", "zone", words)
     assert site.method("n2", f"zpool stop {pool}") == 0
@@ -320,9 +338,12 @@ def test_a_zone_goes_on_after_each_crash_of_its_owner_on_the_other_host_and_on_t
         site.take(node, zone)
         assert site.sh(node, f"ls {root} | grep -c crash; touch {root}/crash{number}; sync") == str(number)
         # As beadm(8) does it for the zones of a host that is updated.
-        site.sh(node, f"zfs snapshot tank/web1/ROOT/zbe@{number} && zfs clone -o canmount=noauto "
-                f"-o org.opensolaris.libbe:active=on -o org.opensolaris.libbe:parentbe={node}-new "
-                f"tank/web1/ROOT/zbe@{number} tank/web1/ROOT/zbe-{number}")
+        site.sh(
+            node,
+            f"zfs snapshot tank/web1/ROOT/zbe@{number} && zfs clone -o canmount=noauto "
+            f"-o org.opensolaris.libbe:active=on -o org.opensolaris.libbe:parentbe={node}-new "
+            f"tank/web1/ROOT/zbe@{number} tank/web1/ROOT/zbe-{number}",
+        )
         site.crash(node)
     site.take("n1", zone)
     assert site.sh("n1", f"ls {root} | grep -c crash") == "3"
@@ -351,6 +372,7 @@ def test_a_zone_of_solaris_goes_to_and_fro_with_its_newest_data_and_one_boot_env
 
     In the end it stays with a host that has crashed, and finds it unavailable.
     """
+
     def takes(node: str, written: int) -> None:
         site.take(node, zone)
         assert site.sh(node, "cd /tank/web3/root/root && ls went* | wc -l") == str(written)
@@ -379,15 +401,19 @@ def test_a_service_of_the_host_is_switched_until_the_next_boot(site: Site) -> No
 
 def test_the_instances_of_a_configuration_work_under_smf_and_can_be_written_twice(site: Site) -> None:
     cluster = parse(CLUSTER, name="test", types=parameters(), files={})
-    server, ip, group = (f"svc:/system/sundog/{name}" for name in (
-        "resource/exec:app,server", "resource/floating-ip:app,ip", "group:app"))
+    server, ip, group = (
+        f"svc:/system/sundog/{name}"
+        for name in ("resource/exec:app,server", "resource/floating-ip:app,ip", "group:app")
+    )
     for existing in (set(), {server, ip, group}):
-        site.lab.exec("n2", ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"],
-                      input=batch(cluster, existing))
+        site.lab.exec(
+            "n2", ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"], input=batch(cluster, existing)
+        )
         assert site.sh("n2", f"svcs -H -o state {server} {ip} {group}").split() == ["disabled"] * 3
 
     def state(fmri: str) -> str:
         return site.sh("n2", f"svcs -H -o state {fmri}")
+
     site.sh("n2", f"svcadm enable -t {server} {ip} {group}")
     site.until(lambda: state(group) == "online")
     assert "10.79.0.101" in site.sh("n2", "ipadm show-addr")
@@ -398,14 +424,16 @@ def test_the_instances_of_a_configuration_work_under_smf_and_can_be_written_twic
     site.until(lambda: [state(one) for one in (server, ip, group)] == ["disabled"] * 3)
     assert "10.79.0.101" not in site.sh("n2", "ipadm show-addr")
     assert site.lab.exec("n2", ["/bin/sh", "-c", "kill -0 $(cat /var/tmp/pid)"], check=False).returncode != 0
-    empty = parse(CLUSTER[:CLUSTER.index("groups:")], name="test", types=parameters(), files={})
-    site.lab.exec("n2", ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"],
-                  input=batch(empty, {server, ip, group}))
+    empty = parse(CLUSTER[: CLUSTER.index("groups:")], name="test", types=parameters(), files={})
+    site.lab.exec(
+        "n2", ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"], input=batch(empty, {server, ip, group})
+    )
     assert "sundog/resource" not in site.sh("n2", "svcs -a -H -o fmri")
 
 
-@pytest.mark.parametrize(("node", "add"), [("n2", complete.PLAIN), ("n3", complete.INCOMPLETE),
-                                           ("n3", complete.COMPLETE)])
+@pytest.mark.parametrize(
+    ("node", "add"), [("n2", complete.PLAIN), ("n3", complete.INCOMPLETE), ("n3", complete.COMPLETE)]
+)
 def test_instances_are_finished_wherever_svccfg_was_killed(site: Site, node: str, add: str) -> None:
     cluster = parse(CLUSTER, name="test", types=parameters(), files={})
     run = partial(site.run_on, node)
@@ -418,6 +446,7 @@ def test_instances_are_finished_wherever_svccfg_was_killed(site: Site, node: str
             return run(argv, **more)
         assert run([SVCCFG, "-f", "-"], input="".join(lines[:lines_left])).ok
         raise Killed
+
     site.sh(node, f"echo {add} > {complete.FILE}")
     try:
         # After `add`; after an empty property group; within `needs`; before the last general/enabled, and refresh.
@@ -442,8 +471,11 @@ def test_a_parameter_that_a_release_renames_reaches_a_running_instance_without_a
     Layout().apply(site.run_on_n2, cluster)
     try:
         site.sh("n2", f"svcadm enable -ts {server} {ip} {group}")
-        configure(site.run_on_n2, f'select {service}\nsetprop stop/exec = astring: "{earlier}"\nselect {ip}\n'
-                  'delprop sundog/address\nsetprop sundog/cidr = astring: "10.79.0.101/24"\nrefresh\n')
+        configure(
+            site.run_on_n2,
+            f'select {service}\nsetprop stop/exec = astring: "{earlier}"\nselect {ip}\n'
+            'delprop sundog/address\nsetprop sundog/cidr = astring: "10.79.0.101/24"\nrefresh\n',
+        )
         started = f"svcprop -p restarter/start_method_timestamp {server} {ip} {group}"
         before = site.sh("n2", started)
         Layout().apply(site.run_on_n2, cluster)
@@ -458,10 +490,14 @@ def test_a_parameter_that_a_release_renames_reaches_a_running_instance_without_a
 
 def test_commands_of_a_user_have_the_users_project_and_privileges_and_are_otherwise_as_roots(site: Site) -> None:
     site.sh("n1", "useradd -m -s /bin/false -K defaultpriv=basic,net_privaddr app && cp /etc/project /var/tmp/project")
-    site.lab.exec("n1", ["tee", "/var/tmp/tell"], input="""
+    site.lab.exec(
+        "n1",
+        ["tee", "/var/tmp/tell"],
+        input="""
 python3 -c 'import socket; socket.socket().bind(("", 987))' || exit 1
 echo $(id -un) $(ulimit -n) $(pwd) $LD_NOTHING ${LC_CTYPE-unset} $(grep SigIgn /proc/$$/status | tail -c 9)
-""")
+""",
+    )
     tell = "/bin/sh /var/tmp/tell"
     method = f"env -u LANG -u LC_ALL LD_NOTHING=kept SMF_FMRI=svc:/test {METHOD} exec"
     words = f"group=g resource=r user=app 'start={tell}' 'probe={tell}'"
@@ -480,10 +516,13 @@ echo $(id -un) $(ulimit -n) $(pwd) $LD_NOTHING ${LC_CTYPE-unset} $(grep SigIgn /
 @pytest.mark.spoils_lab
 def test_a_server_with_a_session_of_its_own_is_ended_with_the_start_that_fails(site: Site) -> None:
     command = "'/usr/bin/setsid /usr/bin/sleep 12345 & echo up >> /var/tmp/starts; /usr/bin/sleep 0.2; exit 1'"
-    text = CLUSTER[:CLUSTER.index("      server:")] + f"      server: {{type: exec, start: {command}}}\n"
+    text = CLUSTER[: CLUSTER.index("      server:")] + f"      server: {{type: exec, start: {command}}}\n"
     server = "svc:/system/sundog/resource/exec:app,server"
-    site.lab.exec("n2", ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"],
-                  input=batch(parse(text, name="test", types=parameters(), files={}), set()))
+    site.lab.exec(
+        "n2",
+        ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"],
+        input=batch(parse(text, name="test", types=parameters(), files={}), set()),
+    )
     site.sh("n2", f"svcadm enable -t {server}")
     site.until(lambda: site.sh("n2", f"svcs -H -o state {server}") == "maintenance")
     assert site.sh("n2", "cat /var/tmp/starts").split() == ["up"] * 3

@@ -1,4 +1,5 @@
 """SMF's own restarts and waits follow Sundog's rules. n1 is a Solaris 11.4 host, and n2 an illumos host."""
+
 import json
 import os
 from typing import Iterator
@@ -36,16 +37,27 @@ WEB_SERVER = """echo start >> /var/tmp/web.log
 """
 SH = "type: exec, start: /usr/bin/sh"
 GROUPS = {
-    "db": {"server": f"{SH} /opt/serve db, stop: /usr/bin/sh /opt/halt db, recovery: {{restarts: 20}}",
-           "app": f"{SH} /opt/serve app, needs: [server]", "other": f"{SH} /opt/serve other"},
+    "db": {
+        "server": f"{SH} /opt/serve db, stop: /usr/bin/sh /opt/halt db, recovery: {{restarts: 20}}",
+        "app": f"{SH} /opt/serve app, needs: [server]",
+        "other": f"{SH} /opt/serve other",
+    },
     **{name: {"server": f"{SH} /opt/serve {name}, watch: off"} for name in ("crash-n1", "crash-n2")},
     "web": {"server": f"type: service, fmri: '{WEB}'"},
     "forks": {"server": f"{SH} /opt/forks, pidfile: /var/tmp/forks.pid, timeout: 2h, watch: {{every: 1s}}"},
     "route": {"rule": f"{SH} -c 'echo add >> /var/tmp/rule.log', stop: /usr/bin/sh /opt/halt rule, oneshot: true"},
     "plain": {"rule": f"{SH} -c 'echo add >> /var/tmp/plain.log'"},
-    "deaf": {"server": f"{SH} /opt/deaf &, stop: /usr/bin/true, stop_timeout: 10s"}}
-FILES = {"/opt/serve": SERVE, "/opt/halt": HALT, "/opt/forks": FORKS, "/opt/deaf": DEAF, "/opt/web": WEB_SERVER,
-         "/opt/alert": f"(cat; echo) >> {ALERTS}\n", "/var/svc/manifest/site/web.xml": MANIFEST}
+    "deaf": {"server": f"{SH} /opt/deaf &, stop: /usr/bin/true, stop_timeout: 10s"},
+}
+FILES = {
+    "/opt/serve": SERVE,
+    "/opt/halt": HALT,
+    "/opt/forks": FORKS,
+    "/opt/deaf": DEAF,
+    "/opt/web": WEB_SERVER,
+    "/opt/alert": f"(cat; echo) >> {ALERTS}\n",
+    "/var/svc/manifest/site/web.xml": MANIFEST,
+}
 
 
 @pytest.fixture(scope="module")
@@ -53,8 +65,15 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
     """Every group is offline until a test asks for it."""
     manual = dict.fromkeys(GROUPS, "[n1, n2]\n    start: manual")
     alert = "alerts: {note: {type: command, run: /usr/bin/sh /opt/alert}}"
-    file = lay_out(tmp_path_factory.mktemp("restarts"), f"rs{os.getpid() % 100000}", NET, GROUPS, files=FILES,
-                   order=manual, more=[alert])
+    file = lay_out(
+        tmp_path_factory.mktemp("restarts"),
+        f"rs{os.getpid() % 100000}",
+        NET,
+        GROUPS,
+        files=FILES,
+        order=manual,
+        more=[alert],
+    )
     plan = json.loads(file.read_text())
     config = file.with_name("cluster.yaml")
     plan["nodes"]["n1"]["platform"] = "solaris11.4"
@@ -100,7 +119,8 @@ def other(node: str) -> str:
 
 @pytest.mark.parametrize(("node", "what"), [("n1", "group suspend db"), ("n2", "suspend")])
 def test_a_suspended_server_stays_stopped_also_under_the_next_coordinator_and_recovers_after_resume(
-        site: Watched, node: str, what: str) -> None:
+    site: Watched, node: str, what: str
+) -> None:
     bring_up(site, "db", node, "app", "other")
     sundog(site, other(node), f"{what} --for 1h --reason upgrade")
     try:
@@ -108,8 +128,11 @@ def test_a_suspended_server_stays_stopped_also_under_the_next_coordinator_and_re
         site.until("it is disabled", lambda: site.state(node, f"{EXEC}db,server") == "disabled")
         coordinator = site.pid(node)
         site.sh(node, f"svcadm restart {COORDINATOR}")
-        site.until("the next coordinator has a lease", lambda: site.pid(node) not in ("", coordinator)
-                   and site.status(node).get("lease_s"), 60)
+        site.until(
+            "the next coordinator has a lease",
+            lambda: site.pid(node) not in ("", coordinator) and site.status(node).get("lease_s"),
+            60,
+        )
         site.until("it is found ill", lambda: site.entry("db", node).get("watch", {}).get("server", {}).get("said"), 60)
         assert [log(site, node, name) for name in ("db", "app", "other")] == [["start"]] * 3
     finally:
@@ -150,16 +173,22 @@ def test_a_server_that_keeps_crashing_moves_after_its_restarts_and_is_alerted(si
     group = f"crash-{node}"
     bring_up(site, group, node)
     site.fit(group, other(node))
-    site.sh(node, f"svcadm restart {EXEC}{group},server")       # an operator's restart does not count
+    site.sh(node, f"svcadm restart {EXEC}{group},server")  # an operator's restart does not count
     for starts in (2, 3, 4):
         site.until("it runs", lambda n=starts: len(log(site, node, group)) == n and is_up(site, node, group))
         kill(site, node, group)
     site.until("it has moved", lambda: site.places(group)[0] == other(node), 60)
     assert len(log(site, node, group)) == 4
     assert "recovery.restarts" in site.entry(group)["failures"][0]["reason"]
-    site.until("the move is alerted", lambda: any(
-        "moved" in alert["kinds"] and group in str(alert)
-        for one in site.nodes for alert in map(json.loads, site.lines(one, ALERTS))), 120)
+    site.until(
+        "the move is alerted",
+        lambda: any(
+            "moved" in alert["kinds"] and group in str(alert)
+            for one in site.nodes
+            for alert in map(json.loads, site.lines(one, ALERTS))
+        ),
+        120,
+    )
 
 
 def test_a_suspended_service_of_the_host_stays_stopped_and_an_operator_can_start_it(site: Watched) -> None:
@@ -167,8 +196,14 @@ def test_a_suspended_service_of_the_host_stays_stopped_and_an_operator_can_start
     sundog(site, "n2", "group suspend web --for 1h --reason upgrade")
     try:
         site.sh("n1", f"svcadm restart {WEB}")
-        site.until("it runs again", lambda: len(log(site, "n1", "web")) == 2 and site.state("n1", WEB) == "online"
-                   and site.sh("n1", "ls /var/run/sundog/suspended"))
+        site.until(
+            "it runs again",
+            lambda: (
+                len(log(site, "n1", "web")) == 2
+                and site.state("n1", WEB) == "online"
+                and site.sh("n1", "ls /var/run/sundog/suspended")
+            ),
+        )
         site.sh("n1", "touch /var/tmp/web.end")
         site.until("it is disabled", lambda: site.state("n1", WEB) == "disabled")
         assert len(log(site, "n1", "web")) == 2
@@ -186,6 +221,7 @@ def test_a_service_of_the_host_that_keeps_ending_moves(site: Watched) -> None:
     def ends_until_it_has_moved() -> bool:
         site.sh("n2", "sleep 2; touch /var/tmp/web.end")
         return bool(site.entry("web")["failures"])
+
     site.until("it is given up on n2", ends_until_it_has_moved, 90)
     site.until("it has moved", lambda: site.places("web")[0] == "n1", 60)
     assert "recovery.restarts" in site.entry("web")["failures"][0]["reason"]
@@ -239,8 +275,9 @@ def test_an_added_resource_that_failed_to_start_stays_out_of_other_restarts(site
     bring_up(site, "db", "n1", "other")
     late = f"      late: {{{SH} -c 'echo start >> /var/tmp/late.log; exit 1'}}"
     text = site.sh("n1", "cat /etc/sundog/cluster.yaml")
-    site.lab.exec("n1", ["/bin/sh", "-c", "cat > /var/tmp/more.yaml"], input=text.replace(
-        "      other:", f"{late}\n      other:"))
+    site.lab.exec(
+        "n1", ["/bin/sh", "-c", "cat > /var/tmp/more.yaml"], input=text.replace("      other:", f"{late}\n      other:")
+    )
     site.lab.exec("n1", ["sundog", "apply", "--yes", "/var/tmp/more.yaml"], check=False, timeout=120)
     try:
         site.until("its start has failed", lambda: site.state("n1", f"{EXEC}db,late") == "maintenance")

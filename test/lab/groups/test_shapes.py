@@ -1,4 +1,5 @@
 """One shape with its four faults on lab hosts; test/bench/shapes.py runs all six."""
+
 import pytest
 
 from lab.shapes import play

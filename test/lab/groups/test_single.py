@@ -1,4 +1,5 @@
 """A single host as docs/single.md sets it up, and the host monitors against the lab's commands."""
+
 import json
 
 import pytest
@@ -35,8 +36,15 @@ def site(built):
 def asked(site, zone="", within_s=60, **monitors):
     """Type -> its parameters; type -> "state: said; warning"."""
     site.put("/var/tmp/ask.py", ASK)
-    site.put("/var/tmp/specs", json.dumps([{"type": kind.replace("_", "-"), "params": params, "zone": zone,
-                                            "within_s": within_s} for kind, params in monitors.items()]))
+    site.put(
+        "/var/tmp/specs",
+        json.dumps(
+            [
+                {"type": kind.replace("_", "-"), "params": params, "zone": zone, "within_s": within_s}
+                for kind, params in monitors.items()
+            ]
+        ),
+    )
     answers = json.loads(site.sh("n1", "/usr/bin/python3 /var/tmp/ask.py < /var/tmp/specs"))
     return {kind: "{state}: {said}; {warning}".format(**one) for kind, one in zip(monitors, answers)}
 
@@ -52,8 +60,10 @@ def test_a_fault_of_the_host_is_shown_until_it_is_repaired(site):
     assert "single host office" in shown and "GMCA-8000-YN (major)" in shown and "no other host" not in shown
     site.sh("n1", "fmadm repaired mem:///dimm=0")
     site.until("it is good", lambda: site.states()["hardware"] == "good")
-    site.until("the host has no problem but those of checks", lambda: all(
-        one["subject"]["kind"] in ("check", "group") for one in site.status("n1")["problems"]))
+    site.until(
+        "the host has no problem but those of checks",
+        lambda: all(one["subject"]["kind"] in ("check", "group") for one in site.status("n1")["problems"]),
+    )
     site.until("the operator is told", lambda: "GMCA-8000-YN" in site.sh("n1", "cat /var/tmp/told", check=False))
 
 
@@ -62,15 +72,32 @@ def test_host_monitors_read_the_commands_of_a_host_and_a_zone_while_the_coordina
     boot = site.lab.pid("n1")
     site.sh("n1", f"kill -STOP {coordinator}")
     try:
-        site.sh("n1", "zpool create -f -o cachefile=none shop c0t1d0s0\n"
-                "zonecfg -z web1 'create -b; set zonepath=/shop/web1; set brand=sparse; set ip-type=shared'\n"
-                "zoneadm -z web1 install; zoneadm -z web1 boot\n"
-                "ipadm delete-addr net1/v4; ipadm delete-addr net2/v4; ipadm create-ipmp -i net1,net2 ipmp0")
-        both = {"swap": {}, "process_table": {}, "descriptors": {}, "zombies": {}, "disk": {"write": "/etc"},
-                "root_disk": {"pool": "shop"}, "ping": {"targets": "127.0.0.1,"}}
+        site.sh(
+            "n1",
+            "zpool create -f -o cachefile=none shop c0t1d0s0\n"
+            "zonecfg -z web1 'create -b; set zonepath=/shop/web1; set brand=sparse; set ip-type=shared'\n"
+            "zoneadm -z web1 install; zoneadm -z web1 boot\n"
+            "ipadm delete-addr net1/v4; ipadm delete-addr net2/v4; ipadm create-ipmp -i net1,net2 ipmp0",
+        )
+        both = {
+            "swap": {},
+            "process_table": {},
+            "descriptors": {},
+            "zombies": {},
+            "disk": {"write": "/etc"},
+            "root_disk": {"pool": "shop"},
+            "ping": {"targets": "127.0.0.1,"},
+        }
         site.lab.unplug("n1", "net2")
-        host = asked(site, **both, memory={}, pool={"pool": "shop"}, ipmp={"interface": "ipmp0"}, nic={"link": "net2"},
-                     process={"name": "python3"})
+        host = asked(
+            site,
+            **both,
+            memory={},
+            pool={"pool": "shop"},
+            ipmp={"interface": "ipmp0"},
+            nic={"link": "net2"},
+            process={"name": "python3"},
+        )
         assert not_good(host) == {"nic": "bad: link net2 is down; "}
         assert "unusable: net2" in host["ipmp"] and "a read of /dev/rdsk/c0t1d0s0 took" in host["root_disk"]
         zone = asked(site, "web1", console={}, **both, process={"name": "zfs-fuse"})
@@ -83,8 +110,9 @@ def test_host_monitors_read_the_commands_of_a_host_and_a_zone_while_the_coordina
 
 
 def test_nothing_is_restarted_while_the_monitor_is_frozen_or_the_resource_suspended(site):
-    (freeze, thaw), (suspend, resume) = (blocks("tasks.md", task)[0].splitlines()
-                                         for task in ("Keep a monitor from acting", "Work on one resource"))
+    (freeze, thaw), (suspend, resume) = (
+        blocks("tasks.md", task)[0].splitlines() for task in ("Keep a monitor from acting", "Work on one resource")
+    )
     server = site.sh("n1", "cat /var/tmp/pid")
     site.sh("n1", f"{freeze}\nrmdir /var/tmp/pages")
     site.until("the page is bad", lambda: site.states()["page"] == "bad")
@@ -95,8 +123,10 @@ def test_nothing_is_restarted_while_the_monitor_is_frozen_or_the_resource_suspen
     site.sh("n1", resume)
     site.until("a restart has cured it", lambda: site.states()["page"] == "good")
     assert site.sh("n1", "cat /var/tmp/pid") != server
-    site.until("the answers are stored", lambda: "restart: 2 bad answers in a row" in
-               site.sh("n1", blocks("tasks.md", "Tune a monitor")[0]))
+    site.until(
+        "the answers are stored",
+        lambda: "restart: 2 bad answers in a row" in site.sh("n1", blocks("tasks.md", "Tune a monitor")[0]),
+    )
 
 
 def test_the_group_stops_when_the_coordinator_gets_a_second_request_while_it_ends(site):
@@ -105,8 +135,13 @@ def test_the_group_stops_when_the_coordinator_gets_a_second_request_while_it_end
     try:
         site.sh("n1", f"kill -STOP {pid}; svcadm disable -t sundog/coordinator; svcadm restart sundog/coordinator")
         site.sh("n1", f"kill -CONT {pid}")
-        site.until("the group has stopped and the coordinator has ended", lambda: site.sh(
-            "n1", "svcs -Ho state sundog/resource/exec:web,server sundog/coordinator").split() == ["disabled"] * 2)
+        site.until(
+            "the group has stopped and the coordinator has ended",
+            lambda: (
+                site.sh("n1", "svcs -Ho state sundog/resource/exec:web,server sundog/coordinator").split()
+                == ["disabled"] * 2
+            ),
+        )
     finally:
         site.sh("n1", "svcadm enable -t sundog/coordinator")
     site.until("the group is online again", lambda: site.owner("n1") == "office")

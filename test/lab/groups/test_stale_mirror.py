@@ -1,4 +1,5 @@
 """A pool is mirrored over two arrays, and one half misses writes: no host serves that half without consent."""
+
 import hashlib
 import json
 from datetime import datetime, timezone
@@ -49,7 +50,7 @@ class Mirrored(Site):
             self.lab.disk(node, disk, fault)
 
     def digest(self, disk):
-        image, = Path(f"/run/sunlab/{self.lab.spec.lab}/disks").glob(f"{disk}*")
+        (image,) = Path(f"/run/sunlab/{self.lab.spec.lab}/disks").glob(f"{disk}*")
         return hashlib.sha256(image.read_bytes()).hexdigest()
 
     def codes(self, node):
@@ -57,10 +58,12 @@ class Mirrored(Site):
 
     def until_refused(self, ask, epoch):
         """Return why no start after that epoch succeeds."""
+
         def settled():
             entry = self.entry(ask)
             is_served = entry.get("state") == "online" and entry["epoch"] > epoch
             return entry if is_served or entry.get("state") == "offline" and "stale" in entry["why"] else None
+
         entry = self.until("the start is refused", settled)
         assert entry["state"] == "offline", f"the stale half is served: {self.count(entry['owner'], 'order')} orders"
         return entry["why"]
@@ -69,8 +72,9 @@ class Mirrored(Site):
 def described(folder, name, nodes, disks, clients=()):
     file = layout(folder, name, NET, nodes, server="zpool, pool: tank", disks=disks, timeout_s=6)
     lab = json.loads(file.read_text())
-    lab["clients"] = {client: {"addresses": {"private": f"192.168.{NET}.{60 + number}/24"}}
-                      for number, client in enumerate(clients)}
+    lab["clients"] = {
+        client: {"addresses": {"private": f"192.168.{NET}.{60 + number}/24"}} for number, client in enumerate(clients)
+    }
     file.write_text(json.dumps(lab))
     return file
 
@@ -136,8 +140,9 @@ def test_100_acknowledged_writes_are_kept_unless_an_operator_gives_them_up(tmp_p
         assert refused.returncode == 1 and "only stale devices" in refused.stderr
         accepted = site.sundog(first, f"group online tcp --accept-loss --node {second} --json")
         answer = json.loads(accepted.stdout)
-        assert (answer["ok"], answer["changed"], answer.get("owner")) == (True, True, second), \
+        assert (answer["ok"], answer["changed"], answer.get("owner")) == (True, True, second), (
             accepted.stdout + site.told(second)
+        )
         assert (site.count(second, "order"), site.count(second, "refund")) == (100, 0)
         assert "root" in site.codes(first)["LOSS-ACCEPTED"]
         site.write(second, "later", 2)
@@ -160,9 +165,15 @@ def test_a_single_host_that_reboots_with_the_stale_half_of_its_log_mirror_waits(
     logs = ("c0t3d0s0", "c0t4d0s0")
     file = described(tmp_path, "mis", ("n1",), {disk: {"size": "72M", "faults": True} for disk in (A, *logs)})
     group = yaml.safe_load((tmp_path / "cluster.yaml").read_text())["groups"]["tcp"]
-    (tmp_path / "cluster.yaml").write_text(yaml.safe_dump({
-        "cluster": "site", "mode": "single",
-        "groups": {"tcp": {"resources": {"server": group["resources"]["server"]}}}}))
+    (tmp_path / "cluster.yaml").write_text(
+        yaml.safe_dump(
+            {
+                "cluster": "site",
+                "mode": "single",
+                "groups": {"tcp": {"resources": {"server": group["resources"]["server"]}}},
+            }
+        )
+    )
     with Lab.up(file) as lab:
         site = started(lab, ("n1",), f"{A} log mirror {' '.join(logs)}")
         site.sh("n1", f"zpool offline tank {logs[1]}")

@@ -1,4 +1,5 @@
 """A pool is not exported under what runs or starts on it, however the stop came about."""
+
 import os
 from typing import Iterator
 
@@ -10,8 +11,9 @@ from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240), pytest.mark.xdist_group("stop-order")]
 NET = 137
-POOL, DB, APP = (f"svc:/system/sundog/resource/{name}" for name in ("zpool:files,data", "exec:files,db",
-                                                                    "exec:files,app"))
+POOL, DB, APP = (
+    f"svc:/system/sundog/resource/{name}" for name in ("zpool:files,data", "exec:files,db", "exec:files,app")
+)
 NOTES = "/var/tmp/notes"
 SLOW = "/var/tmp/slow"
 BROKEN = "/var/tmp/broken"
@@ -30,20 +32,33 @@ APPLICATION = f"#!/bin/sh\n[ -f {BROKEN} ] && exit 1\nsleep 100000 &\n"
 
 @pytest.fixture(scope="module")
 def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
-    wanted = {"files": {
-        "data": "type: zpool, pool: files",
-        "db": "type: exec, start: /usr/bin/sh /opt/db start, stop: /usr/bin/sh /opt/db stop, timeout: 3m, "
-              "recovery: {restarts: 20}, "
-              "needs: [data]",
-        "app": "type: exec, start: /usr/bin/sh /opt/app, needs: [data]"}}
-    file = lay_out(tmp_path_factory.mktemp("order"), f"so{os.getpid() % 100000}", NET, wanted, "off",
-                   files={"/opt/db": DATABASE, "/opt/app": APPLICATION}, timeout_s=RESTARTS_WITHIN_S)
+    wanted = {
+        "files": {
+            "data": "type: zpool, pool: files",
+            "db": "type: exec, start: /usr/bin/sh /opt/db start, stop: /usr/bin/sh /opt/db stop, timeout: 3m, "
+            "recovery: {restarts: 20}, "
+            "needs: [data]",
+            "app": "type: exec, start: /usr/bin/sh /opt/app, needs: [data]",
+        }
+    }
+    file = lay_out(
+        tmp_path_factory.mktemp("order"),
+        f"so{os.getpid() % 100000}",
+        NET,
+        wanted,
+        "off",
+        files={"/opt/db": DATABASE, "/opt/app": APPLICATION},
+        timeout_s=RESTARTS_WITHIN_S,
+    )
     with Lab.up(file) as lab:
         for node in ("n1", "n2"):
             lab.wait_booted(node, 60)
         site = Watched(lab, NET)
-        site.sh("n1", "zpool create -f -o cachefile=none files c0t2d0s0 && mkdir /files/db && touch /files/db/data "
-                      "&& zpool export files")
+        site.sh(
+            "n1",
+            "zpool create -f -o cachefile=none files c0t2d0s0 && mkdir /files/db && touch /files/db/data "
+            "&& zpool export files",
+        )
         site.begin(wanted)
         yield site
 
@@ -65,8 +80,10 @@ def site(built: Watched) -> Watched:
 
 def is_pool_untouched(site: Watched, node: str) -> bool:
     """Nobody has disabled it, and its stop method does not run."""
-    return site.sh(node, f"svcprop -c -p general_ovr/enabled {POOL}").strip() == "true" \
+    return (
+        site.sh(node, f"svcprop -c -p general_ovr/enabled {POOL}").strip() == "true"
         and site.state(node, POOL) == "online"
+    )
 
 
 def crash_into_a_slow_start(site: Watched, node: str) -> None:
@@ -79,8 +96,11 @@ def test_a_failed_start_does_not_export_the_pool_under_a_database_and_resets_no_
     boots = site.lab.init_pids()
     site.sh(other, f"touch {SLOW} {BROKEN}")
     site.sh("n1", f"sundog group move files --node {other} --no-wait")
-    site.until("the start has failed and the stop has begun",
-               lambda: site.lines(other, NOTES) and site.state(other, APP) == "disabled", 60)
+    site.until(
+        "the start has failed and the stop has begun",
+        lambda: site.lines(other, NOTES) and site.state(other, APP) == "disabled",
+        60,
+    )
     assert site.state(other, DB) == "offline*" and is_pool_untouched(site, other)
     site.sh(other, f"rm {SLOW}")
     site.until("the group is back", lambda: site.places("files")[0] == here, 60)
@@ -97,8 +117,10 @@ def test_a_stop_while_smf_restarts_the_database_waits_for_it_also_under_the_next
     assert is_pool_untouched(site, here)
     coordinator = site.pid(here)
     site.sh(here, f"kill -9 {coordinator}")
-    site.until("the next coordinator has taken up the stop", lambda: site.pid(here) not in ("", coordinator)
-               and "db" in site.entry("files", here).get("waits_for", ""))
+    site.until(
+        "the next coordinator has taken up the stop",
+        lambda: site.pid(here) not in ("", coordinator) and "db" in site.entry("files", here).get("waits_for", ""),
+    )
     assert is_pool_untouched(site, here)
     site.sh(here, f"rm {SLOW}")
     site.until("it has stopped", lambda: site.entry("files").get("state") == "offline")
@@ -123,8 +145,11 @@ def test_a_resource_that_is_added_restarts_the_groups_own_instance_and_nothing_e
     gate = "/var/tmp/gate"
     for node in site.nodes:
         site.sh(node, f"echo 'until [ -f {gate} ]; do sleep 0.1; done; sleep 100000 &' > /opt/late")
-    site.sh("n1", "(cat /etc/sundog/cluster.yaml; echo '      late: {type: exec, start: /usr/bin/sh /opt/late}') "
-                  "> /var/tmp/more.yaml")
+    site.sh(
+        "n1",
+        "(cat /etc/sundog/cluster.yaml; echo '      late: {type: exec, start: /usr/bin/sh /opt/late}') "
+        "> /var/tmp/more.yaml",
+    )
     with site.lab.popen("n1", ["sundog", "apply", "--yes", "/var/tmp/more.yaml"]) as apply:
         try:
             site.until("the group's instance waits for it", lambda: site.state(here, group) == "offline", 60)

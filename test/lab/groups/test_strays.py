@@ -1,4 +1,5 @@
 """Operators start things by hand: Sundog adopts them or waits, and never starts a second copy."""
+
 from pathlib import Path
 from typing import Iterator
 
@@ -25,7 +26,7 @@ SERVICE = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bun
 
 
 def server(name: str, more: str = "") -> str:
-    start = SERVE.format(name).replace("-n", "-w 1")    # a probe holds the lock for a moment
+    start = SERVE.format(name).replace("-n", "-w 1")  # a probe holds the lock for a moment
     return f"{{type: exec, start: '{start} &', probe: '{PROBE.format(name)}'{more}}}"
 
 
@@ -61,8 +62,17 @@ GROUPS = f"""
 def lab(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
     """Each test has groups of its own."""
     files = {"/opt/page.xml": SERVICE, "/opt/ask-address": f"/usr/sbin/ping 10.{NET}.0.101 1\n"}
-    with Lab.up(layout(tmp_path_factory.mktemp("strays"), "stray", NET, NODES, files=files, more=GROUPS.strip("\n"),
-                       timeout_s=RESTARTS_WITHIN_S)) as lab:
+    with Lab.up(
+        layout(
+            tmp_path_factory.mktemp("strays"),
+            "stray",
+            NET,
+            NODES,
+            files=files,
+            more=GROUPS.strip("\n"),
+            timeout_s=RESTARTS_WITHIN_S,
+        )
+    ) as lab:
         site = Site(lab, NODES)
         for node in NODES:
             lab.wait_booted(node, 60)
@@ -97,9 +107,11 @@ def running(site: Site) -> list[str]:
 
 def await_trust(site: Site) -> None:
     """Until the owner has heard that the probe says no on the standby."""
+
     def is_proven() -> bool:
         facts = site.sh("n1", "cat /var/sundog/probe-trust", check=False).partition(f'"{site.group}.app/')[2]
         return "local" in facts.partition("]")[0]
+
     site.until("the probe is trusted", is_proven, WITHIN_S)
 
 
@@ -142,15 +154,16 @@ def test_a_server_that_was_started_by_hand_during_a_suspension_does_not_run_twic
     await_trust(site)
     site.sh("n1", "sundog group suspend resumed --for 1h --reason upgrade")
     pids = [row.split()[1] for row in site.sh("n1", "svcs -Hp resource/exec:resumed,app").splitlines()[1:]]
-    start_by_hand(site, "n1")           # it takes the lock as soon as the cluster's server has ended
+    start_by_hand(site, "n1")  # it takes the lock as soon as the cluster's server has ended
     site.sh("n1", f"kill {' '.join(pids)} || true")
     site.sh("n1", "sundog group resume resumed")
     site.until("Sundog has found it", lambda: strays(site) == ["n1"] or "n2" in running(site), WITHIN_S)
     assert running(site) == ["n1"]
 
     site.sh("n1", "sundog group offline resumed --anyway --no-wait")
-    site.until("SMF has stopped", lambda: group(site).get("state") == "stopping" and not group(site).get("doing"),
-               WITHIN_S)
+    site.until(
+        "SMF has stopped", lambda: group(site).get("state") == "stopping" and not group(site).get("doing"), WITHIN_S
+    )
     site.sh("n1", "sundog group online resumed --no-wait")
     assert "active outside the cluster on n1" in " ".join(site.sh("n1", "sundog status").split())
     assert (group(site)["state"], running(site)) == ("stopping", ["n1"])
@@ -165,8 +178,10 @@ def test_a_server_that_is_started_by_hand_on_the_standby_is_reported(lab: Lab) -
     start_by_hand(site, "n2")
 
     def verdict() -> str:
-        return next(one["verdict"] for one in site.control("n3").explain("standby")["candidates"]
-                    if one["node"] == "n2")
+        return next(
+            one["verdict"] for one in site.control("n3").explain("standby")["candidates"] if one["node"] == "n2"
+        )
+
     site.until("explain objects", lambda: "active outside the cluster on n2" in verdict(), WITHIN_S)
     site.until("n3 shows it", lambda: strays(site, "n3") == ["n2"], WITHIN_S)
     assert "end its processes by hand" in " ".join(site.sh("n3", "sundog status").split())
@@ -179,7 +194,7 @@ def test_a_server_that_is_started_by_hand_on_the_standby_is_reported(lab: Lab) -
 def test_a_switchover_is_given_up_if_the_probe_does_not_confirm_the_stop(lab: Lab) -> None:
     site = on_n1(lab, "stubborn")
     await_trust(site)
-    site.sh("n1", "sundog group offline stubborn")      # the probe shows that it can confirm a stop
+    site.sh("n1", "sundog group offline stubborn")  # the probe shows that it can confirm a stop
     site.sh("n1", "sundog group online stubborn")
     on_n1(lab, "stubborn")
     site.sh("n1", "touch /var/run/stuck; sundog group move stubborn --no-wait")
@@ -197,8 +212,9 @@ def test_a_probe_of_a_file_that_is_left_behind_blocks_nothing(lab: Lab) -> None:
         site.until_fit(node, "n1", WITHIN_S)
         site.bring(node, "n1", WITHIN_S)
     for node in ("n1", "n2"):
-        site.until("the probe is named", lambda node=node: group(site, node).get("untrusted_probes") == ["app"],
-                   WITHIN_S)
+        site.until(
+            "the probe is named", lambda node=node: group(site, node).get("untrusted_probes") == ["app"], WITHIN_S
+        )
         assert "PROBE-UNTRUSTED" in codes(site, node) and not {"STRAY-ACTIVE", "GROUP-KEPT"} & {*codes(site, node)}
 
 

@@ -1,4 +1,5 @@
 """VNICs: links of their own on a host's link, also in the network namespace of a process, as a zone has it."""
+
 from pathlib import Path
 from typing import Iterator
 

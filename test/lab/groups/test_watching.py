@@ -2,6 +2,7 @@
 
 A standby looks at itself every 30 s: after some tests the next one waits so long for a clean cluster.
 """
+
 import json
 import os
 from pathlib import Path
@@ -30,16 +31,22 @@ while True:
             pass
         client.sendall(b"HTTP/1.0 200 OK\\r\\n\\r\\n42\\n")
 """
-BUSY = {"server": "type: exec, start: /usr/bin/python3 -IS /opt/shop/sums &, "
-                  "probe: '/usr/bin/echo >> /var/tmp/looks; /opt/shop/ask 7002', watch: {every: 1s, within: 1s}"}
+BUSY = {
+    "server": "type: exec, start: /usr/bin/python3 -IS /opt/shop/sums &, "
+    "probe: '/usr/bin/echo >> /var/tmp/looks; /opt/shop/ask 7002', watch: {every: 1s, within: 1s}"
+}
 ODD = {"server": "type: exec, start: /usr/bin/sleep 987654 &"}
 ODD_PID = "pgrep -xf '/usr/bin/sleep 987654'"
 #: Each look costs commands: only what a test waits for is looked at more often than is preset.
 WATCHES = {("db", "server"): "{every: 2s}", ("files", "data"): "{every: 5s}", ("shop", "zone"): "{every: 5s}"}
 #: One asks the zone's page from inside, where it has its own loopback.
-MONITORS = {"shop": {"inside": "type: http, url: 'http://127.0.0.1/', zone: web1, every: 20s"},
-            "odd": {"odd": "type: command, run: /usr/bin/test ! -e /var/tmp/odd, every: 1s, start_wait: 1s, "
-                           "recovery: {restarts: 20}"}}
+MONITORS = {
+    "shop": {"inside": "type: http, url: 'http://127.0.0.1/', zone: web1, every: 20s"},
+    "odd": {
+        "odd": "type: command, run: /usr/bin/test ! -e /var/tmp/odd, every: 1s, start_wait: 1s, "
+        "recovery: {restarts: 20}"
+    },
+}
 
 
 @pytest.fixture(scope="module")
@@ -48,8 +55,14 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
     wanted = {**groups(NET), "busy": BUSY, "odd": ODD}
     for (group, resource), watch in WATCHES.items():
         wanted[group] = {**wanted[group], resource: f"{wanted[group][resource]}, watch: {watch}"}
-    lab_file = lay_out(tmp_path_factory.mktemp("watching"), f"wa{os.getpid() % 100000}", NET, wanted,
-                       files={"/opt/shop/sums": SUMS}, monitors=MONITORS)
+    lab_file = lay_out(
+        tmp_path_factory.mktemp("watching"),
+        f"wa{os.getpid() % 100000}",
+        NET,
+        wanted,
+        files={"/opt/shop/sums": SUMS},
+        monitors=MONITORS,
+    )
     with Lab.up(lab_file) as lab:
         for node in ("n1", "n2"):
             lab.wait_booted(node, 60)
@@ -70,8 +83,14 @@ def site(built: Watched) -> Watched:
 def with_namesakes(tmp_path: Path) -> Iterator[Watched]:
     """What was there before the cluster: n1 sees an older pool ledger, and not the group's own; n2 has a zone web1."""
     wanted = {"shop": groups(NET)["shop"], "ledger": {"data": "type: zpool, pool: ledger"}}
-    lab_file = lay_out(tmp_path, f"wn{os.getpid() % 100000}", NET, wanted, order={"ledger": "[n2, n1]"},
-                       disks={"c0t3d0s0": {"size": "64M"}, "c0t4d0s0": {"size": "64M"}})
+    lab_file = lay_out(
+        tmp_path,
+        f"wn{os.getpid() % 100000}",
+        NET,
+        wanted,
+        order={"ledger": "[n2, n1]"},
+        disks={"c0t3d0s0": {"size": "64M"}, "c0t4d0s0": {"size": "64M"}},
+    )
     facts = json.loads(lab_file.read_text())
     shared = ["c0t1d0s0", "c0t5d0s6"]
     facts["nodes"]["n1"]["disks"] = [*shared, "c0t3d0s0"]
@@ -90,7 +109,8 @@ def with_namesakes(tmp_path: Path) -> Iterator[Watched]:
 
 
 def test_a_standby_that_has_another_pool_or_zone_of_that_name_is_unfit_and_says_of_both_what_they_are(
-        with_namesakes: Watched) -> None:
+    with_namesakes: Watched,
+) -> None:
     site = with_namesakes
     ours = site.sh("n2", "zpool list -H -o guid ledger").strip()
     older = site.sh("n1", "zpool import").partition("pool: ledger")[2].split()[1]
@@ -107,7 +127,8 @@ def test_an_address_that_somebody_deletes_is_back(site: Watched) -> None:
     site.sh(here, f"ipadm delete-addr {name}")
     site.serves("db", here, 30)
     assert f"ip of group db is ill on {here}: address 10.{NET}.0.103/24 is not on this host" in site.journal(
-        "RESOURCE-ILL")
+        "RESOURCE-ILL"
+    )
 
 
 def test_a_server_that_hangs_is_restarted_and_one_that_refuses_on_one_host_moves(site: Watched) -> None:
@@ -127,8 +148,9 @@ def test_a_server_that_hangs_is_restarted_and_one_that_refuses_on_one_host_moves
 
 def test_a_monitor_asks_in_the_zone_and_what_one_finds_bad_is_restarted(site: Watched) -> None:
     there, _ = site.places("shop")
-    site.until("the zone's page is good", lambda: site.entry("shop", there)["monitors"]["inside"]["state"] == "good",
-               60)
+    site.until(
+        "the zone's page is good", lambda: site.entry("shop", there)["monitors"]["inside"]["state"] == "good", 60
+    )
     here, _ = site.places("odd")
     before = site.sh(here, ODD_PID)
     site.sh(here, "touch /var/tmp/odd")
@@ -142,8 +164,12 @@ def test_a_monitor_asks_in_the_zone_and_what_one_finds_bad_is_restarted(site: Wa
 
 def test_a_group_leaves_a_host_whose_public_cable_is_pulled(site: Watched) -> None:
     here, other = site.places("db")
-    site.until("the move is foretold", lambda: other == site.control(other).ask(
-        op="simulate", fail=f"{here}:public")["simulate"]["groups"]["db"]["to"])
+    site.until(
+        "the move is foretold",
+        lambda: (
+            other == site.control(other).ask(op="simulate", fail=f"{here}:public")["simulate"]["groups"]["db"]["to"]
+        ),
+    )
     site.lab.unplug(here, "net0")
     site.serves("db", other, 60)
     assert "net0 has no link" in site.entry("db", other)["why"]
@@ -195,6 +221,7 @@ def test_a_zone_boots_again_with_its_changed_file(site: Watched) -> None:
 
 def test_a_zone_that_ends_boots_again_on_a_pool_that_fills_up_and_moves_when_that_does_not_help(site: Watched) -> None:
     """That the pool fills up is told in time, and resets no host."""
+
     def boots_again_after(command: str) -> None:
         site.sh(here, command)
         site.until("the page is gone", lambda: not site.asked("shop"))
@@ -208,8 +235,9 @@ def test_a_zone_that_ends_boots_again_on_a_pool_that_fills_up_and_moves_when_tha
         site.until("it is told", lambda: "full" in site.watch("shop", "data").get("warning", ""))
         # The lab's svc.startd ends, and its zone with it, if it cannot write a single block as it boots.
         site.sh(here, "zfs destroy shop/room")
-        site.until("there is a little room", lambda: int(site.sh(here, "zfs get -Hp -o value available shop")) > 2**20,
-                   60)
+        site.until(
+            "there is a little room", lambda: int(site.sh(here, "zfs get -Hp -o value available shop")) > 2**20, 60
+        )
         boots_again_after("zoneadm -z web1 halt")
     finally:
         site.sh(here, "rm /shop/all")

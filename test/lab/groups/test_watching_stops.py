@@ -1,4 +1,5 @@
 """An operator's move harms nobody: it says who is in the way, and has an end; and what a start finds in its way."""
+
 import os
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -27,10 +28,17 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
         "files": {**files, "server": files["server"].replace(" &", " & /usr/bin/sh /opt/shop/gate &")},
         "deep": {"outer": "type: zpool, pool: outer", "inner": "type: zpool, pool: inner, needs: [outer]"},
         "deaf": {"server": "type: exec, start: /usr/bin/sh /opt/shop/deaf &, stop_timeout: 8s"},
-        "lone": {"ip": f"type: floating-ip, address: 10.{NET}.0.105/32"}}
-    file = lay_out(tmp_path_factory.mktemp("stops"), f"ws{os.getpid() % 100000}", NET, wanted, "off",
-                   disks={"c0t3d0s0": {"size": "64M"}, "c0t4d0s0": {"size": "64M"}},
-                   files={"/opt/shop/deaf": DEAF, "/opt/shop/gate": GATE})
+        "lone": {"ip": f"type: floating-ip, address: 10.{NET}.0.105/32"},
+    }
+    file = lay_out(
+        tmp_path_factory.mktemp("stops"),
+        f"ws{os.getpid() % 100000}",
+        NET,
+        wanted,
+        "off",
+        disks={"c0t3d0s0": {"size": "64M"}, "c0t4d0s0": {"size": "64M"}},
+        files={"/opt/shop/deaf": DEAF, "/opt/shop/gate": GATE},
+    )
     with Lab.up(file) as lab:
         for node in ("n1", "n2"):
             lab.wait_booted(node, 60)
@@ -63,7 +71,8 @@ def shell(site: Watched, node: str, line: str) -> Iterator[None]:
 
 
 def test_a_move_names_who_is_in_the_pool_and_what_is_mounted_of_it_and_stops_nothing_unless_anyway(
-        site: Watched) -> None:
+    site: Watched,
+) -> None:
     here, other = site.places("files")
     site.sh(here, "mkdir -p /files/ann /export/ann && mount -F lofs /files/ann /export/ann")
     with shell(site, here, f"cd /files && {SITS}"):
@@ -97,6 +106,7 @@ def test_a_process_that_outlives_a_stop_is_named_with_the_end_of_the_wait(site: 
     def named() -> str:
         waits: str = site.entry("deaf", here).get("waits_for", "")
         return waits if "of server not ended yet: killed at" in waits else ""
+
     assert "(sh)" in site.until("it is named", named)
     site.until("it has moved", lambda: site.places("deaf")[0] == other, 60)
     assert "an operator moved it" in site.entry("deaf")["why"]
@@ -108,7 +118,8 @@ def test_an_address_of_its_own_network_finds_its_interface_and_a_hosts_own_named
     site.sh(here, f"ipadm create-addr -t -T static -a 10.{NET}.0.77/24 net0/sdlan")
     site.sh("n1", "sundog group offline lone")
     assert f"10.{NET}.0.77" in site.sh(here, "ipadm show-addr") and f"10.{NET}.0.105" not in site.sh(
-        here, "ipadm show-addr")
+        here, "ipadm show-addr"
+    )
     site.sh("n1", f"sundog group online lone --node {here}")
     assert "offline" not in site.entry("lone")["why"]
     site.sh(here, "ipadm delete-addr net0/sdlan")

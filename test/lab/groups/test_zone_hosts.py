@@ -1,4 +1,5 @@
 """What a zone's brand does to its host: package servers, VNICs, the zonepath's parent; and Solaris without svcs -z."""
+
 from pathlib import Path
 from typing import Iterator
 
@@ -42,17 +43,23 @@ def built() -> Iterator[Site]:
 def site(built: Site) -> Iterator[Site]:
     yield built
     for node in ("n1", "n2"):
-        built.sh(node, "zoneadm -z app halt; zonecfg -z app delete -F; zpool destroy -f tank; dladm delete-vnic app0; "
-                       "rm -rf /var/sundog/zones /tank /zones /var/tmp/app.attach_log.*")
+        built.sh(
+            node,
+            "zoneadm -z app halt; zonecfg -z app delete -F; zpool destroy -f tank; dladm delete-vnic app0; "
+            "rm -rf /var/sundog/zones /tank /zones /var/tmp/app.attach_log.*",
+        )
 
 
 def install(site: Site, node: str, text: str, pool_options: str = "") -> None:
     """As the manual has it."""
     site.lab.exec(node, ["sh", "-c", f"cat > {FILE}"], input=text)
-    site.sh(node, f"zpool create -f -o cachefile=none {pool_options} tank c0t{node[1]}d0s0 && "
-                  f"{{ test ! -d /zones/app || chmod 700 /zones/app; }} && "
-                  f"{{ cat {FILE}; echo; }} | zonecfg -z app -f - && "
-                  "zoneadm -z app install && zoneadm -z app detach && zonecfg -z app delete -F")
+    site.sh(
+        node,
+        f"zpool create -f -o cachefile=none {pool_options} tank c0t{node[1]}d0s0 && "
+        f"{{ test ! -d /zones/app || chmod 700 /zones/app; }} && "
+        f"{{ cat {FILE}; echo; }} | zonecfg -z app -f - && "
+        "zoneadm -z app install && zoneadm -z app detach && zonecfg -z app delete -F",
+    )
 
 
 def start(site: Site, node: str) -> None:
@@ -77,8 +84,12 @@ def test_the_last_line_of_a_zones_file_counts_without_a_newline(site: Site) -> N
 
 
 def test_a_host_that_crashed_with_a_zone_deletes_the_vnic_that_the_brand_made(site: Site) -> None:
-    install(site, "n1", "create -t sparse\nset zonepath=/tank/app\nadd net; set physical=app0; set global-nic=net0\n"
-                        "set mac-addr=2:8:20:1:2:3; set allowed-address=10.0.0.78/24; end\n")
+    install(
+        site,
+        "n1",
+        "create -t sparse\nset zonepath=/tank/app\nadd net; set physical=app0; set global-nic=net0\n"
+        "set mac-addr=2:8:20:1:2:3; set allowed-address=10.0.0.78/24; end\n",
+    )
     start(site, "n1")
     evaluate(site, "n1", "zone.tidy(host, p), zone.came_up(host, p)")
     assert "app0" in site.sh("n1", "dladm show-link")

@@ -1,4 +1,5 @@
 """A node's management controller by the real tools: ipmitool over RMCP+, a watchdog that bites, Redfish by HTTPS."""
+
 import json
 import time
 from pathlib import Path
@@ -35,15 +36,22 @@ def ipmi(lab: Lab, *words: str, password: str = "s3cret", check: bool = True) ->
 
 def redfish(lab: Lab, path: str, *options: str, login: str = "admin:s3cret") -> list[str]:
     """Status and body of curl's answer on n1."""
-    done = lab.exec("n1", ["curl", "-sk", "-u", login, "-w", "\n%{http_code}", *options,
-                           f"https://192.168.7.102{path}"])
+    done = lab.exec(
+        "n1", ["curl", "-sk", "-u", login, "-w", "\n%{http_code}", *options, f"https://192.168.7.102{path}"]
+    )
     body, _, status = done.stdout.rpartition("\n")
     return [status, body]
 
 
 def reset(lab: Lab, kind: str) -> list[str]:
-    return redfish(lab, "/redfish/v1/Systems/1/Actions/ComputerSystem.Reset", "-H", "Content-Type: application/json",
-                   "-d", json.dumps({"ResetType": kind}))
+    return redfish(
+        lab,
+        "/redfish/v1/Systems/1/Actions/ComputerSystem.Reset",
+        "-H",
+        "Content-Type: application/json",
+        "-d",
+        json.dumps({"ResetType": kind}),
+    )
 
 
 def test_power_off_is_a_power_cut_and_the_controller_lives_on(lab: Lab) -> None:
@@ -89,7 +97,7 @@ def test_a_watchdog_that_is_switched_off_does_nothing(lab: Lab) -> None:
     ipmi(lab, "mc", "watchdog", "set", f"timeout={COUNTDOWN_S}", "action=poweroff", "use=sms")
     ipmi(lab, "mc", "watchdog", "reset")
     assert "stopped" in ipmi(lab, "mc", "watchdog", "off")
-    time.sleep(COUNTDOWN_S + 1)             # nothing is to happen, so nothing can be awaited
+    time.sleep(COUNTDOWN_S + 1)  # nothing is to happen, so nothing can be awaited
     ipmi(lab, "mc", "watchdog", "set", "timeout=1", "action=none", "use=sms", "nolog")
     assert "No action" in ipmi(lab, "mc", "watchdog", "get")
     assert lab.init_pids()["n2"] == before

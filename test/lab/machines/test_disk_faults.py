@@ -1,4 +1,5 @@
 """A shared disk that is slow, hangs or fails for one host, for ZFS as for any program; the host still dies at once."""
+
 import subprocess
 import time
 from pathlib import Path
@@ -91,8 +92,12 @@ def test_a_file_system_on_a_slow_disk_can_be_destroyed_once_it_is_unmounted(lab:
 
 def test_a_hanging_disk_answers_when_it_is_healed_and_its_reader_cannot_be_killed_before(lab: Lab) -> None:
     lab.disk("n1", DISK, "hang")
-    with lab.popen("n1", ["sh", "-c", f"dd of={RAW} bs=512 seek=9 conv=notrunc 2>/dev/null; echo done"],
-                   stdin=subprocess.PIPE, stdout=subprocess.PIPE) as writer:
+    with lab.popen(
+        "n1",
+        ["sh", "-c", f"dd of={RAW} bs=512 seek=9 conv=notrunc 2>/dev/null; echo done"],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+    ) as writer:
         assert writer.stdin is not None and writer.stdout is not None
         writer.stdin.write(b"y" * 512)
         writer.stdin.close()
@@ -133,7 +138,7 @@ def test_a_fault_that_is_set_in_the_middle_of_a_boot_or_of_an_end_is_in_force(la
         if "n1" in lab.init_pids():
             lab.kill("n1")
         lab.boot("n1")
-        lab.disk("n1", DISK, fault)         # its driver may not be there yet
+        lab.disk("n1", DISK, fault)  # its driver may not be there yet
         lab.wait_booted("n1")
         assert lab.exec("n1", READ, check=False).returncode == code
     first = lab.init_pids()["n1"]
@@ -150,8 +155,10 @@ def test_zfs_sees_the_fault_too_and_a_hanging_pool_does_not_keep_its_host_alive(
     lab.exec("n1", ["zpool", "create", "-f", "-o", "cachefile=none", "tank", f"/dev/dsk/{DISK}"])
     write_fsynced(lab, "n1", "/tank/order", "paid")
     lab.disk("n1", DISK, "hang")
-    with lab.popen("n1", ["sh", "-c", "yes >/tank/more; sync"], stdout=subprocess.DEVNULL), \
-            lab.popen("n1", READ, stderr=subprocess.DEVNULL):
+    with (
+        lab.popen("n1", ["sh", "-c", "yes >/tank/more; sync"], stdout=subprocess.DEVNULL),
+        lab.popen("n1", READ, stderr=subprocess.DEVNULL),
+    ):
         until(lambda: waits(lab), "dd to wait for the disk")
         lab.kill("n1")
     assert "n1" not in lab.init_pids()
@@ -161,12 +168,16 @@ def test_zfs_sees_the_fault_too_and_a_hanging_pool_does_not_keep_its_host_alive(
 
 
 def test_a_mirror_loses_the_failing_half_and_goes_on(lab: Lab) -> None:
-    lab.exec("n1", ["zpool", "create", "-f", "-o", "cachefile=none", "tank", "mirror", f"/dev/dsk/{DISK}",
-                    "/dev/dsk/c0t2d0s0"])
+    lab.exec(
+        "n1",
+        ["zpool", "create", "-f", "-o", "cachefile=none", "tank", "mirror", f"/dev/dsk/{DISK}", "/dev/dsk/c0t2d0s0"],
+    )
     lab.disk("n1", DISK, "fail")
     write_fsynced(lab, "n1", "/tank/order", "paid")
-    until(lambda: lab.exec("n1", ["zpool", "list", "-H", "-o", "health", "tank"]).stdout == "DEGRADED\n",
-          "the pool to be degraded")
+    until(
+        lambda: lab.exec("n1", ["zpool", "list", "-H", "-o", "health", "tank"]).stdout == "DEGRADED\n",
+        "the pool to be degraded",
+    )
     assert lab.exec("n1", ["cat", "/tank/order"]).stdout == "paid"
     lab.exec("n1", ["zpool", "destroy", "-f", "tank"])
 
@@ -174,10 +185,16 @@ def test_a_mirror_loses_the_failing_half_and_goes_on(lab: Lab) -> None:
 def test_a_pool_of_one_failing_disk_is_suspended_until_it_is_healed(lab: Lab) -> None:
     lab.exec("n1", ["zpool", "create", "-f", "-o", "cachefile=none", "tank", f"/dev/dsk/{DISK}"])
     lab.disk("n1", DISK, "fail")
-    with lab.popen("n1", ["sh", "-c", "dd of=/tank/order bs=1k count=1 if=/dev/zero conv=fsync; echo done"],
-                   stderr=subprocess.DEVNULL, stdout=subprocess.PIPE) as writer:
-        until(lambda: "faulted in response to IO failures" in lab.exec("n1", ["zpool", "status", "tank"]).stdout,
-              "the pool to be suspended")
+    with lab.popen(
+        "n1",
+        ["sh", "-c", "dd of=/tank/order bs=1k count=1 if=/dev/zero conv=fsync; echo done"],
+        stderr=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+    ) as writer:
+        until(
+            lambda: "faulted in response to IO failures" in lab.exec("n1", ["zpool", "status", "tank"]).stdout,
+            "the pool to be suspended",
+        )
         lab.disk("n1", DISK, "ok")
         lab.exec("n1", ["zpool", "clear", "tank"])
         assert writer.stdout is not None
@@ -193,7 +210,7 @@ def test_what_was_confirmed_before_the_disk_failed_is_there_for_the_next_host(la
             for _ in range(confirmed):
                 writer.stdout.readline()
             lab.disk("n1", DISK, "fail")
-            time.sleep(0.2)             # what it says now must be true as well
+            time.sleep(0.2)  # what it says now must be true as well
             lab.kill("n1")
             told = writer.stdout.read().split()
         last = int(told[-1]) if told else confirmed
@@ -223,10 +240,15 @@ def test_a_frozen_host_can_have_faults(lab: Lab) -> None:
     assert lab.exec("n1", READ, check=False).returncode == 1
 
 
-@pytest.mark.parametrize(("words", "said"), [
-    (("n9", DISK, "ok"), "has no node 'n9'"), (("n1", "c9t9d9s9", "ok"), "has no disk 'c9t9d9s9'"),
-    (("n1", "c0t2d0s0", "fail"), "takes no faults; say `c0t2d0s0: {size: …, faults: true}`"),
-    (("n1", DISK, "burn"), "'burn' is no fault of a disk; say slow MILLISECONDS, hang, fail, volatile, lose or ok")])
+@pytest.mark.parametrize(
+    ("words", "said"),
+    [
+        (("n9", DISK, "ok"), "has no node 'n9'"),
+        (("n1", "c9t9d9s9", "ok"), "has no disk 'c9t9d9s9'"),
+        (("n1", "c0t2d0s0", "fail"), "takes no faults; say `c0t2d0s0: {size: …, faults: true}`"),
+        (("n1", DISK, "burn"), "'burn' is no fault of a disk; say slow MILLISECONDS, hang, fail, volatile, lose or ok"),
+    ],
+)
 def test_what_cannot_be_is_said(lab: Lab, words: "tuple[str, str, str]", said: str) -> None:
     with pytest.raises(LabError, match=said.replace("{", r"\{")):
         lab.disk(*words)
@@ -236,8 +258,9 @@ def test_down_leaves_nothing_of_a_lab_whose_disk_hangs() -> None:
     lab = build("dh")
     name = lab.spec.lab
     sunlab = str(Path(__file__).parents[3] / "bin/sunlab")
-    done = subprocess.run([sunlab, "--lab", name, "disk", "n1", DISK, "hang"], capture_output=True, text=True,
-                          check=False)
+    done = subprocess.run(
+        [sunlab, "--lab", name, "disk", "n1", DISK, "hang"], capture_output=True, text=True, check=False
+    )
     assert (done.returncode, done.stderr) == (0, "")
     with lab.popen("n1", READ, stderr=subprocess.DEVNULL):
         until(lambda: waits(lab), "dd to wait for the disk")

@@ -1,4 +1,5 @@
 """Real ZFS on disks that two lab hosts share: what zpool import refuses, what -f does, what a power cut leaves."""
+
 import subprocess
 from contextlib import contextmanager
 from typing import Iterator
@@ -31,8 +32,10 @@ def lab(hosts: Lab) -> Iterator[Lab]:
 def test_a_pool_in_use_elsewhere_is_refused_with_the_words_of_zfs(lab: Lab) -> None:
     done = lab.exec("n2", ["zpool", "import", "tank"], check=False)
     assert done.returncode == 1
-    assert done.stderr.startswith("cannot import 'tank': pool was previously in use from another system.\n"
-                                  "Last accessed by n1 (hostid=18450001) at ")
+    assert done.stderr.startswith(
+        "cannot import 'tank': pool was previously in use from another system.\n"
+        "Last accessed by n1 (hostid=18450001) at "
+    )
     assert done.stderr.endswith("The pool can be imported, use 'zpool import -f' to import the pool.\n")
 
 

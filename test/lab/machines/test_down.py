@@ -1,4 +1,5 @@
 """`sunlab down` leaves nothing, of a whole lab, a half-built one, or one whose tools died; labs live side by side."""
+
 import os
 import signal
 import subprocess
@@ -27,7 +28,7 @@ def traces(name: str) -> list[str]:
             if f"sunlab.{name}" in Path(f"/proc/{pid}/cgroup").read_text():
                 found += [f"process {pid}"] if alive(int(pid)) else []
         except OSError:
-            continue        # it ended meanwhile
+            continue  # it ended meanwhile
     return found
 
 

@@ -1,4 +1,5 @@
 """The end of a lab host's boot: init and shutdown stop services in order, reboot and halt do not, uadmin 1 nothing."""
+
 import os
 import time
 from typing import Iterator
@@ -28,8 +29,12 @@ MANIFEST = """<?xml version='1.0'?><!DOCTYPE service_bundle SYSTEM '/usr/share/l
 
 @pytest.fixture(scope="module")
 def hosts() -> Iterator[Lab]:
-    plan = {"lab": f"en{os.getpid() % 100000}", "networks": {"public": {"subnet": "10.81.0.0/24"}},
-            "disks": {"c0t1d0s0": {"size": "64M"}}, "nodes": {"n1": {"addresses": {"public": "10.81.0.1/24"}}}}
+    plan = {
+        "lab": f"en{os.getpid() % 100000}",
+        "networks": {"public": {"subnet": "10.81.0.0/24"}},
+        "disks": {"c0t1d0s0": {"size": "64M"}},
+        "nodes": {"n1": {"addresses": {"public": "10.81.0.1/24"}}},
+    }
     with Lab.up(plan) as lab:
         lab.wait_booted("n1")
         lab.exec("n1", ["tee", "/lib/svc/manifest/site.xml"], input=MANIFEST)
@@ -50,7 +55,7 @@ def lab(hosts: Lab) -> Iterator[Lab]:
 
 def until(holds: object, within_s: float = 30.0) -> None:
     deadline = time.monotonic() + within_s
-    while not holds():      # type: ignore[operator]
+    while not holds():  # type: ignore[operator]
         assert time.monotonic() < deadline, "waited in vain"
         time.sleep(0.02)
 
@@ -106,10 +111,17 @@ def test_init_s_is_the_milestone_single_user_and_init_3_brings_all_back(lab: Lab
     until(lambda: state(lab, "above") == "online")
 
 
-@pytest.mark.parametrize(("command", "said"), [
-    (["init"], "Usage: init"), (["init", "9"], "Usage: init"), (["uadmin"], "Usage: uadmin"),
-    (["uadmin", "9", "9"], "Invalid argument"), (["shutdown", "-x"], "Usage: shutdown"),
-    (["reboot", "-Z"], "usage: reboot")])
+@pytest.mark.parametrize(
+    ("command", "said"),
+    [
+        (["init"], "Usage: init"),
+        (["init", "9"], "Usage: init"),
+        (["uadmin"], "Usage: uadmin"),
+        (["uadmin", "9", "9"], "Invalid argument"),
+        (["shutdown", "-x"], "Usage: shutdown"),
+        (["reboot", "-Z"], "usage: reboot"),
+    ],
+)
 def test_misuse_is_said_and_the_host_stays_up(lab: Lab, command: list[str], said: str) -> None:
     done = lab.exec("n1", command, check=False)
     assert done.returncode == 1 and said in done.stderr

@@ -1,4 +1,5 @@
 """As on illumos, a process that starts another stands still while one of its threads waits for a disk."""
+
 import subprocess
 import time
 from typing import Iterator
@@ -51,8 +52,9 @@ def lab() -> Iterator[Lab]:
 def test_starting_a_process_stops_all_threads_until_the_disk_answers(lab: Lab, way: str) -> None:
     lab.disk("n1", DISK, "hang")
     try:
-        program = lab.popen("n1", ["/usr/bin/python3", "-IS", "-c", PROGRAM, RAW, WAYS[way]],
-                            stdout=subprocess.PIPE, text=True)
+        program = lab.popen(
+            "n1", ["/usr/bin/python3", "-IS", "-c", PROGRAM, RAW, WAYS[way]], stdout=subprocess.PIPE, text=True
+        )
         assert program.stdout.readline() == "starting\n"
         time.sleep(HANGS_S)
     finally:

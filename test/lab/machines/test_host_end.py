@@ -1,4 +1,5 @@
 """The end of a host that runs a group: it writes nothing more when the next owner begins, however slowly it ends."""
+
 from pathlib import Path
 from typing import Iterator
 
@@ -21,8 +22,9 @@ while True:
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     folder: Path = tmp_path_factory.mktemp("end")
-    file = layout(folder, "end", 89, NODES, server="exec, start: /usr/bin/python3 -IS /opt/serve &",
-                  files={"/opt/serve": SERVE})
+    file = layout(
+        folder, "end", 89, NODES, server="exec, start: /usr/bin/python3 -IS /opt/serve &", files={"/opt/serve": SERVE}
+    )
     with Lab.up(file) as lab:
         for node in NODES:
             lab.wait_booted(node, 60)
@@ -35,8 +37,11 @@ def ended_in_time(site: Site, command: str) -> None:
     """The owner's host ends by the command; another node takes the group when it writes no more."""
     old = site.until("the group is online", lambda: site.owner("n2") or site.owner("n1"), 90)
     ask = next(node for node in NODES if node != old)
-    site.until("all nodes are up", lambda: [one["state"] for one in site.status(ask).get("nodes", {}).values()]
-               == ["up"] * len(NODES), 60)
+    site.until(
+        "all nodes are up",
+        lambda: [one["state"] for one in site.status(ask).get("nodes", {}).values()] == ["up"] * len(NODES),
+        60,
+    )
     site.until("it writes", lambda: site.sh(old, "head -1 /var/tmp/alive", check=False))
     for node in set(NODES) - {old}:
         site.sh(node, "rm -f /var/tmp/alive")

@@ -1,4 +1,5 @@
 """Tests that share a lab do not feel each other. Each test here runs a file of tests in a pytest of its own."""
+
 import os
 import subprocess
 import sys
@@ -66,15 +67,24 @@ def test_finds_none(lab):
 def outcome(folder, text):
     (folder / "test_it.py").write_text(text)
     done = subprocess.run(
-        [sys.executable, "-m", "pytest", "-q", "-p", "lab.isolation", f"--basetemp={folder / 'tmp'}"], cwd=folder,
+        [sys.executable, "-m", "pytest", "-q", "-p", "lab.isolation", f"--basetemp={folder / 'tmp'}"],
+        cwd=folder,
         env={**os.environ, "PYTHONPATH": f"{TEST.parent / 'lib'}:{TEST}", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},
-        capture_output=True, text=True, check=False)
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     return done.stdout.splitlines()[-1].partition(" in ")[0], done.stdout
 
 
-@pytest.mark.parametrize("scope, phase, expected", [
-    ("module", "setup", "3 passed, 1 error"), ("module", "call", "1 failed, 3 passed"),
-    ("session", "teardown", "4 passed, 1 error")])
+@pytest.mark.parametrize(
+    "scope, phase, expected",
+    [
+        ("module", "setup", "3 passed, 1 error"),
+        ("module", "call", "1 failed, 3 passed"),
+        ("session", "teardown", "4 passed, 1 error"),
+    ],
+)
 def test_shared_fixtures_are_built_anew_after_a_test_that_fails_or_spoils_them(tmp_path, scope, phase, expected):
     summary, output = outcome(tmp_path, SHARING.format(scope=scope, phase=phase))
     assert summary == expected, output

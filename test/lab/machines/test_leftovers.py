@@ -2,6 +2,7 @@
 
 Others may run labs on this machine, so what is counted is what this lab had, and what no lab may touch on the host.
 """
+
 import os
 from pathlib import Path
 
@@ -82,8 +83,9 @@ def test_nothing_is_left_of_a_lab_with_zones_addresses_pools_and_a_dead_node(tmp
     assert [pid for pid in had & set(processes()) if f"sunlab.{name}" in Path(f"/proc/{pid}/cgroup").read_text()] == []
     # Of those that were there: another lab's new namespace may get the number of one that is gone.
     until(lambda: not spaces & namespaces(sorted(there & set(processes()))), "the namespaces to be gone")
-    assert [line for line in Path("/proc/self/mountinfo").read_text().splitlines()
-            if any(space in line for space in spaces)] == []
+    assert [
+        line for line in Path("/proc/self/mountinfo").read_text().splitlines() if any(space in line for space in spaces)
+    ] == []
     until(lambda: not mounts_anywhere(name), "the mounts to be gone everywhere")
     assert traces(name) == []
     assert not (BASE / name).exists()

@@ -1,4 +1,5 @@
 """A lab's wires: hosts and clients on shared networks, cut whole, one way, between two hosts, and healed."""
+
 import subprocess
 from contextlib import contextmanager
 from typing import Iterator
@@ -34,7 +35,7 @@ def hosts() -> Iterator[Lab]:
 @pytest.fixture
 def lab(hosts: Lab) -> Lab:
     hosts.heal()
-    for node, other in (("n1", "2"), ("n2", "1")):      # so that no test waits for an address to be resolved
+    for node, other in (("n1", "2"), ("n2", "1")):  # so that no test waits for an address to be resolved
         assert answers(hosts, node, f"192.168.7.{other}")
         assert answers(hosts, node, f"10.0.0.{other}")
     return hosts
@@ -47,7 +48,7 @@ def word(lab: Lab, source: str, target: str, address: str) -> str:
         assert listener.stdin is not None and listener.stdout is not None
         assert listener.stdout.readline() == b"listening\n"
         lab.exec(source, [*python, SEND, address])
-        listener.stdin.close()          # its second begins now: a busy machine takes longer to start the sender
+        listener.stdin.close()  # its second begins now: a busy machine takes longer to start the sender
         return str(listener.stdout.readline().decode().strip())
 
 

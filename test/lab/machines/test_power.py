@@ -1,4 +1,5 @@
 """A lab host's power: cut, switched on, reset and halted from inside, frozen; what outlives each."""
+
 import os
 import time
 from pathlib import Path
@@ -100,7 +101,7 @@ def test_a_frozen_host_is_silent_and_goes_on_where_it_was(lab: Lab) -> None:
             lab.exec("n1", ["true"])
         os.set_blocking(clock.stdout.fileno(), False)
         drain(clock.stdout.fileno())
-        time.sleep(0.1)             # ten ticks, if it ran
+        time.sleep(0.1)  # ten ticks, if it ran
         assert drain(clock.stdout.fileno()) == b""
         lab.thaw("n1")
         until(lambda: drain(clock.stdout.fileno()) != b"", "the clock to go on")
@@ -122,6 +123,7 @@ def test_a_host_that_resets_itself_just_before_it_is_frozen_boots(lab: Lab, monk
             lab.exec("n1", ["uadmin", "2", "1"], check=False)
             until(lambda: lab.init_pids().get("n1", old) != old, "a new boot")
         pause(*arguments)
+
     monkeypatch.setattr(network, "pause", late)
     with pytest.raises(LabError, match="n1 has just gone off or reset itself"):
         lab.freeze("n1")

@@ -1,4 +1,5 @@
 """`sunlab run`, `draw`, `shell` and the exit statuses, with real labs."""
+
 import json
 import os
 import subprocess
@@ -23,8 +24,9 @@ def example(folder: Path, name: str) -> tuple[Path, str]:
     """The example's two files under a lab's name of our own; the scenario's path and that name."""
     lab = f"{name}{os.getpid() % 100000}"
     here = Path(__file__).parents[1]
-    (folder / "scenario-lab.yaml").write_text((here / "scenario-lab.yaml").read_text().replace("lab: scenario",
-                                                                                             f"lab: {lab}"))
+    (folder / "scenario-lab.yaml").write_text(
+        (here / "scenario-lab.yaml").read_text().replace("lab: scenario", f"lab: {lab}")
+    )
     (folder / "scenario.yaml").write_text((here / "scenario.yaml").read_text())
     return folder / "scenario.yaml", lab
 
@@ -40,8 +42,9 @@ def test_the_example_runs_to_its_end_and_leaves_a_report(tmp_path: Path) -> None
 
 def test_a_failing_step_says_what_was_seen_and_takes_the_lab_down(tmp_path: Path) -> None:
     path, lab = example(tmp_path, "sf")
-    path.write_text("lab: scenario-lab.yaml\nsteps:\n  - up:\n  - exec: {on: n1, run: echo purple; exit 3}\n"
-                    "  - heal:\n")
+    path.write_text(
+        "lab: scenario-lab.yaml\nsteps:\n  - up:\n  - exec: {on: n1, run: echo purple; exit 3}\n  - heal:\n"
+    )
     done = sunlab("run", str(path), "--report", str(tmp_path / "report.xml"))
     assert done.returncode == 1
     assert f"{path}:4: expected exit 0, saw exit 3\npurple" in done.stderr

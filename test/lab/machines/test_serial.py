@@ -1,4 +1,5 @@
 """Serial lines between nodes: bytes go through whole, nothing is kept for a host that is off, cables can be pulled."""
+
 import fcntl
 import os
 import sys
@@ -47,8 +48,10 @@ class Listener:
         return out.decode().strip()
 
 
-@pytest.mark.parametrize(("sender", "its", "receiver", "other"), [
-    ("n1", "/dev/term/a", "n2", "/dev/cua/b"), ("n2", "/dev/term/b", "n1", "/dev/term/a")])
+@pytest.mark.parametrize(
+    ("sender", "its", "receiver", "other"),
+    [("n1", "/dev/term/a", "n2", "/dev/cua/b"), ("n2", "/dev/term/b", "n1", "/dev/term/a")],
+)
 def test_every_byte_goes_through_unchanged(lab: Lab, sender: str, its: str, receiver: str, other: str) -> None:
     listener = Listener(lab, receiver, other, 256)
     send(lab, sender, its, ALL)

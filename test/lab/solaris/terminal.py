@@ -1,4 +1,5 @@
 """A command of a lab host at a terminal, at which a test types."""
+
 import os
 import pty
 import re

@@ -1,4 +1,5 @@
 """A host that boots a clone of the file system that its votes are kept on, as another boot environment is."""
+
 from pathlib import Path
 from typing import Iterator
 
@@ -18,8 +19,11 @@ def site(tmp_path: Path) -> Iterator[Site]:
         for node in NODES:
             lab.wait_booted(node, 60)
         site = Site(lab, NODES)
-        site.sh("n1", "zpool create -f rpool /dev/dsk/c0t1d0s0 && zfs create rpool/ROOT && "
-                      "zfs create -o mountpoint=/var/sundog rpool/ROOT/be1 && chmod 700 /var/sundog")
+        site.sh(
+            "n1",
+            "zpool create -f rpool /dev/dsk/c0t1d0s0 && zfs create rpool/ROOT && "
+            "zfs create -o mountpoint=/var/sundog rpool/ROOT/be1 && chmod 700 /var/sundog",
+        )
         site.start()
         site.until("the group is online on n1", lambda: site.owner("n2") == "n1")
         yield site
@@ -31,9 +35,12 @@ def life(site: Site) -> str:
 
 def boots(site: Site, environment: str, instead_of: str) -> None:
     """As far as the daemon can tell: its folder is that environment's, and nothing of /var/run is there."""
-    site.sh("n1", f"svcadm disable -s {COORDINATOR} && zfs set mountpoint=none rpool/ROOT/{instead_of} && "
-                  f"zfs set mountpoint=/var/sundog rpool/ROOT/{environment} && rm -rf /var/run/sundog/* && "
-                  f"svcadm enable {COORDINATOR}")
+    site.sh(
+        "n1",
+        f"svcadm disable -s {COORDINATOR} && zfs set mountpoint=none rpool/ROOT/{instead_of} && "
+        f"zfs set mountpoint=/var/sundog rpool/ROOT/{environment} && rm -rf /var/run/sundog/* && "
+        f"svcadm enable {COORDINATOR}",
+    )
     site.until("n1 is back", lambda: site.status("n1").get("lease_s"))
 
 

@@ -1,4 +1,5 @@
 """ifconfig: the old way of looking at interfaces and of adding addresses to them, on the same objects as ipadm."""
+
 import os
 from typing import Iterator
 
@@ -8,9 +9,11 @@ from lab.shared_pool import Hosts
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("lab-ipadm")]
-PLAN = {"networks": {"public": {"subnet": "10.86.0.0/24"}},
-        "nodes": {"n1": {"addresses": {"public": "10.86.0.1/24"}}},
-        "clients": {"client": {"addresses": {"public": "10.86.0.200/24"}}}}
+PLAN = {
+    "networks": {"public": {"subnet": "10.86.0.0/24"}},
+    "nodes": {"n1": {"addresses": {"public": "10.86.0.1/24"}}},
+    "clients": {"client": {"addresses": {"public": "10.86.0.200/24"}}},
+}
 
 
 @pytest.fixture(scope="module")
@@ -49,16 +52,20 @@ def test_an_interface_is_plumbed_given_an_address_and_unplumbed(hosts: Hosts) ->
     assert hosts.fails("n1", "ifconfig vnic0") == "ifconfig: status: SIOCGLIFFLAGS: vnic0: no such interface"
 
 
-@pytest.mark.parametrize("line, text", [
-    ("ifconfig net9 up", "ifconfig: status: SIOCGLIFFLAGS: net9: no such interface"),
-    ("ifconfig net0 removeif 10.86.0.77", "ifconfig: removeif: no such logical interface"),
-    ("ifconfig net0 dhcp start", "ifconfig: sunlab: dhcp: not modelled in this lab"),
-])
+@pytest.mark.parametrize(
+    "line, text",
+    [
+        ("ifconfig net9 up", "ifconfig: status: SIOCGLIFFLAGS: net9: no such interface"),
+        ("ifconfig net0 removeif 10.86.0.77", "ifconfig: removeif: no such logical interface"),
+        ("ifconfig net0 dhcp start", "ifconfig: sunlab: dhcp: not modelled in this lab"),
+    ],
+)
 def test_what_cannot_be_done_is_said_and_exits_1(hosts: Hosts, line: str, text: str) -> None:
     assert hosts.fails("n1", line) == text
 
 
 def test_a_duplicate_address_is_refused_and_its_interface_stays_until_it_is_removed(hosts: Hosts) -> None:
     assert hosts.fails("n1", "ifconfig net0 addif 10.86.0.200/24 up") == (
-        "ifconfig: setifflags: SIOCSLIFFLAGS: net0: Duplicate address detected")
+        "ifconfig: setifflags: SIOCSLIFFLAGS: net0: Duplicate address detected"
+    )
     hosts.sh("n1", "ifconfig net0 removeif 10.86.0.200")

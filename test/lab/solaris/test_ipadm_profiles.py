@@ -1,4 +1,5 @@
 """ipadm and dladm of both systems: what they print, refuse and keep over a boot."""
+
 import os
 from typing import Iterator
 
@@ -9,9 +10,13 @@ from sunlab import cli
 from sunlab.lab import Lab, LabError
 
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("lab-ipadm")]
-PLAN = {"networks": {"public": {"subnet": "10.83.0.0/24"}},
-        "nodes": {"i1": {"addresses": {"public": "10.83.0.1/24"}},
-                  "s1": {"addresses": {"public": "10.83.0.2/24"}, "platform": "solaris11.4"}}}
+PLAN = {
+    "networks": {"public": {"subnet": "10.83.0.0/24"}},
+    "nodes": {
+        "i1": {"addresses": {"public": "10.83.0.1/24"}},
+        "s1": {"addresses": {"public": "10.83.0.2/24"}, "platform": "solaris11.4"},
+    },
+}
 
 
 @pytest.fixture(scope="module")
@@ -50,10 +55,12 @@ def test_show_addr_prints_the_four_columns_and_all_six_when_asked(hosts: Hosts) 
         "ADDROBJ           TYPE     STATE        ADDR",
         "lo0/v4            static   ok           127.0.0.1/8",
         "lo0/v6            static   ok           ::1/128",
-        "net0/v4           static   ok           10.83.0.1/24"]
+        "net0/v4           static   ok           10.83.0.1/24",
+    ]
     assert hosts.sh("i1", "ipadm show-addr -o all net0/v4").splitlines() == [
         "ADDROBJ           TYPE     STATE        CURRENT PERSISTENT ADDR",
-        "net0/v4           static   ok           U----   U--        10.83.0.1/24"]
+        "net0/v4           static   ok           U----   U--        10.83.0.1/24",
+    ]
 
 
 def test_fields_are_taken_in_any_case_and_colons_are_escaped_where_there_are_two(hosts: Hosts) -> None:
@@ -71,16 +78,20 @@ def test_a_bare_ipadm_is_show_addr_on_illumos_and_a_tree_on_solaris(hosts: Hosts
         "   lo0/v4         static     ok           --         127.0.0.1/8",
         "   lo0/v6         static     ok           --         ::1/128",
         "net0              ip         ok           --         --",
-        "   net0/v4        static     ok           --         10.83.0.2/24"]
+        "   net0/v4        static     ok           --         10.83.0.2/24",
+    ]
 
 
 def test_show_if_has_each_systems_columns(hosts: Hosts) -> None:
     assert hosts.sh("i1", "ipadm show-if").splitlines() == [
         "IFNAME     CLASS     STATE    CURRENT      PERSISTENT",
         "lo0        VIRTUAL   ok       -m-v------46 ---",
-        "net0       IP        ok       bm--------46 -46"]
+        "net0       IP        ok       bm--------46 -46",
+    ]
     assert hosts.sh("s1", "ipadm show-if net0").splitlines() == [
-        "IFNAME     CLASS     STATE    ACTIVE OVER", "net0       ip        ok       yes    --"]
+        "IFNAME     CLASS     STATE    ACTIVE OVER",
+        "net0       ip        ok       yes    --",
+    ]
 
 
 def test_solaris_invents_a_name_for_an_address_on_a_bare_interface_and_prints_it(hosts: Hosts) -> None:
@@ -116,7 +127,8 @@ def test_a_disabled_address_is_known_but_not_there_until_it_is_enabled(hosts: Ho
     assert shown(hosts, "i1", "net0/web", "state,current,persistent,addr") == "disabled:-----:U--:10.83.0.50/24"
     assert "10.83.0.50" not in hosts.sh("i1", "ip address show net0")
     assert hosts.fails("i1", "ipadm up-addr net0/web") == (
-        "ipadm: Could not mark the address up: Operation not supported on disabled object")
+        "ipadm: Could not mark the address up: Operation not supported on disabled object"
+    )
     hosts.sh("i1", "ipadm enable-addr -t net0/web")
     assert shown(hosts, "i1", "net0/web", "state") == "ok"
 
@@ -125,7 +137,8 @@ def test_the_prefix_of_an_address_can_be_changed_and_shown(hosts: Hosts) -> None
     hosts.sh("i1", "ipadm create-addr -t -T static -a 10.83.0.60/24 net0/web")
     hosts.sh("i1", "ipadm set-addrprop -t -p prefixlen=25 net0/web")
     assert hosts.sh("i1", "ipadm show-addrprop -c -o property,perm,current,persistent -p prefixlen net0/web") == (
-        "prefixlen:rw:25:")
+        "prefixlen:rw:25:"
+    )
     assert "10.83.0.60/25" in hosts.sh("i1", "ip address show net0")
 
 
@@ -149,12 +162,17 @@ def test_a_persistent_vnic_and_its_interface_come_back_and_go_for_good(hosts: Ho
 
 def test_show_link_has_a_bridge_column_on_illumos_only(hosts: Hosts) -> None:
     assert hosts.sh("i1", "dladm show-link").splitlines() == [
-        "LINK       CLASS    MTU    STATE    BRIDGE     OVER", "net0       phys     1500   up       --         --"]
+        "LINK       CLASS    MTU    STATE    BRIDGE     OVER",
+        "net0       phys     1500   up       --         --",
+    ]
     assert hosts.sh("s1", "dladm show-link").splitlines() == [
-        "LINK       CLASS    MTU    STATE    OVER", "net0       phys     1500   up       --"]
+        "LINK       CLASS    MTU    STATE    OVER",
+        "net0       phys     1500   up       --",
+    ]
     assert hosts.sh("s1", "dladm show-phys").splitlines() == [
         "LINK         MEDIA                STATE      SPEED  DUPLEX    DEVICE",
-        "net0         Ethernet             up         10000  full      net0"]
+        "net0         Ethernet             up         10000  full      net0",
+    ]
 
 
 def test_a_pulled_cable_shows_everywhere_outlives_a_boot_and_can_be_put_back(hosts: Hosts) -> None:
@@ -173,39 +191,58 @@ def test_a_cable_that_is_not_there_cannot_be_pulled(hosts: Hosts) -> None:
         hosts.lab.unplug("i1", "net3")
 
 
-@pytest.mark.parametrize("node, line, text", [
-    ("i1", "ipadm create-addr -t -a 10.83.0.9/24 net0/web", "Invalid arguments"),
-    ("i1", "ipadm create-addr -t -T static -a 10.83.0.9/24 net0", "invalid address object name: net0"),
-    ("i1", "ipadm create-addr -t -T static -a 10.83.0.9/24 net7/web", "Could not create address: "
-                                                                     "Could not open DLPI link"),
-    ("s1", "ipadm create-addr -t -a 10.83.0.9/24 net7/web", "Could not create address: Interface does not exist"),
-    ("i1", "ipadm create-addr -t -T static -a 10.83.0.1/24 net0/web", "Could not create address: "
-                                                                     "Address already in use"),
-    ("i1", "ipadm create-addr -t -T static -a 10.83.0.9/24 net0/v4", "Could not create address: "
-                                                                    "Address object already exists"),
-    ("i1", "ipadm create-addr -t -T static -a 10.83.0.999/24 net0/web", "Error in setting local address: "
-                                                                       "Invalid address"),
-    ("i1", "ipadm create-addr -t -T dhcp net0/web", "sunlab: create-addr -T dhcp: not modelled in this lab"),
-    ("i1", "ipadm create-addr -t -T token net0/web", "Invalid address type token"),
-    ("i1", "ipadm delete-addr net0/web", "could not delete address: Object not found"),
-    ("i1", "ipadm show-addr net0/web", "Address object not found"),
-    ("i1", "ipadm show-addr net0", "Invalid address object name provided"),
-    ("i1", "ipadm show-addr net9/", "Could not get address: Interface does not exist"),
-    ("i1", "ipadm show-addr -p", "-p requires -o"),
-    ("i1", "ipadm show-addr -p -o all", "output field `all' invalid in parsable mode"),
-    ("i1", "ipadm show-addr -p -o colour", "unknown output field `colour'"),
-    ("i1", "ipadm show-if net9", "Could not get interface(s): Interface does not exist"),
-    ("i1", "ipadm create-ip net0", "Could not create net0 : Interface already exists"),
-    ("i1", "ipadm create-if net9", "Could not create net9 : Could not open DLPI link"),
-    ("i1", "ipadm delete-if net9", "Could not delete net9: Interface does not exist"),
-    ("s1", "ipadm create-if net9", "unknown subcommand 'create-if'"),
-    ("i1", "ipadm disable-addr net0/v4", "persistent operation not supported for disable-addr"),
-    ("i1", "ipadm enable-addr -t net0/v4", "could not enable address: Address object already exists"),
-    ("i1", "ipadm delete-ipmp ipmp9", "Could not delete ipmp9: Interface does not exist"),
-    ("i1", "ipadm set-prop -p forwarding=on ipv4", "sunlab: set-prop: not modelled in this lab"),
-    ("i1", "ipadm set-addrprop -p zone=global net0/v4", "set-addrprop: zone: Operation not supported"),
-    ("i1", "ipadm set-addrprop -p prefixlen=40 net0/v4", "set-addrprop: prefixlen: Value is outside the allowed range"),
-])
+@pytest.mark.parametrize(
+    "node, line, text",
+    [
+        ("i1", "ipadm create-addr -t -a 10.83.0.9/24 net0/web", "Invalid arguments"),
+        ("i1", "ipadm create-addr -t -T static -a 10.83.0.9/24 net0", "invalid address object name: net0"),
+        (
+            "i1",
+            "ipadm create-addr -t -T static -a 10.83.0.9/24 net7/web",
+            "Could not create address: Could not open DLPI link",
+        ),
+        ("s1", "ipadm create-addr -t -a 10.83.0.9/24 net7/web", "Could not create address: Interface does not exist"),
+        (
+            "i1",
+            "ipadm create-addr -t -T static -a 10.83.0.1/24 net0/web",
+            "Could not create address: Address already in use",
+        ),
+        (
+            "i1",
+            "ipadm create-addr -t -T static -a 10.83.0.9/24 net0/v4",
+            "Could not create address: Address object already exists",
+        ),
+        (
+            "i1",
+            "ipadm create-addr -t -T static -a 10.83.0.999/24 net0/web",
+            "Error in setting local address: Invalid address",
+        ),
+        ("i1", "ipadm create-addr -t -T dhcp net0/web", "sunlab: create-addr -T dhcp: not modelled in this lab"),
+        ("i1", "ipadm create-addr -t -T token net0/web", "Invalid address type token"),
+        ("i1", "ipadm delete-addr net0/web", "could not delete address: Object not found"),
+        ("i1", "ipadm show-addr net0/web", "Address object not found"),
+        ("i1", "ipadm show-addr net0", "Invalid address object name provided"),
+        ("i1", "ipadm show-addr net9/", "Could not get address: Interface does not exist"),
+        ("i1", "ipadm show-addr -p", "-p requires -o"),
+        ("i1", "ipadm show-addr -p -o all", "output field `all' invalid in parsable mode"),
+        ("i1", "ipadm show-addr -p -o colour", "unknown output field `colour'"),
+        ("i1", "ipadm show-if net9", "Could not get interface(s): Interface does not exist"),
+        ("i1", "ipadm create-ip net0", "Could not create net0 : Interface already exists"),
+        ("i1", "ipadm create-if net9", "Could not create net9 : Could not open DLPI link"),
+        ("i1", "ipadm delete-if net9", "Could not delete net9: Interface does not exist"),
+        ("s1", "ipadm create-if net9", "unknown subcommand 'create-if'"),
+        ("i1", "ipadm disable-addr net0/v4", "persistent operation not supported for disable-addr"),
+        ("i1", "ipadm enable-addr -t net0/v4", "could not enable address: Address object already exists"),
+        ("i1", "ipadm delete-ipmp ipmp9", "Could not delete ipmp9: Interface does not exist"),
+        ("i1", "ipadm set-prop -p forwarding=on ipv4", "sunlab: set-prop: not modelled in this lab"),
+        ("i1", "ipadm set-addrprop -p zone=global net0/v4", "set-addrprop: zone: Operation not supported"),
+        (
+            "i1",
+            "ipadm set-addrprop -p prefixlen=40 net0/v4",
+            "set-addrprop: prefixlen: Value is outside the allowed range",
+        ),
+    ],
+)
 def test_what_cannot_be_done_is_said_and_exits_1(hosts: Hosts, node: str, line: str, text: str) -> None:
     assert hosts.fails(node, line).splitlines()[0] == f"ipadm: {text}"
     assert shown(hosts, node, "net0/v4", "state") == "ok"
@@ -216,11 +253,14 @@ def test_a_temporary_address_cannot_be_changed_for_good(hosts: Hosts, verb: str)
     hosts.sh("i1", "ipadm create-addr -t -T static -a 10.83.0.9/24 net0/web")
     word = verb.partition("-")[0]
     assert hosts.fails("i1", f"ipadm {verb} net0/web") == (
-        f"ipadm: Could not mark the address {word}: Persistent operation on temporary object")
+        f"ipadm: Could not mark the address {word}: Persistent operation on temporary object"
+    )
     assert hosts.fails("i1", "ipadm disable-addr -t net0/web") == (
-        "ipadm: could not disable address: Persistent operation on temporary object")
+        "ipadm: could not disable address: Persistent operation on temporary object"
+    )
 
 
 def test_a_user_without_the_authorization_is_refused(hosts: Hosts) -> None:
     assert hosts.fails("i1", "setpriv --reuid 65534 ipadm create-addr -t -T static -a 10.83.0.9/24 net0/web") == (
-        "ipadm: Insufficient user authorizations")
+        "ipadm: Insufficient user authorizations"
+    )

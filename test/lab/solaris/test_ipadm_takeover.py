@@ -1,4 +1,5 @@
 """Addresses that move between hosts: their neighbours learn it at once, and nobody takes one that answers."""
+
 from typing import Iterator
 
 import pytest
@@ -30,7 +31,7 @@ def hosts(built: Hosts) -> Hosts:
 
 
 def create(hosts: Hosts, node: str, kind: str) -> None:
-    if kind == "v6":                    # no other comes before the interface's link-local address
+    if kind == "v6":  # no other comes before the interface's link-local address
         hosts.sh(node, "ipadm show-addr net0/v6 > /dev/null 2>&1 || ipadm create-addr -t -T addrconf net0/v6")
     hosts.sh(node, f"ipadm create-addr -t -T static -a {FLOATING[kind]} net0/web")
 
@@ -55,7 +56,8 @@ def mac(hosts: Hosts, node: str) -> str:
 
 @pytest.mark.parametrize("kind", ["v4", "v6"])
 def test_a_clients_neighbour_entry_has_switched_when_create_addr_returns_after_a_power_cut(
-        hosts: Hosts, kind: str) -> None:
+    hosts: Hosts, kind: str
+) -> None:
     create(hosts, "n1", kind)
     learn(hosts, kind)
     assert believed(hosts, kind) == mac(hosts, "n1")
@@ -67,7 +69,8 @@ def test_a_clients_neighbour_entry_has_switched_when_create_addr_returns_after_a
 
 @pytest.mark.parametrize("kind", ["v4", "v6"])
 def test_an_address_that_another_host_answers_for_is_a_duplicate_and_changes_nobodys_table(
-        hosts: Hosts, kind: str) -> None:
+    hosts: Hosts, kind: str
+) -> None:
     create(hosts, "n1", kind)
     learn(hosts, kind)
     create(hosts, "n2", kind)
@@ -104,11 +107,14 @@ def test_a_temporary_address_is_gone_after_a_boot_and_the_hosts_own_stays(hosts:
     assert "10.79.0.100" not in hosts.sh("n1", "ipadm show-addr")
 
 
-@pytest.mark.parametrize("line, text", [
-    ("dladm delete-vnic net0", "dladm: invalid vnic name 'net0': object not found"),
-    ("dladm show-link vnic9", "dladm: invalid link 'vnic9': link does not exist"),
-    ("dladm create-aggr -l net0 aggr0", "dladm: sunlab: create-aggr: not modelled in this lab"),
-])
+@pytest.mark.parametrize(
+    "line, text",
+    [
+        ("dladm delete-vnic net0", "dladm: invalid vnic name 'net0': object not found"),
+        ("dladm show-link vnic9", "dladm: invalid link 'vnic9': link does not exist"),
+        ("dladm create-aggr -l net0 aggr0", "dladm: sunlab: create-aggr: not modelled in this lab"),
+    ],
+)
 def test_what_cannot_be_done_is_said_and_exits_1(hosts: Hosts, line: str, text: str) -> None:
     assert hosts.fails("n1", line) == text
 

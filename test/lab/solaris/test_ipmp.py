@@ -1,4 +1,5 @@
 """IPMP: a group's addresses leave a link whose cable is pulled, and clients reach them all the time after that."""
+
 import os
 from typing import Iterator
 
@@ -8,9 +9,11 @@ from lab.shared_pool import Hosts
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("lab-ipadm")]
-PLAN = {"networks": {"public": {"subnet": "10.84.0.0/24"}, "spare": {"switch": "public"}},
-        "nodes": {"n1": {"addresses": {"public": "10.84.0.1/24", "spare": "10.84.0.11/24"}}},
-        "clients": {"client": {"addresses": {"public": "10.84.0.200/24"}}}}
+PLAN = {
+    "networks": {"public": {"subnet": "10.84.0.0/24"}, "spare": {"switch": "public"}},
+    "nodes": {"n1": {"addresses": {"public": "10.84.0.1/24", "spare": "10.84.0.11/24"}}},
+    "clients": {"client": {"addresses": {"public": "10.84.0.200/24"}}},
+}
 
 
 @pytest.fixture(scope="module")
@@ -51,14 +54,21 @@ def test_a_group_shows_its_links_and_addresses(hosts: Hosts) -> None:
     at = carrier(hosts)
     assert hosts.sh("n1", "ipmpstat -g").splitlines() == [
         "GROUP       GROUPNAME   STATE     FDT       INTERFACES",
-        "ipmp0       ipmp0       ok        --        net0 net1"]
+        "ipmp0       ipmp0       ok        --        net0 net1",
+    ]
     assert hosts.sh("n1", "ipmpstat -an -P -o address,state,group,inbound,outbound") == (
-        f"10.84.0.100:up:ipmp0:{at}:net0 net1")
+        f"10.84.0.100:up:ipmp0:{at}:net0 net1"
+    )
     assert hosts.sh("n1", "ipmpstat -i -P -o interface,active,flags,link,probe,state").splitlines() == [
-        "net0:yes:--mbM--:up:disabled:ok", "net1:yes:-------:up:disabled:ok"]
+        "net0:yes:--mbM--:up:disabled:ok",
+        "net1:yes:-------:up:disabled:ok",
+    ]
     assert hosts.sh("n1", "ipadm show-if -p -o ifname,class,state,current").splitlines() == [
-        "lo0:VIRTUAL:ok:-m-v------46", "net0:IP:ok:bm--------46", "net1:IP:ok:bm--------46",
-        "ipmp0:IPMP:ok:bm--I-----46"]
+        "lo0:VIRTUAL:ok:-m-v------46",
+        "net0:IP:ok:bm--------46",
+        "net1:IP:ok:bm--------46",
+        "ipmp0:IPMP:ok:bm--I-----46",
+    ]
 
 
 def test_an_address_moves_to_the_other_link_and_clients_learn_it(hosts: Hosts) -> None:
@@ -106,9 +116,11 @@ def test_a_link_leaves_its_group_only_without_the_groups_addresses(hosts: Hosts)
 
 
 def test_a_floating_address_of_a_link_goes_to_its_group_and_is_the_source_of_nothing(hosts: Hosts) -> None:
-    call = ("PYTHONPATH=/usr/lib/sundog/lib python3 -c 'from sundog.config.fields import Cidr; from sundog.resource "
-            "import floating_ip as f; from sundog.solaris.host import Host; p = f.Params(Cidr(\"10.84.0.101/24\"), "
-            "f.Interface(\"net0\")); f.{}'")
+    call = (
+        "PYTHONPATH=/usr/lib/sundog/lib python3 -c 'from sundog.config.fields import Cidr; from sundog.resource "
+        'import floating_ip as f; from sundog.solaris.host import Host; p = f.Params(Cidr("10.84.0.101/24"), '
+        'f.Interface("net0")); f.{}\''
+    )
     hosts.sh("n1", call.format("start(Host(), p, None)"))
     name = hosts.sh("n1", "ipadm show-addr -p -o addrobj,state,addr | grep ok:10.84.0.101").partition(":")[0]
     assert name.startswith("ipmp0/")

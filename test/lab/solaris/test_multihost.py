@@ -1,4 +1,5 @@
 """The pool property multihost of lab hosts: who may import a pool that another host keeps up (zpoolprops(7), mmp.h)."""
+
 import os
 import time
 from pathlib import Path
@@ -9,17 +10,24 @@ import pytest
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("lab-multihost"), pytest.mark.timeout(120)]
-TUNED = "set zfs:zfs_multihost_interval = 100\nset zfs:zfs_multihost_fail_intervals = 5\n"      # a check: 1 to 1.25 s
+TUNED = "set zfs:zfs_multihost_interval = 100\nset zfs:zfs_multihost_fail_intervals = 5\n"  # a check: 1 to 1.25 s
 
 
 @pytest.fixture(scope="module")
 def hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
     tuned = tmp_path_factory.mktemp("etc") / "system"
     tuned.write_text(TUNED)
-    plan = {"lab": f"mh{os.getpid() % 100000}", "networks": {"public": {"subnet": "10.82.0.0/24"}},
-            "disks": {"c0t1d0s0": {"size": "64M"}}, "files": {"/etc/system": str(tuned)},
-            "nodes": {"n1": {"addresses": {"public": "10.82.0.1/24"}}, "n2": {"addresses": {"public": "10.82.0.2/24"}},
-                      "s1": {"addresses": {"public": "10.82.0.3/24"}, "platform": "solaris11.4"}}}
+    plan = {
+        "lab": f"mh{os.getpid() % 100000}",
+        "networks": {"public": {"subnet": "10.82.0.0/24"}},
+        "disks": {"c0t1d0s0": {"size": "64M"}},
+        "files": {"/etc/system": str(tuned)},
+        "nodes": {
+            "n1": {"addresses": {"public": "10.82.0.1/24"}},
+            "n2": {"addresses": {"public": "10.82.0.2/24"}},
+            "s1": {"addresses": {"public": "10.82.0.3/24"}, "platform": "solaris11.4"},
+        },
+    }
     with Lab.up(plan) as lab:
         for node in plan["nodes"]:
             lab.wait_booted(node)
@@ -67,9 +75,11 @@ def test_a_pool_that_another_host_keeps_up_is_refused_even_by_force(lab: Lab) ->
     number = lab.exec("n1", ["hostid"]).stdout.strip()
     last = "Export the pool on the other system, then run 'zpool import'.\n"
     assert fails(lab, "n2", "zpool import -o cachefile=none tank") == (
-        f"cannot import 'tank': pool is imported on n1 (hostid: 0x{number})\n{last}")
+        f"cannot import 'tank': pool is imported on n1 (hostid: 0x{number})\n{last}"
+    )
     assert fails(lab, "n2", "zpool import -f -o cachefile=none tank") == (
-        f"cannot import 'tank': pool is imported on host 'n1' (hostid={number}).\n{last}")
+        f"cannot import 'tank': pool is imported on host 'n1' (hostid={number}).\n{last}"
+    )
     listed = sh(lab, "n2", "zpool import")
     assert "  state: UNAVAIL\n status: The pool is currently imported by another system.\n" in listed
     assert "\ttank  UNAVAIL  currently in use\n\t  c0t1d0s0 " in listed
@@ -78,8 +88,9 @@ def test_a_pool_that_another_host_keeps_up_is_refused_even_by_force(lab: Lab) ->
 def test_a_pool_of_a_dead_host_is_refused_after_the_check_and_taken_by_force(lab: Lab) -> None:
     lab.kill("n1")
     said = fails(lab, "n2", "zpool import -o cachefile=none tank")
-    assert said.startswith("cannot import 'tank': pool was previously in use from another system.\n"
-                           "Last accessed by n1 (hostid=")
+    assert said.startswith(
+        "cannot import 'tank': pool was previously in use from another system.\nLast accessed by n1 (hostid="
+    )
     sh(lab, "n2", "zpool import -f -o cachefile=none tank")
     beating(lab, "n2")
 
@@ -115,7 +126,8 @@ def test_a_host_without_an_id_may_not_import_it(lab: Lab, tmp_path: Path) -> Non
     sh(lab, "n2", "cp /etc/hostid /var/tmp/hostid && dd if=/dev/zero of=/etc/hostid bs=4 count=1 2>/dev/null")
     try:
         assert fails(lab, "n2", "zpool import -f tank") == (
-            "Cannot import 'tank': pool has the multihost property on and the\nsystem's hostid is not set.\n")
+            "Cannot import 'tank': pool has the multihost property on and the\nsystem's hostid is not set.\n"
+        )
     finally:
         sh(lab, "n2", "cp /var/tmp/hostid /etc/hostid")
 

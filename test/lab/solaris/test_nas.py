@@ -1,5 +1,6 @@
 """A NAS of the lab and NFS mounts of two hosts: what they share, what a NAS that does not answer does to them, and a
 group with all that can be mounted and shared."""
+
 import base64
 import os
 import subprocess
@@ -73,12 +74,16 @@ def test_what_one_host_has_closed_the_other_sees(lab: Lab) -> None:
 
 
 def test_files_are_made_changed_and_removed(lab: Lab) -> None:
-    sh(lab, "n1", """set -e
+    sh(
+        lab,
+        "n1",
+        """set -e
         cd /far; mkdir -p d/e; cp /etc/passwd d/one; cmp /etc/passwd d/one; mv d/one d/e/two; ln -s two d/e/three
         cmp /etc/passwd d/e/three; ln d/e/two d/four; chmod 600 d/four; chown 3:4 d/four; truncate -s 10 d/four
         [ "$(stat -c '%a %u %g %s %h' d/e/two)" = "600 3 4 10 2" ]; mkfifo d/pipe; [ -p d/pipe ]
         i=0; while [ $i -lt 300 ]; do : >d/e/$i; i=$((i + 1)); done; [ $(ls d/e | wc -l) = 302 ]
-        ! rmdir d 2>/dev/null; ! mkdir d 2>/dev/null; rm -r d; [ -z "$(ls -A)" ]""")
+        ! rmdir d 2>/dev/null; ! mkdir d 2>/dev/null; rm -r d; [ -z "$(ls -A)" ]""",
+    )
 
 
 def test_much_data_arrives_as_it_was_sent(lab: Lab) -> None:
@@ -123,8 +128,10 @@ def test_a_soft_mount_gives_up(lab: Lab) -> None:
 def test_a_process_that_waits_can_be_killed_unless_the_mount_is_nointr(lab: Lab) -> None:
     sh(lab, "n1", "mount -F nfs -o nointr filer:/export/db /mnt")
     lab.kill("filer")
-    with lab.popen("n1", ["ls", "/far"], stderr=subprocess.DEVNULL) as lister, \
-            lab.popen("n1", ["ls", "/mnt"], stderr=subprocess.DEVNULL):
+    with (
+        lab.popen("n1", ["ls", "/far"], stderr=subprocess.DEVNULL) as lister,
+        lab.popen("n1", ["ls", "/mnt"], stderr=subprocess.DEVNULL),
+    ):
         for place in ("/far", "/mnt"):
             until(lambda place=place: waits(lab, "n1", f"^ls {place}"), "ls to wait for the NAS")  # type: ignore[misc]
         sh(lab, "n1", "pkill -9 -x ls")
@@ -154,9 +161,12 @@ REFUSED = [
     ("mount -F nfs filer:/export/none /mnt", "nfs mount: filer:/export/none: Permission denied\n"),
     (MOUNT, "nfs mount: mount: /far: Device busy\n"),
     ("mount -F nfs -o retrans=x filer:/export/db /mnt", 'nfs mount: invalid option: "retrans=x"\n'),
-    ("mount -F nfs -o vers=4 filer:/export/db /mnt",
-     "nfs mount: sunlab: version 4 is not modelled in this lab; 3 is\n"),
-    ("mount -F nfs /export/db /mnt", "nfs mount: nfs file system; use [host:]path\n")]
+    (
+        "mount -F nfs -o vers=4 filer:/export/db /mnt",
+        "nfs mount: sunlab: version 4 is not modelled in this lab; 3 is\n",
+    ),
+    ("mount -F nfs /export/db /mnt", "nfs mount: nfs file system; use [host:]path\n"),
+]
 
 
 def test_what_cannot_be_mounted_is_said(lab: Lab) -> None:
@@ -218,12 +228,23 @@ HAS = """cat /shop/paid /shop/db/paid /orders/paid; cut -f 1-3 /etc/dfs/sharetab
 
 def test_a_group_of_all_that_is_mounted_and_shared_moves_and_survives_its_host(lab: Lab) -> None:
     site = Site(lab, ("n1", "n2"), "shop")
-    sh(lab, "n1", """set -e; umount /far; newfs /dev/rdsk/c0t1d0s0; zpool create -o cachefile=none tank c0t2d0s0
-        zfs create tank/orders; zpool export tank""")
+    sh(
+        lab,
+        "n1",
+        """set -e; umount /far; newfs /dev/rdsk/c0t1d0s0; zpool create -o cachefile=none tank c0t2d0s0
+        zfs create tank/orders; zpool export tank""",
+    )
     key = base64.b64encode(os.urandom(32)).decode()
     for node in site.nodes:
-        lab.exec(node, ["sh", "-c", f"umask 077; mkdir -p /etc/sundog; echo {key} >/etc/sundog/key; "
-                        "cat >/etc/sundog/cluster.yaml"], input=CLUSTER)
+        lab.exec(
+            node,
+            [
+                "sh",
+                "-c",
+                f"umask 077; mkdir -p /etc/sundog; echo {key} >/etc/sundog/key; cat >/etc/sundog/cluster.yaml",
+            ],
+            input=CLUSTER,
+        )
     site.start()
     site.until("the group is online on n1", lambda: site.owner("n2") == "n1")
     sh(lab, "n1", "for place in /shop /shop/db /orders; do echo yes >$place/paid; done; sync")
@@ -231,8 +252,7 @@ def test_a_group_of_all_that_is_mounted_and_shared_moves_and_survives_its_host(l
     assert has == "yes\n" * 3 + "/orders\t-\tnfs\n/shop\t-@smb\tsmb\nshop0:2\\:8\\:20\\:1\\:2\\:3\n16M\n"
     site.bring("n2", "n1", 30)
     assert sh(lab, "n2", HAS) == has
-    assert sh(lab, "n1", "mount -p | grep -c -e /shop -e /orders; cat /etc/dfs/sharetab; dladm show-vnic", 0) \
-        == "0\n"
+    assert sh(lab, "n1", "mount -p | grep -c -e /shop -e /orders; cat /etc/dfs/sharetab; dladm show-vnic", 0) == "0\n"
     assert lab.exec("client", ["ping", "-c", "1", "-w", "5", "10.0.0.100"]).returncode == 0
     # Without a log the other host has to check the disk first.
     lab.kill("n2")

@@ -1,4 +1,5 @@
 """Rights in real nodes: auths, profiles, pfexec, and who may change services, with the package's own fragments."""
+
 import os
 import subprocess
 from typing import Iterator
@@ -23,9 +24,14 @@ MANIFEST = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bu
 
 @pytest.fixture(scope="module")
 def lab() -> Iterator[Lab]:
-    facts = {"lab": f"rb{os.getpid() % 100000}", "networks": {"public": {"subnet": "10.0.0.0/24"}},
-             "nodes": {"n1": {"addresses": {"public": "10.0.0.1/24"}},
-                       "n2": {"addresses": {"public": "10.0.0.2/24"}, "platform": "solaris11.4"}}}
+    facts = {
+        "lab": f"rb{os.getpid() % 100000}",
+        "networks": {"public": {"subnet": "10.0.0.0/24"}},
+        "nodes": {
+            "n1": {"addresses": {"public": "10.0.0.1/24"}},
+            "n2": {"addresses": {"public": "10.0.0.2/24"}, "platform": "solaris11.4"},
+        },
+    }
     with Lab.up(facts) as made:
         for node in made.spec.nodes:
             made.wait_booted(node)
@@ -82,8 +88,12 @@ def test_svccfg_takes_changes_from_whom_it_may(lab: Lab) -> None:
 
 
 def test_svcprop_keeps_protected_values(lab: Lab) -> None:
-    for words in (("addpg", "secret", "application"), ("setprop", "secret/word", "=", "astring:", "swordfish"),
-                  ("setprop", "secret/read_authorization", "=", "astring:", "solaris.a.read"), ("refresh",)):
+    for words in (
+        ("addpg", "secret", "application"),
+        ("setprop", "secret/word", "=", "astring:", "swordfish"),
+        ("setprop", "secret/read_authorization", "=", "astring:", "solaris.a.read"),
+        ("refresh",),
+    ):
         lab.exec("n1", ["svccfg", "-s", "site/other:default", *words])
     rights(lab, "-A", "solaris.smf.manage")
     done = as_ann(lab, "svcprop", "-p", "secret/word", "site/other")
@@ -94,8 +104,11 @@ def test_svcprop_keeps_protected_values(lab: Lab) -> None:
 
 
 def test_pfexec_runs_a_command_with_the_ids_of_its_profile(lab: Lab) -> None:
-    lab.exec("n1", ["tee", "-a", "/etc/security/exec_attr"],
-             input="Web:solaris:cmd:::/usr/bin/id:uid=0\nWeb:solaris:cmd:::/usr/bin/ls:privs=all\n")
+    lab.exec(
+        "n1",
+        ["tee", "-a", "/etc/security/exec_attr"],
+        input="Web:solaris:cmd:::/usr/bin/id:uid=0\nWeb:solaris:cmd:::/usr/bin/ls:privs=all\n",
+    )
     lab.exec("n1", ["tee", "-a", "/etc/security/prof_attr"], input="Web:::d:auths=a.b\n")
     rights(lab, "-P", "Web")
     assert as_ann(lab, "pfexec", "id", "-u").stdout == "0\n"

@@ -1,4 +1,5 @@
 """route, netstat -rn, ping and arp of a node: what they print, and what route -p keeps over a boot."""
+
 import os
 import select
 import subprocess
@@ -10,9 +11,11 @@ from lab.shared_pool import Hosts
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("lab-ipadm")]
-PLAN = {"networks": {"public": {"subnet": "10.87.0.0/24"}},
-        "nodes": {"n1": {"addresses": {"public": "10.87.0.1/24"}}},
-        "clients": {"client": {"addresses": {"public": "10.87.0.200/24"}}}}
+PLAN = {
+    "networks": {"public": {"subnet": "10.87.0.0/24"}},
+    "nodes": {"n1": {"addresses": {"public": "10.87.0.1/24"}}},
+    "clients": {"client": {"addresses": {"public": "10.87.0.200/24"}}},
+}
 
 
 @pytest.fixture(scope="module")
@@ -24,7 +27,9 @@ def hosts() -> Iterator[Hosts]:
 
 def test_a_persistent_route_is_there_after_a_boot_and_a_plain_one_is_not(hosts: Hosts) -> None:
     assert hosts.sh("n1", "route -p add default 10.87.0.200").splitlines() == [
-        "add net default: gateway 10.87.0.200", "add persistent net default: gateway 10.87.0.200"]
+        "add net default: gateway 10.87.0.200",
+        "add persistent net default: gateway 10.87.0.200",
+    ]
     hosts.sh("n1", "route add -net 10.99.0.0/16 10.87.0.200")
     assert "10.99.0.0            10.87.0.200          UG" in hosts.sh("n1", "netstat -rn")
     hosts.lab.kill("n1")
@@ -42,9 +47,11 @@ def test_a_persistent_route_is_there_after_a_boot_and_a_plain_one_is_not(hosts: 
 
 def test_a_route_that_is_there_or_is_not_is_said(hosts: Hosts) -> None:
     assert hosts.fails("n1", "route delete default 10.87.0.200") == (
-        "delete net default: gateway 10.87.0.200: not in table")
+        "delete net default: gateway 10.87.0.200: not in table"
+    )
     assert hosts.fails("n1", "route add default 10.1.1.1") == (
-        "add net default: gateway 10.1.1.1: Network is unreachable")
+        "add net default: gateway 10.1.1.1: Network is unreachable"
+    )
     assert hosts.fails("n1", "route get 192.0.2.1") == "192.0.2.1: not in table"
 
 
@@ -61,7 +68,7 @@ def test_a_pulled_cable_is_told_by_route_monitor(hosts: Hosts) -> None:
     monitor = hosts.lab.popen("n1", ["route", "-n", "monitor"], stdout=subprocess.PIPE)
     assert monitor.stdout is not None
     try:
-        while not select.select([monitor.stdout], [], [], 0.05)[0]:         # it listens once it has told something
+        while not select.select([monitor.stdout], [], [], 0.05)[0]:  # it listens once it has told something
             hosts.sh("n1", "ipadm create-addr -t -T static -a 10.87.0.9/24 net0/t; ipadm delete-addr net0/t")
         hosts.lab.unplug("n1", "net0")
         said = b""

@@ -1,4 +1,5 @@
 """svcs, svcadm, svccfg and svcprop: formats, messages, exit statuses (the manual pages of the same names)."""
+
 import os
 import re
 import subprocess
@@ -24,8 +25,13 @@ def host(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Host]:
         made.manifest("tied", needs("up") + DAEMON)
         made.manifest("off", DAEMON, enabled="false")
         made.manifest("bad", method("start", "sh -c 'exit 95'") + method("stop", ":kill"))
-        made.manifest("two", duration("transient") + method("start", ":true") + method("stop", ":true")
-                      + "<instance name='other' enabled='false'/>")
+        made.manifest(
+            "two",
+            duration("transient")
+            + method("start", ":true")
+            + method("stop", ":true")
+            + "<instance name='other' enabled='false'/>",
+        )
         made.boot().until_state("tied", "online")
         made.until_state("bad", "maintenance")
         made.until_state("two:default", "online")
@@ -48,12 +54,19 @@ def test_svcs_v_has_five_columns(host: Host) -> None:
     assert re.fullmatch(r"online         -             [ \d]\d:\d\d:\d\d +\d+ svc:/site/up:default\n", line)
 
 
-@pytest.mark.parametrize(("args", "out"), [
-    (("-Ho", "sta", "up"), "ON\n"), (("-Ho", "S", "off"), "d\n"),
-    (("-Ho", "inst,svc", "up"), "default              site/up\n"),
-    (("-Ho", "desc", "up"), "the daemon\n"), (("-Ho", "sn", "up"), "1-\n"),
-    (("-Ho", "fmri", "-d", "tied"), "svc:/site/up:default\n"),
-    (("-Ho", "fmri", "-D", "up"), "svc:/site/tied:default\n"), (("-Ho", "state", "bad"), "maintenance\n")])
+@pytest.mark.parametrize(
+    ("args", "out"),
+    [
+        (("-Ho", "sta", "up"), "ON\n"),
+        (("-Ho", "S", "off"), "d\n"),
+        (("-Ho", "inst,svc", "up"), "default              site/up\n"),
+        (("-Ho", "desc", "up"), "the daemon\n"),
+        (("-Ho", "sn", "up"), "1-\n"),
+        (("-Ho", "fmri", "-d", "tied"), "svc:/site/up:default\n"),
+        (("-Ho", "fmri", "-D", "up"), "svc:/site/tied:default\n"),
+        (("-Ho", "state", "bad"), "maintenance\n"),
+    ],
+)
 def test_svcs_columns(host: Host, args: "tuple[str, ...]", out: str) -> None:
     assert host.do("svcs", *args) == out
 
@@ -64,18 +77,21 @@ def test_svcs_sorts_by_the_columns_given(host: Host) -> None:
 
 
 def test_svcs_says_so_when_nothing_matches_and_still_prints_the_header(host: Host) -> None:
-    assert host.run("svcs", "ghost") == Said(1, "STATE          STIME    FMRI\n",
-                                             "svcs: Pattern 'ghost' doesn't match any instances\n")
+    assert host.run("svcs", "ghost") == Said(
+        1, "STATE          STIME    FMRI\n", "svcs: Pattern 'ghost' doesn't match any instances\n"
+    )
     assert host.run("svcs", "-o", "bogus").err == 'svcs: Unknown column "bogus".\n'
     assert [host.run("svcs", *a).status for a in (("-Q",), ("-d",), ("-l",), ("-lx", "up"), ("-lH", "up"))] == [2] * 5
 
 
 def test_svcs_l_shows_an_instance_in_full(host: Host) -> None:
     said = host.do("svcs", "-l", "tied")
-    shape = (r"fmri         svc:/site/tied:default\nenabled      true\nstate        online\nnext_state   none\n"
-             r"state_time   \w{3} \w{3} [ \d]\d \d\d:\d\d:\d\d \d{4}\nlogfile      /.*/site-tied:default.log\n"
-             r"restarter    svc:/system/svc/restarter:default\ncontract_id  \d+ \n"
-             r"dependency   require_all/restart svc:/site/up \(online\)\n")
+    shape = (
+        r"fmri         svc:/site/tied:default\nenabled      true\nstate        online\nnext_state   none\n"
+        r"state_time   \w{3} \w{3} [ \d]\d \d\d:\d\d:\d\d \d{4}\nlogfile      /.*/site-tied:default.log\n"
+        r"restarter    svc:/system/svc/restarter:default\ncontract_id  \d+ \n"
+        r"dependency   require_all/restart svc:/site/up \(online\)\n"
+    )
     assert re.fullmatch(shape, said), said
     assert "\n\nfmri  " in host.do("svcs", "-l", "up", "tied")
 
@@ -90,8 +106,12 @@ def test_svcs_l_says_when_enabled_is_temporary(host: Host) -> None:
 def test_svcs_x_explains_maintenance_and_its_impact(host: Host) -> None:
     said = host.do("svcs", "-x", "bad").splitlines()
     assert said[0] == "svc:/site/bad:default (?)" and said[1].startswith(" State: maintenance since ")
-    assert said[2:] == ["Reason: Start method exited with $SMF_EXIT_ERR_FATAL.", "   See: http://illumos.org/msg/SMF-8000-KS",
-                        f"   See: {host.home}/log/site-bad:default.log", "Impact: This service is not running."]
+    assert said[2:] == [
+        "Reason: Start method exited with $SMF_EXIT_ERR_FATAL.",
+        "   See: http://illumos.org/msg/SMF-8000-KS",
+        f"   See: {host.home}/log/site-bad:default.log",
+        "Impact: This service is not running.",
+    ]
 
 
 def test_svcs_x_of_what_runs_has_no_impact(host: Host) -> None:
@@ -101,7 +121,8 @@ def test_svcs_x_of_what_runs_has_no_impact(host: Host) -> None:
 def test_svcadm_refuses_what_it_does_not_know(host: Host) -> None:
     assert host.run("svcadm", "enable", "ghost") == Said(1, "", "svcadm: Pattern 'ghost' doesn't match any instances\n")
     assert host.run("svcadm", "clear", "up").err == (
-        'svcadm: Instance "svc:/site/up:default" is not in a maintenance or degraded state.\n')
+        'svcadm: Instance "svc:/site/up:default" is not in a maintenance or degraded state.\n'
+    )
     wrong = ((), ("bogus", "up"), ("enable",), ("enable", "-q", "up"))
     assert [host.run("svcadm", *a).status for a in wrong] == [2] * 4
 
@@ -110,7 +131,9 @@ def test_svcadm_does_nothing_on_an_ambiguous_abbreviation_but_takes_a_full_name(
     refused = host.run("svcadm", "enable", "-t", "two")
     assert refused.status == 1 and refused.err.splitlines() == [
         "svcadm: Partial FMRI 'two' matches multiple instances:",
-        "    svc:/site/two:default", "    svc:/site/two:other"]
+        "    svc:/site/two:default",
+        "    svc:/site/two:other",
+    ]
     host.do("svcadm", "enable", "-t", "svc:/site/two")
     host.until(lambda: host.do("svcs", "-Ho", "state", "two:other").strip() == "online", "two:other")
 
@@ -131,8 +154,10 @@ def test_svcadm_v_says_what_it_did(host: Host) -> None:
 
 def test_svcadm_is_for_root(host: Host) -> None:
     os.chmod(host.home / "run", 0o755)
-    script = f"import sys; sys.path.insert(0, {str(LIBRARY)!r}); from sunlab.smf.client import call; import posix; " \
-             f"posix.setuid(65534); print(call('svcadm', ['disable', 'up'], door={host.door!r}))"
+    script = (
+        f"import sys; sys.path.insert(0, {str(LIBRARY)!r}); from sunlab.smf.client import call; import posix; "
+        f"posix.setuid(65534); print(call('svcadm', ['disable', 'up'], door={host.door!r}))"
+    )
     for folder in [one for one in host.home.parents if one != Path("/tmp")][:-1] + [host.home]:
         os.chmod(folder, 0o755)
     said = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True).stdout
@@ -158,16 +183,18 @@ def test_svcprop_prints_values_types_and_full_names(host: Host) -> None:
 
 def test_svcprop_says_what_is_absent(host: Host) -> None:
     assert host.run("svcprop", "-p", "ghost", "up") == Said(
-        1, "", "svcprop: Couldn't find property group `ghost' for instance `svc:/site/up:default'.\n")
+        1, "", "svcprop: Couldn't find property group `ghost' for instance `svc:/site/up:default'.\n"
+    )
     assert host.run("svcprop", "-p", "sundog/ghost", "up").err == (
-        "svcprop: Couldn't find property `sundog/ghost' for instance `svc:/site/up:default'.\n")
+        "svcprop: Couldn't find property `sundog/ghost' for instance `svc:/site/up:default'.\n"
+    )
     assert host.run("svcprop", "-qp", "ghost", "up") == Said(1, "", "")
     assert host.run("svcprop", "ghost").err == "svcprop: Pattern 'ghost' doesn't match any entities\n"
     assert host.run("svcprop", "-Cc", "up").status == 2
 
 
 def test_svcprop_reads_the_running_snapshot_until_a_refresh(host: Host) -> None:
-    host.do("svccfg", "-f", "-", text='select site/off:default\naddpg late application\nsetprop late/n = count: 1\n')
+    host.do("svccfg", "-f", "-", text="select site/off:default\naddpg late application\nsetprop late/n = count: 1\n")
     assert host.run("svcprop", "-qp", "late/n", "off").status == 1
     assert host.do("svcprop", "-cp", "late/n", "off") == host.do("svcprop", "-Cp", "late/n", "off") == "1\n"
     host.do("svcadm", "refresh", "off")
@@ -189,6 +216,7 @@ def test_svcprop_w_answers_when_the_group_is_next_written(host: Host) -> None:
 
 def test_svcadm_s_ends_with_what_became_of_the_instance(host: Host) -> None:
     """The command asks this every 3 s, and looks again as long as it is told -1."""
+
     def became(wanted: str, name: str) -> Said:
         asked = (host.run("svcadm-synch", wanted, name) for _ in range(1000))
         return next(said for said in asked if said.status != -1)
@@ -205,7 +233,11 @@ def test_svcadm_s_ends_with_what_became_of_the_instance(host: Host) -> None:
 
 
 def test_svccfg_makes_a_service_from_a_batch(host: Host) -> None:
-    host.do("svccfg", "-f", "-", text="""
+    host.do(
+        "svccfg",
+        "-f",
+        "-",
+        text="""
         # a service of our own
         add site/made
         select site/made
@@ -222,7 +254,8 @@ def test_svccfg_makes_a_service_from_a_batch(host: Host) -> None:
         addpg general framework
         setprop general/enabled = boolean: false
         refresh
-        """)
+        """,
+    )
     assert host.do("svcprop", "-p", "sundog/list", "made:one") == 'a\\ b c\\"d e\n'
     assert host.do("svcprop", "-tp", "sundog/port", "made:one") == "sundog/port count 80\n"
     host.do("svcadm", "enable", "-t", "made:one")
@@ -231,14 +264,20 @@ def test_svccfg_makes_a_service_from_a_batch(host: Host) -> None:
     assert host.run("svcs", "-H", "made:one").status == 1
 
 
-@pytest.mark.parametrize(("text", "why"), [
-    ("select site/up\nsetprop ghost/x = astring: y", 'No such property group "ghost".'),
-    ("select site/up\nsetprop sundog/new = y", "Type required for new properties."),
-    ("select site/up\nsetprop sundog/name = count: 5", 'has type "astring", not "count"'),
-    ("select site/up\nsetprop start/timeout_seconds = abc", 'Invalid "count" value "abc".'),
-    ("select ghost", "doesn't match any instances or services"), ("frobnicate", 'Unknown command "frobnicate".'),
-    ("addpg x y", "An entity is not selected."), ("editprop", "not modelled in this lab"),
-    ("delete svc:/site/up:default", "may be running.  Use delete -f if it is not.")])
+@pytest.mark.parametrize(
+    ("text", "why"),
+    [
+        ("select site/up\nsetprop ghost/x = astring: y", 'No such property group "ghost".'),
+        ("select site/up\nsetprop sundog/new = y", "Type required for new properties."),
+        ("select site/up\nsetprop sundog/name = count: 5", 'has type "astring", not "count"'),
+        ("select site/up\nsetprop start/timeout_seconds = abc", 'Invalid "count" value "abc".'),
+        ("select ghost", "doesn't match any instances or services"),
+        ("frobnicate", 'Unknown command "frobnicate".'),
+        ("addpg x y", "An entity is not selected."),
+        ("editprop", "not modelled in this lab"),
+        ("delete svc:/site/up:default", "may be running.  Use delete -f if it is not."),
+    ],
+)
 def test_svccfg_stops_at_the_first_failure_with_its_reason(host: Host, text: str, why: str) -> None:
     said = host.run("svccfg", "-f", "-", text=text + "\nadd site/never\n")
     assert said.status == 1 and said.err.startswith("svccfg (<stdin>, line ") and why in said.err
@@ -260,7 +299,8 @@ def test_svccfg_delpg_of_a_dependency_counts_after_a_refresh(host: Host) -> None
 def test_svccfg_import_of_a_file_starts_what_it_enables(host: Host) -> None:
     service = f"<service name='site/later' type='service' version='1'><create_default_instance enabled='true'/>{DAEMON}"
     (host.home / "later.xml").write_text(
-        f"{DOCTYPE}<service_bundle type='manifest' name='t'>{service}</service></service_bundle>")
+        f"{DOCTYPE}<service_bundle type='manifest' name='t'>{service}</service></service_bundle>"
+    )
     host.do("svccfg", "import", str(host.home / "later.xml"))
     host.until_state("later", "online")
     assert "Unable to stat file /nowhere.xml." in host.run("svccfg", "import", "/nowhere.xml").err

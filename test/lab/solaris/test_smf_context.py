@@ -1,4 +1,5 @@
 """What a method runs in, and what of it svc.startd must outlive (smf_method(7), svc.startd(8))."""
+
 import signal
 from pathlib import Path
 from typing import Iterator
@@ -23,8 +24,12 @@ def host(tmp_path: Path) -> Iterator[Host]:
 
 def context(credential: str = "", folder: str = "", environment: str = "") -> str:
     at = f" working_directory='{folder}'" if folder else ""
-    return (f"<method_context{at}>" + (f"<method_credential {credential}/>" if credential else "") + environment
-            + "</method_context>")
+    return (
+        f"<method_context{at}>"
+        + (f"<method_credential {credential}/>" if credential else "")
+        + environment
+        + "</method_context>"
+    )
 
 
 def told(inside: str) -> str:
@@ -32,31 +37,41 @@ def told(inside: str) -> str:
     return method("start", "sh -c 'pwd; id -u; id -g; id -G; env'", inside=inside) + WAIT + duration("transient")
 
 
-@pytest.mark.parametrize(("inside", "folder", "ids"), [
-    ("", "/", ["0", "0"]),
-    (context("user='nobody'"), "/nonexistent", None),
-    (context("user='daemon'", folder="/tmp"), "/tmp", ["1", "1"]),
-    (context("user='daemon' group='mail'", folder=":home"), "/usr/sbin", ["1", "8"]),
-    (context("user=':default' group='mail'"), "/root", ["0", "8"]),
-    (context("user='1' group='8' supp_groups='9,10'", folder="/"), "/", ["1", "8", "9", "10"]),
-    (context("user='daemon' privileges='basic,net_privaddr'"), "/usr/sbin", ["1", "1"]),
-])
+@pytest.mark.parametrize(
+    ("inside", "folder", "ids"),
+    [
+        ("", "/", ["0", "0"]),
+        (context("user='nobody'"), "/nonexistent", None),
+        (context("user='daemon'", folder="/tmp"), "/tmp", ["1", "1"]),
+        (context("user='daemon' group='mail'", folder=":home"), "/usr/sbin", ["1", "8"]),
+        (context("user=':default' group='mail'"), "/root", ["0", "8"]),
+        (context("user='1' group='8' supp_groups='9,10'", folder="/"), "/", ["1", "8", "9", "10"]),
+        (context("user='daemon' privileges='basic,net_privaddr'"), "/usr/sbin", ["1", "1"]),
+    ],
+)
 def test_a_method_has_the_folder_and_ids_of_its_context(host: Host, inside: str, folder: str, ids: object) -> None:
     host.manifest("a", told(inside))
     host.boot()
-    if ids is None:                                     # its home is not there: chdir(2) fails, which is 96
+    if ids is None:  # its home is not there: chdir(2) fails, which is 96
         host.until_state("a", "maintenance")
         assert f"chdir: {folder}: No such file or directory" in host.log("a")
         assert 'Method "start" exited with status 96' in host.log("a")
         return
     host.until_state("a", "online")
     said = [line for line in host.log("a").splitlines() if not line.startswith("[")]
-    assert said[:3] == [folder, *ids[:2]]               # type: ignore[index]
-    assert set(ids[2:]) <= set(said[3].split())         # type: ignore[index]
+    assert said[:3] == [folder, *ids[:2]]  # type: ignore[index]
+    assert set(ids[2:]) <= set(said[3].split())  # type: ignore[index]
 
 
-@pytest.mark.parametrize("credential", ["user='ghost'", "user='root' group='ghost'", "user='root' supp_groups='ghost'",
-                                        "user='root' privileges='not a name'"])
+@pytest.mark.parametrize(
+    "credential",
+    [
+        "user='ghost'",
+        "user='root' group='ghost'",
+        "user='root' supp_groups='ghost'",
+        "user='root' privileges='not a name'",
+    ],
+)
 def test_an_unknown_credential_is_maintenance_at_once(host: Host, credential: str) -> None:
     host.manifest("a", told(context(credential)))
     host.boot().until_state("a", "maintenance")
@@ -66,10 +81,16 @@ def test_an_unknown_credential_is_maintenance_at_once(host: Host, credential: st
 
 def test_a_methods_own_environment_replaces_the_instances_and_smf_names_are_dropped(host: Host) -> None:
     def variables(**pairs: str) -> str:
-        return ("<method_environment>" + "".join(f"<envvar name='{k}' value='{v}'/>" for k, v in pairs.items())
-                + "</method_environment>")
-    host.manifest("a", context(environment=variables(ONE="1", TWO="2"))
-                  + told(context(environment=variables(TWO="3", SMF_FMRI="x"))))
+        return (
+            "<method_environment>"
+            + "".join(f"<envvar name='{k}' value='{v}'/>" for k, v in pairs.items())
+            + "</method_environment>"
+        )
+
+    host.manifest(
+        "a",
+        context(environment=variables(ONE="1", TWO="2")) + told(context(environment=variables(TWO="3", SMF_FMRI="x"))),
+    )
     host.boot().until_state("a", "online")
     said = host.log("a").splitlines()
     assert "TWO=3" in said and "ONE=1" not in said and "SMF_FMRI=svc:/site/a:default" in said
@@ -99,8 +120,10 @@ def test_a_blank_method_runs_nothing_and_succeeds(host: Host) -> None:
 def test_numbers_that_are_none_count_as_absent(host: Host) -> None:
     host.manifest("a", DAEMON)
     host.boot().until_state("a", "online")
-    for line in ("setprop startd/critical_failure_count = astring: many",
-                 "setprop startd/critical_failure_period = astring: long"):
+    for line in (
+        "setprop startd/critical_failure_count = astring: many",
+        "setprop startd/critical_failure_period = astring: long",
+    ):
         host.do("svccfg", "-s", "site/a:default", "addpg", "startd", "framework") if "count" in line else None
         host.do("svccfg", "-s", "site/a:default", *line.split())
     host.do("svcadm", "refresh", "a")
@@ -124,8 +147,11 @@ def test_the_restarter_group_tells_of_the_start_method(host: Host) -> None:
     host.manifest("a", DAEMON)
     host.manifest("t", method("start", "sleep 1000", timeout_s=60) + WAIT + duration("transient"))
     host.boot().until_state("a", "online")
-    for name, kind in (("start_pid", "count"), ("start_method_timestamp", "time"),
-                       ("start_method_waitstatus", "integer")):
+    for name, kind in (
+        ("start_pid", "count"),
+        ("start_method_timestamp", "time"),
+        ("start_method_waitstatus", "integer"),
+    ):
         assert host.do("svcprop", "-t", "-p", f"restarter/{name}", "a").startswith(f"restarter/{name} {kind} ")
     host.until(lambda: host.do("svcprop", "-p", "restarter/transient_contract", "t").strip() != "", "the start of t")
     assert host.do("svcs", "-Ho", "state,ctid", "t").split() == ["offline*", "-"]

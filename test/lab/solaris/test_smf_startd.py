@@ -1,4 +1,5 @@
 """svc.startd with real processes: contracts, methods, restarts, time-outs, boots."""
+
 import os
 import signal
 from pathlib import Path
@@ -32,8 +33,11 @@ def test_a_killed_service_is_back_at_once_and_its_stop_method_ran(host: Host) ->
 
 
 def test_a_service_whose_last_process_exits_by_itself_is_restarted_without_an_error(host: Host) -> None:
-    host.manifest("a", method("start", f"sh -c 'test -e {host.home}/once && exec sleep 1000; : > {host.home}/once' &")
-                  + method("stop", ":kill"))
+    host.manifest(
+        "a",
+        method("start", f"sh -c 'test -e {host.home}/once && exec sleep 1000; : > {host.home}/once' &")
+        + method("stop", ":kill"),
+    )
     host.manifest("d", needs("a", "error") + DAEMON)
     host.boot().until_state("d", "online")
     host.until(lambda: "all processes in service exited" in host.log("a"), "the end of the first process")
@@ -43,8 +47,11 @@ def test_a_service_whose_last_process_exits_by_itself_is_restarted_without_an_er
 
 def test_the_last_death_of_a_stop_is_no_fault_of_the_start_that_follows(host: Host) -> None:
     """Several processes take a while to end, so that the contract becomes empty after the stop method is through."""
-    host.manifest("a", method("start", f"sh -c 'echo >>{host.home}/starts; for i in 1 2 3 4; do sleep 1000 & done'")
-                  + method("stop", ":kill"))
+    host.manifest(
+        "a",
+        method("start", f"sh -c 'echo >>{host.home}/starts; for i in 1 2 3 4; do sleep 1000 & done'")
+        + method("stop", ":kill"),
+    )
     host.boot().until_state("a", "online")
     for restarts in range(1, 6):
         old = host.members("a")
@@ -135,15 +142,22 @@ def test_methods_run_at_the_root_in_the_smf_environment(host: Host) -> None:
     host.manifest("a", duration("transient") + method("start", "sh -c 'env; pwd'") + method("stop", ":true"))
     host.boot().until_state("a", "online")
     log = host.log("a")
-    for line in ("SMF_FMRI=svc:/site/a:default", "SMF_METHOD=start", "SMF_ZONENAME=global", "PATH=/usr/sbin:/usr/bin",
-                 "SMF_RESTARTER=svc:/system/svc/restarter:default"):
+    for line in (
+        "SMF_FMRI=svc:/site/a:default",
+        "SMF_METHOD=start",
+        "SMF_ZONENAME=global",
+        "PATH=/usr/sbin:/usr/bin",
+        "SMF_RESTARTER=svc:/system/svc/restarter:default",
+    ):
         assert f"\n{line}\n" in log
     assert log.splitlines()[-2] == "/"
 
 
 def test_a_method_context_changes_user_environment_and_folder(host: Host) -> None:
-    context = ("<method_context working_directory='/tmp'><method_credential user='nobody' group='nogroup'/>"
-               "<method_environment><envvar name='COLOUR' value='blue'/></method_environment></method_context>")
+    context = (
+        "<method_context working_directory='/tmp'><method_credential user='nobody' group='nogroup'/>"
+        "<method_environment><envvar name='COLOUR' value='blue'/></method_environment></method_context>"
+    )
     os.chmod(host.home, 0o755)
     start = method("start", "sh -c 'id -un; id -gn; echo $COLOUR; pwd'", inside=context)
     host.manifest("a", duration("transient") + start + method("stop", ":true"))
@@ -192,7 +206,7 @@ def test_nothing_temporary_outlives_a_power_cut_and_everything_else_does(host: H
     host.do("svcadm", "enable", "-t", "t")
     host.do("svcadm", "enable", "p")
     host.until_state("m", "maintenance")
-    host.do("svccfg", text="select site/t\naddpg sundog application\nsetprop sundog/note = astring: \"kept\"\n")
+    host.do("svccfg", text='select site/t\naddpg sundog application\nsetprop sundog/note = astring: "kept"\n')
     host.cut()
     (host.home / "log/site-m:default.log").unlink()
     host.boot()
@@ -262,5 +276,5 @@ def test_what_a_failed_start_leaves_running_is_told_by_ctstat(host: Host, capfd:
     host.until_state("a", "disabled")
     assert ctstat.main(["-v"], str(host.contracts)) == 0
     orphan = capfd.readouterr().out.partition(" orphan ")[2].splitlines()
-    pid, = (host.contracts / "1/cgroup.procs").read_text().split()
+    (pid,) = (host.contracts / "1/cgroup.procs").read_text().split()
     assert f"\tmember processes:      {pid}" in orphan and "\tservice fmri:          svc:/site/a:default" in orphan

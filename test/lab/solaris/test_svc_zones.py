@@ -2,6 +2,7 @@
 
 Enabling and disabling, goals, attach and detach are in test/conformance/zones.
 """
+
 import os
 import time
 from typing import Callable, Iterator
@@ -45,9 +46,12 @@ class Node:
 
 @pytest.fixture(scope="module")
 def built() -> Iterator[Node]:
-    plan = {"lab": f"sz{os.getpid() % 100000}", "networks": {"public": {"subnet": "10.77.0.0/24"}},
-            "disks": {"c0t1d0s0": {"size": "96M"}},
-            "nodes": {"n1": {"addresses": {"public": "10.77.0.1/24"}, "platform": "solaris11.4"}}}
+    plan = {
+        "lab": f"sz{os.getpid() % 100000}",
+        "networks": {"public": {"subnet": "10.77.0.0/24"}},
+        "disks": {"c0t1d0s0": {"size": "96M"}},
+        "nodes": {"n1": {"addresses": {"public": "10.77.0.1/24"}, "platform": "solaris11.4"}},
+    }
     with Lab.up(plan) as lab:
         lab.wait_booted("n1")
         found = Node(lab)
@@ -128,15 +132,21 @@ def test_a_restarter_that_is_killed_finds_everything_as_it_was(node: Node) -> No
     node.reaches("online")
     before = node.sh("cat /var/run/zones/.svc.zones.pid")
     node.sh("kill -9 `cat /var/run/zones/.svc.zones.pid`")
-    node.until(lambda: node.sh("cat /var/run/zones/.svc.zones.pid") != before
-               and service_state(node.lab, "n1", "zones:default") == "online", "another svc.zones")
+    node.until(
+        lambda: (
+            node.sh("cat /var/run/zones/.svc.zones.pid") != before
+            and service_state(node.lab, "n1", "zones:default") == "online"
+        ),
+        "another svc.zones",
+    )
     assert (node.instance(), node.zone()) == ("online", "running")
     node.sh("zoneadm -z one halt")
     node.reaches("disabled")
 
 
 def test_the_restarter_autoboots_zones_at_its_start_and_brings_them_down_at_its_end_when_nobody_answers_for_them(
-        node: Node) -> None:
+    node: Node,
+) -> None:
     node.sh("zonecfg -z one set autoboot=true; svcadm restart zones")
     node.reaches("online")
     assert node.zone() == "running"

@@ -1,4 +1,5 @@
 """UFS on disks that two lab hosts share: mount, fsck, a power cut, /etc/vfstab; and that no loop device is left."""
+
 import fcntl
 import subprocess
 from pathlib import Path
@@ -50,7 +51,7 @@ def loops(lab: Lab) -> list[str]:
             try:
                 fcntl.ioctl(file, 0x4C05, info)
             except OSError:
-                continue        # it is free
+                continue  # it is free
         name = info[56:120].split(b"\0")[0].decode()
         found += [name] if name.startswith(f"{lab.spec.lab}:") else []
     return sorted(found)
@@ -58,8 +59,9 @@ def loops(lab: Lab) -> list[str]:
 
 def test_a_new_ufs_is_mounted_shown_and_unmounted(lab: Lab) -> None:
     sh(lab, "n1", f"mount -F ufs {DSK} /u")
-    assert (f"/u on {DSK} read/write/setuid/devices/intr/largefiles/logging/xattr/onerror=panic/dev="
-            in sh(lab, "n1", "mount"))
+    assert f"/u on {DSK} read/write/setuid/devices/intr/largefiles/logging/xattr/onerror=panic/dev=" in sh(
+        lab, "n1", "mount"
+    )
     assert f"{DSK} - /u ufs - no rw,intr,largefiles,logging,xattr,onerror=panic\n" in sh(lab, "n1", "mount -p")
     assert sh(lab, "n1", "df -n /u") == "/u                 : ufs     \n"
     write_fsynced(lab, "n1", "/u/order", "paid")
@@ -86,8 +88,10 @@ def test_without_a_log_a_power_cut_leaves_what_mount_refuses_until_fsck(lab: Lab
     assert sh(lab, "n2", f"fsck -F ufs -m {RDSK}", 32).endswith(f"ufs fsck: sanity check: {RDSK} needs checking\n")
     done = lab.exec("n2", ["mount", "-F", "ufs", DSK, "/u"], check=False)
     assert (done.returncode, done.stderr, done.stdout) == (
-        32, f"mount: The state of {DSK} is not okay\n\tand it was attempted to be mounted read/write\n",
-        "mount: Please run fsck and try again\n")
+        32,
+        f"mount: The state of {DSK} is not okay\n\tand it was attempted to be mounted read/write\n",
+        "mount: Please run fsck and try again\n",
+    )
     said = sh(lab, "n2", f"fsck -F ufs -y {RDSK}")
     assert "** Phase 5 - Check Cylinder Groups\n" in said
     assert "***** FILE SYSTEM WAS MODIFIED *****" in said
@@ -144,8 +148,13 @@ def test_what_is_no_ufs_is_refused(lab: Lab) -> None:
 
 def test_a_busy_mount_is_kept_and_a_forced_one_goes(lab: Lab) -> None:
     sh(lab, "n1", f"mount -F ufs {DSK} /u")
-    with lab.popen("n1", ["sh", "-c", "exec 3>/u/file; echo there; read x; echo more >&3"], stdin=subprocess.PIPE,
-                   stdout=subprocess.PIPE, stderr=subprocess.PIPE) as user:
+    with lab.popen(
+        "n1",
+        ["sh", "-c", "exec 3>/u/file; echo there; read x; echo more >&3"],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+    ) as user:
         assert user.stdout is not None and user.stdin is not None and user.stderr is not None
         assert user.stdout.readline() == b"there\n"
         assert sh(lab, "n1", "umount /u", 1) == "umount: /u busy\n"
@@ -178,8 +187,10 @@ def test_a_ufs_that_cannot_be_mounted_at_boot_leaves_filesystem_local_in_mainten
 def test_a_ufs_whose_disk_hangs_dies_with_its_host(lab: Lab) -> None:
     sh(lab, "n1", f"mount -F ufs {DSK} /u")
     lab.disk("n1", "c0t1d0s0", "hang")
-    with lab.popen("n1", ["dd", f"if={RDSK}", "of=/dev/null", "count=1"], stderr=subprocess.DEVNULL), \
-            lab.popen("n1", ["sh", "-c", "echo x >/u/file; sync /u/file"], stderr=subprocess.DEVNULL):
+    with (
+        lab.popen("n1", ["dd", f"if={RDSK}", "of=/dev/null", "count=1"], stderr=subprocess.DEVNULL),
+        lab.popen("n1", ["sh", "-c", "echo x >/u/file; sync /u/file"], stderr=subprocess.DEVNULL),
+    ):
         until(lambda: waits(lab), "dd to wait for the disk")
         lab.kill("n1")
     until(lambda: loops(lab) == [], "the kernel to have unmounted it")

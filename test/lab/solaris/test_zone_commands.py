@@ -2,6 +2,7 @@
 
 They add to the cases of test/conformance/zones.
 """
+
 import os
 import re
 import signal
@@ -24,15 +25,17 @@ def hosts() -> Iterator[Hosts]:
         "lab": f"zc{os.getpid() % 100000}",
         "networks": {"public": {"subnet": "10.78.0.0/24"}},
         "disks": {"c0t1d0s0": {"size": "96M"}, "c0t2d0s0": {"size": "96M"}},
-        "nodes": {"n1": {"addresses": {"public": "10.78.0.1/24"}},
-                  "n2": {"addresses": {"public": "10.78.0.2/24"}, "platform": "solaris11.4"}},
+        "nodes": {
+            "n1": {"addresses": {"public": "10.78.0.1/24"}},
+            "n2": {"addresses": {"public": "10.78.0.2/24"}, "platform": "solaris11.4"},
+        },
         "clients": {"client": {"addresses": {"public": "10.78.0.200/24"}}},
     }
     with Lab.up(plan) as lab:
         found = Hosts(lab)
         for node, disk in (("n1", "c0t1d0s0"), ("n2", "c0t2d0s0")):
             lab.wait_booted(node)
-            found.sh(node, f"zpool create tank /dev/dsk/{disk}")        # in the cache file: there after a boot
+            found.sh(node, f"zpool create tank /dev/dsk/{disk}")  # in the cache file: there after a boot
         found.sh("n1", "zonecfg -z web 'create -b; set zonepath=/tank/web'")
         found.sh("n1", "zoneadm -z web install")
         lab.exec("n1", ["tee", "/tank/web/root/var/svc/manifest/site/page.xml"], input=SERVICE)
@@ -56,28 +59,33 @@ def answers(hosts: Hosts, where: str, address: str) -> bool:
 
 # --- states
 
+
 def test_a_zone_that_is_ready_is_neither_rebooted_nor_entered_nor_detached(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z web ready")
     assert state(hosts, "web") == "ready"
     assert hosts.lab.exec("n1", ["zoneadm", "-z", "web", "ready"]).stderr == "zone 'web': zone is already ready\n"
     assert hosts.fails("n1", "zoneadm -z web reboot") == (
-        "zone 'web': reboot operation is invalid for zones in state 'ready'")
+        "zone 'web': reboot operation is invalid for zones in state 'ready'"
+    )
     assert hosts.fails("n1", "zlogin web true") == "zlogin: login allowed only to running zones (web is 'ready')."
     assert hosts.fails("n1", "zoneadm -z web detach") == (
-        "zoneadm: zone 'web': detach operation is invalid for ready zones.")
+        "zoneadm: zone 'web': detach operation is invalid for ready zones."
+    )
 
 
 def test_a_pool_is_busy_while_a_zone_runs_on_it_and_a_zone_whose_daemon_does_not_tidy_up_is_down(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z web boot")
     mounted = hosts.sh("n1", "zfs mount")
     assert hosts.fails("n1", "zpool export tank") == (
-        "cannot unmount '/tank/web/root': Device busy\ncannot export 'tank': pool is busy")
+        "cannot unmount '/tank/web/root': Device busy\ncannot export 'tank': pool is busy"
+    )
     assert hosts.sh("n1", "zfs mount") == mounted
     _, init, daemon, _ = hosts.sh("n1", "cat /var/run/zones/web").split()
     hosts.sh("n1", f"kill -STOP {daemon}; kill -9 {init}")
     hosts.until(lambda: state(hosts, "web") == "down", "the zone's end")
     assert hosts.fails("n1", "zoneadm -z web uninstall -F") == (
-        "zoneadm: zone 'web': uninstall operation is invalid for down zones.")
+        "zoneadm: zone 'web': uninstall operation is invalid for down zones."
+    )
     hosts.sh("n1", f"kill -CONT {daemon}")
     hosts.until(lambda: state(hosts, "web") == "installed", "its daemon")
 
@@ -88,16 +96,17 @@ def test_a_zone_with_a_process_that_is_not_gone_stays_shutting_down(hosts: Hosts
     assert inside.stdout is not None
     assert inside.stdout.readline() == b"there\n"
     parent = hosts.sh("n1", "pgrep -f '^/usr/bin/python3 -IS /usr/sbin/zlogin -S web'")
-    hosts.sh("n1", f"kill -STOP {parent}")         # it does not collect its child, dead or not
+    hosts.sh("n1", f"kill -STOP {parent}")  # it does not collect its child, dead or not
     halt = hosts.lab.popen("n1", ["zoneadm", "-z", "web", "halt"])
     try:
         hosts.until(lambda: state(hosts, "web") == "shutting_down", "the beginning of the end")
         assert hosts.fails("n1", "zoneadm -z web detach") == (
-            "zoneadm: zone 'web': detach operation is invalid for shutting_down zones.")
+            "zoneadm: zone 'web': detach operation is invalid for shutting_down zones."
+        )
         assert halt.poll() is None
     finally:
         hosts.sh("n1", f"kill -CONT {parent}")
-        inside.send_signal(signal.SIGCONT)      # nsenter(1) stops with what it has started
+        inside.send_signal(signal.SIGCONT)  # nsenter(1) stops with what it has started
         inside.wait(20)
         inside.stdout.close()
     assert halt.wait(20) == 0
@@ -109,7 +118,8 @@ def test_an_incomplete_zone_can_only_be_uninstalled_or_updated_by_attach(hosts: 
     assert hosts.fails("n1", "zoneadm -z web boot") == "zoneadm: zone 'web': must be installed before boot."
     for verb in ("install", "attach", "verify"):
         assert hosts.fails("n1", f"zoneadm -z web {verb}") == (
-            "zoneadm: zone 'web': zone is incomplete; uninstall required.")
+            "zoneadm: zone 'web': zone is incomplete; uninstall required."
+        )
     hosts.sh("n1", "zoneadm -z web attach -U")
     assert state(hosts, "web") == "installed"
 
@@ -121,6 +131,7 @@ def test_misuse_is_refused(hosts: Hosts) -> None:
 
 
 # --- attach and detach
+
 
 def test_a_zone_whose_packages_lag_behind_is_attached_with_an_update(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z web detach && echo older > /tank/web/root/etc/release")
@@ -134,7 +145,8 @@ def test_a_zone_whose_packages_lag_behind_is_attached_with_an_update(hosts: Host
 def test_a_zone_is_not_detached_while_something_is_mounted_below_it(hosts: Hosts) -> None:
     hosts.sh("n1", "mkdir -p /tank/web/more && mount -F tmpfs swap /tank/web/more")
     assert hosts.fails("n1", "zoneadm -z web detach").startswith(
-        "These file systems are mounted on subdirectories of /tank/web.\nzoneadm: zone 'web':   /tank/web/more")
+        "These file systems are mounted on subdirectories of /tank/web.\nzoneadm: zone 'web':   /tank/web/more"
+    )
     hosts.sh("n1", "umount /tank/web/more && rmdir /tank/web/more")
     assert state(hosts, "web") == "installed"
 
@@ -149,7 +161,8 @@ def test_a_zone_is_cloned_moved_and_uninstalled(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z two move /tank/three")
     assert hosts.sh("n1", "zoneadm -z two list -p").split(":")[2:4] == ["installed", "/tank/three"]
     assert hosts.fails("n1", "zoneadm -z two uninstall") == (
-        "zoneadm: zone 'two': Input not from terminal and -F not specified: uninstall not done.")
+        "zoneadm: zone 'two': Input not from terminal and -F not specified: uninstall not done."
+    )
     hosts.sh("n1", "zoneadm -z two boot && zoneadm -z two halt")
     hosts.sh("n1", "zoneadm -z two uninstall -F && zonecfg -z two delete -F")
     assert "two" not in hosts.sh("n1", "zoneadm list -c")
@@ -157,14 +170,18 @@ def test_a_zone_is_cloned_moved_and_uninstalled(hosts: Hosts) -> None:
 
 # --- zlogin
 
+
 def test_zlogin_runs_a_command_as_it_is_told_and_a_session_is_left_by_a_tilde_and_a_full_stop(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z web boot")
-    assert hosts.sh("n1", "zlogin -l nobody web 'id -un' 2>&1 || true").count("not available") or hosts.sh(
-        "n1", "zlogin -l nobody web 'id -un'") == "nobody"
+    assert (
+        hosts.sh("n1", "zlogin -l nobody web 'id -un' 2>&1 || true").count("not available")
+        or hosts.sh("n1", "zlogin -l nobody web 'id -un'") == "nobody"
+    )
     assert hosts.sh("n1", "zlogin -S web 'id -un; echo $HOME'").split() == ["root", "/"]
     assert hosts.sh("n1", "echo given | zlogin -n web cat") == ""
     assert hosts.fails("n1", "zlogin web 'zoneadm -z web halt'") == (
-        "zoneadm: zone 'web': use halt(8) to halt this zone.")
+        "zoneadm: zone 'web': use halt(8) to halt this zone."
+    )
     user = Terminal(hosts.lab, "zlogin", "web")
     user.until(r"\[Connected to zone 'web' pts/\d+\][\s\S]*# ")
     user.type("tty; echo at $(zonename)\n")
@@ -198,10 +215,15 @@ def test_the_console_of_a_zone_asks_for_a_login_and_shows_what_zoneadmd_does(hos
 def test_zonecfg_talks_with_whoever_is_at_a_terminal(hosts: Hosts) -> None:
     user = Terminal(hosts.lab, "zonecfg", "-z", "talk")
     user.until("talk: No such zone configured\r\nUse 'create' to begin configuring a new zone.\r\nzonecfg:talk> ")
-    for line, answer in (("create", "zonecfg:talk> "), ("add fs", "zonecfg:talk:fs> "), ("cancel", "zonecfg:talk> "),
-                         ("set zonepath=/tank/talk", "zonecfg:talk> "), ("verify; commit", "zonecfg:talk> "),
-                         ("delete", r"Are you sure you want to delete zone talk \(y/\[n\]\)\? "),
-                         ("y", "zonecfg:talk> ")):
+    for line, answer in (
+        ("create", "zonecfg:talk> "),
+        ("add fs", "zonecfg:talk:fs> "),
+        ("cancel", "zonecfg:talk> "),
+        ("set zonepath=/tank/talk", "zonecfg:talk> "),
+        ("verify; commit", "zonecfg:talk> "),
+        ("delete", r"Are you sure you want to delete zone talk \(y/\[n\]\)\? "),
+        ("y", "zonecfg:talk> "),
+    ):
         user.type(line + "\n")
         user.until(answer)
     user.type("exit\n")
@@ -211,10 +233,13 @@ def test_zonecfg_talks_with_whoever_is_at_a_terminal(hosts: Hosts) -> None:
 
 # --- networks and brands
 
+
 def test_an_exclusive_zone_has_the_vnic_that_it_was_given_until_it_ends(hosts: Hosts) -> None:
     hosts.sh("n1", "dladm create-vnic -t -l net0 vnic1")
-    hosts.sh("n1", "zonecfg -z web 'set ip-type=exclusive; add net; set physical=vnic1; "
-                   "set allowed-address=10.78.0.50/24; end'")
+    hosts.sh(
+        "n1",
+        "zonecfg -z web 'set ip-type=exclusive; add net; set physical=vnic1; set allowed-address=10.78.0.50/24; end'",
+    )
     try:
         for _ in range(2):
             hosts.sh("n1", "zoneadm -z web boot")
@@ -232,8 +257,9 @@ def test_an_exclusive_zone_has_the_vnic_that_it_was_given_until_it_ends(hosts: H
 
 
 def test_a_solaris_zone_has_an_instance_and_an_automatic_interface_with_an_address_that_it_keeps(hosts: Hosts) -> None:
-    hosts.sh("n2", "zonecfg -z auto 'create; set zonepath=/tank/auto; select anet; "
-                   "set allowed-address=10.78.0.60/24; end'")
+    hosts.sh(
+        "n2", "zonecfg -z auto 'create; set zonepath=/tank/auto; select anet; set allowed-address=10.78.0.60/24; end'"
+    )
     hosts.sh("n2", "zoneadm -z auto install && zoneadm -z auto boot")
     hosts.until(lambda: answers(hosts, "client", "10.78.0.60"), "the zone's address")
     before = hosts.sh("n2", "zlogin auto 'cat /sys/class/net/net0/address 2>/dev/null; ip link show net0'")
@@ -257,7 +283,8 @@ def mac(text: str) -> str:
 
 @pytest.mark.parametrize("brand, process", [("lx", "init"), ("bhyve", "bhyve")])
 def test_a_guest_has_the_life_of_a_zone_with_a_process_in_place_of_the_guest(
-        hosts: Hosts, brand: str, process: str) -> None:
+    hosts: Hosts, brand: str, process: str
+) -> None:
     hosts.sh("n1", f"zonecfg -z guest 'create -b; set brand={brand}; set zonepath=/tank/guest'")
     hosts.sh("n1", "zoneadm -z guest install && zoneadm -z guest boot")
     assert hosts.sh("n1", "zlogin -S guest 'ps -p 1 -o args='").startswith(process)
@@ -267,8 +294,11 @@ def test_a_guest_has_the_life_of_a_zone_with_a_process_in_place_of_the_guest(
 
 
 def test_the_configuration_that_one_host_exports_makes_the_zone_on_another(hosts: Hosts) -> None:
-    hosts.sh("n1", "zonecfg -z copy 'create -b; set zonepath=/tank/copy; set brand=sparse; add attr; set name=owner; "
-                   "set type=string; set value=\"the shop; ours\"; end'")
+    hosts.sh(
+        "n1",
+        "zonecfg -z copy 'create -b; set zonepath=/tank/copy; set brand=sparse; add attr; set name=owner; "
+        'set type=string; set value="the shop; ours"; end\'',
+    )
     text = hosts.sh("n1", "zonecfg -z copy export")
     hosts.lab.exec("n1", ["zonecfg", "-z", "copy2", "-f", "-"], input=text + "\n")
     assert hosts.sh("n1", "zonecfg -z copy2 export") == text
@@ -276,6 +306,7 @@ def test_the_configuration_that_one_host_exports_makes_the_zone_on_another(hosts
 
 
 # --- what a boot of the host starts
+
 
 def test_the_zones_service_boots_zones_with_autoboot_with_the_host_and_shuts_them_down_in_order(hosts: Hosts) -> None:
     def service_is(name: str, wanted: str, zone: str = "") -> None:
@@ -300,13 +331,21 @@ def test_the_zones_service_boots_zones_with_autoboot_with_the_host_and_shuts_the
 
 
 def test_down_leaves_nothing_of_hosts_that_were_frozen_or_cut_with_their_zones_running(
-        tmp_path_factory: pytest.TempPathFactory) -> None:
+    tmp_path_factory: pytest.TempPathFactory,
+) -> None:
     lab = build(tmp_path_factory.mktemp("down"), "zd")
     try:
         for node in ("n1", "n2"):
             lab.exec(node, ["sh", "-c", "mkdir -p /zones && dladm create-vnic -t -l net0 vnic1"])
-            lab.exec(node, ["zonecfg", "-z", "own", "create -b; set zonepath=/zones/own; set ip-type=exclusive; "
-                                                    "add net; set physical=vnic1; end"])
+            lab.exec(
+                node,
+                [
+                    "zonecfg",
+                    "-z",
+                    "own",
+                    "create -b; set zonepath=/zones/own; set ip-type=exclusive; add net; set physical=vnic1; end",
+                ],
+            )
             lab.exec(node, ["zonecfg", "-z", "shared", f"{CONFIGURE.replace('/shop/web1', '/zones/shared')}"])
             for zone in ("own", "shared") if node == "n1" else ("own",):
                 lab.exec(node, ["sh", "-c", f"zoneadm -z {zone} install && zoneadm -z {zone} boot"])

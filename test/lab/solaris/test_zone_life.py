@@ -2,6 +2,7 @@
 
 What one host can show by its commands alone is in test/conformance/zones.
 """
+
 import subprocess
 from pathlib import Path
 from typing import Iterator
@@ -69,7 +70,8 @@ def test_a_zone_on_a_shared_pool_runs_on_the_other_host_after_a_power_cut_with_a
     assert hosts.state("n2") == "configured"
     assert hosts.fails("n2", "zoneadm -z web1 attach") == ""
     assert hosts.sh("n2", "cat /var/tmp/web1.attach_log.*") == (
-        "ERROR: Failed to locate any dataset mounted at /shop/web1/root.  Attach requires a mounted dataset.")
+        "ERROR: Failed to locate any dataset mounted at /shop/web1/root.  Attach requires a mounted dataset."
+    )
     hosts.sh("n2", f"{TAKE} && zoneadm -z web1 attach")
     hosts.boot_zone("n2")
     assert hosts.sh("n2", "zlogin web1 'cat /root/file'") == "kept"
@@ -80,8 +82,9 @@ def test_a_zone_on_a_shared_pool_runs_on_the_other_host_after_a_power_cut_with_a
     hosts.lab.wait_booted("n1")
     assert hosts.state("n1") == "installed"
     assert hosts.sh("n1", "svcadm enable -s system/zones; ls /shop/web1") == "log"
-    assert hosts.fails("n1", "zlogin web1 true") == ("zlogin: login allowed only to running zones "
-                                                     "(web1 is 'installed').")
+    assert hosts.fails("n1", "zlogin web1 true") == (
+        "zlogin: login allowed only to running zones (web1 is 'installed')."
+    )
 
 
 def test_a_zone_that_another_host_has_attached_since_does_not_boot_on_its_first_one(hosts: Hosts) -> None:
@@ -107,7 +110,7 @@ def test_halting_kills_what_runs_in_the_zone_and_leaves_no_trace_of_it_or_its_ad
     assert inside.stdout is not None
     assert inside.stdout.readline() == b"up\n"
     hosts.sh("n1", "zoneadm -z web1 halt")
-    assert inside.wait(10) == 0         # WEXITSTATUS of a command that was killed (zlogin.c)
+    assert inside.wait(10) == 0  # WEXITSTATUS of a command that was killed (zlogin.c)
     inside.stdout.close()
     assert hosts.state("n1") == "installed"
     assert hosts.left_of_zone("n1") == []
@@ -116,7 +119,8 @@ def test_halting_kills_what_runs_in_the_zone_and_leaves_no_trace_of_it_or_its_ad
 
 
 def test_a_zone_has_its_own_process_tree_and_sees_neither_the_hosts_disks_nor_can_it_change_its_programs(
-        hosts: Hosts) -> None:
+    hosts: Hosts,
+) -> None:
     hosts.boot_zone("n1")
     assert hosts.sh("n1", "zlogin web1 'ps -p 1 -o args='").endswith("web1")
     assert "zfs-fuse" not in hosts.sh("n1", "zlogin web1 'ps -e'")
@@ -125,7 +129,8 @@ def test_a_zone_has_its_own_process_tree_and_sees_neither_the_hosts_disks_nor_ca
 
 
 def test_shutdown_runs_the_stop_methods_of_the_zones_services_and_halt_does_not_and_they_run_again(
-        hosts: Hosts) -> None:
+    hosts: Hosts,
+) -> None:
     def page_is_up() -> None:
         hosts.until(lambda: hosts.service("n1", "site/page") == "online", "the zone's service")
 
@@ -142,12 +147,15 @@ def test_shutdown_runs_the_stop_methods_of_the_zones_services_and_halt_does_not_
 
 
 def test_a_zone_that_reboots_itself_comes_back_under_a_new_id_and_one_that_halts_itself_boots_again(
-        hosts: Hosts) -> None:
+    hosts: Hosts,
+) -> None:
     hosts.boot_zone("n1")
     before = hosts.sh("n1", "zoneadm list -p").splitlines()[1].split(":")[0]
     hosts.lab.exec("n1", ["zlogin", "web1", "reboot"], check=False)
-    hosts.until(lambda: hosts.sh("n1", "zoneadm list -cp").splitlines()[1].split(":")[0] not in (before, "-"),
-                "the zone's second boot")
+    hosts.until(
+        lambda: hosts.sh("n1", "zoneadm list -cp").splitlines()[1].split(":")[0] not in (before, "-"),
+        "the zone's second boot",
+    )
     hosts.until(lambda: hosts.service("n1", "multi-user-server") == "online", "the zone's milestone")
     hosts.lab.exec("n1", ["zlogin", "web1", "halt"], check=False)
     hosts.until(lambda: not hosts.left_of_zone("n1") and hosts.state("n1") == "installed", "the zone's end")
@@ -166,15 +174,24 @@ def test_the_zones_daemon_is_not_in_the_contract_of_whoever_booted_it_and_a_halt
 REFUSED = [
     ("zoneadm -z web1 boot", "zoneadm: zone 'web1': must be installed before boot."),
     ("zoneadm -z web1 uninstall -F", "zoneadm: zone 'web1': is already in state 'configured'."),
-    ("zoneadm -z web1 attach", "zoneadm: /shop/web1: No such file or directory\n"
-                               "could not verify zonepath /shop/web1 because of the above errors."),
-    ("zoneadm -z web1 attach -F", "zoneadm: /shop/web1: No such file or directory\n"
-                                  "could not verify zonepath /shop/web1 because of the above errors."),
+    (
+        "zoneadm -z web1 attach",
+        "zoneadm: /shop/web1: No such file or directory\n"
+        "could not verify zonepath /shop/web1 because of the above errors.",
+    ),
+    (
+        "zoneadm -z web1 attach -F",
+        "zoneadm: /shop/web1: No such file or directory\n"
+        "could not verify zonepath /shop/web1 because of the above errors.",
+    ),
     ("zoneadm -z web1 detach", "zoneadm: zone 'web1': must be installed before detach."),
     ("zoneadm -z web1 ready", "zoneadm: zone 'web1': must be installed before ready."),
     ("zoneadm -z web1 reboot", "zoneadm: zone 'web1': not running"),
-    ("zoneadm -z web1 halt", "zone 'web1': cannot manage a zone which is in state 'configured'\n"
-                             "zoneadm: zone 'web1': could not start zoneadmd"),
+    (
+        "zoneadm -z web1 halt",
+        "zone 'web1': cannot manage a zone which is in state 'configured'\n"
+        "zoneadm: zone 'web1': could not start zoneadmd",
+    ),
     ("zoneadm -z global halt", "zoneadm: zone 'global': halt operation is invalid for the global zone."),
     ("zoneadm -z web1 shutdown", "zoneadm: zone 'web1': not running"),
     ("zoneadm -z web1 move /a", "zoneadm: zone 'web1': must be installed before move."),
@@ -183,9 +200,12 @@ REFUSED = [
     ("zoneadm -z -F boot", "zoneadm: -F: No such zone configured"),
     ("zoneadm list -pv", "zoneadm: list -p and -v are mutually exclusive."),
     ("zonecfg -z new 'set autoboot=true'", "new: No such zone configured"),
-    ("zonecfg -z new 'create; set brand=solaris-kz'", "sunlab: brand solaris-kz: not modelled in this lab\n"
-                                                      "zonepath cannot be empty.\nZone new failed to verify\n"
-                                                      "new: Required resource missing\nConfiguration not saved."),
+    (
+        "zonecfg -z new 'create; set brand=solaris-kz'",
+        "sunlab: brand solaris-kz: not modelled in this lab\n"
+        "zonepath cannot be empty.\nZone new failed to verify\n"
+        "new: Required resource missing\nConfiguration not saved.",
+    ),
     ("zlogin web1 true", "zlogin: cannot login to a zone which is 'configured'"),
     ("zlogin nozone true", "zlogin: zone 'nozone' unknown"),
     ("zlogin global true", "zlogin: 'zlogin' not applicable to the global zone"),
@@ -202,7 +222,8 @@ def test_a_running_zone_is_not_changed_under_its_feet_and_what_is_done_already_i
     assert hosts.lab.exec("n1", ["zoneadm", "-z", "web1", "boot"]).stderr == "zone 'web1': zone is already booted\n"
     for verb in ("attach", "detach", "uninstall -F", "mark incomplete", "install"):
         assert hosts.fails("n1", f"zoneadm -z web1 {verb}") == (
-            f"zoneadm: zone 'web1': {verb.split()[0]} operation is invalid for running zones.")
+            f"zoneadm: zone 'web1': {verb.split()[0]} operation is invalid for running zones."
+        )
 
 
 def test_detaching_leaves_the_configuration_with_the_zone(hosts: Hosts) -> None:

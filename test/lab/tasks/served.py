@@ -1,4 +1,5 @@
 """A cluster whose coordinators end and begin while its hosts go on."""
+
 from functools import partial
 from pathlib import Path
 from typing import Iterator

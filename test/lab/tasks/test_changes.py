@@ -1,4 +1,5 @@
 """The commands of docs/tasks.md for changes and foresight, typed on lab hosts with the installed package."""
+
 import json
 
 import pytest
@@ -14,8 +15,13 @@ SERVER = "svcs -H -o ctid svc:/system/sundog/resource/exec:web,server"
 
 
 def test_a_day_of_changes(tmp_path):
-    file = layout(tmp_path, "chg", 142, NODES, more="  db: {nodes: [n1, n2], resources: {a: {type: exec, "
-                  "start: /usr/bin/sleep 100000 &}}}")
+    file = layout(
+        tmp_path,
+        "chg",
+        142,
+        NODES,
+        more="  db: {nodes: [n1, n2], resources: {a: {type: exec, start: /usr/bin/sleep 100000 &}}}",
+    )
     text = (tmp_path / "cluster.yaml").read_text()
     (tmp_path / "cluster.yaml").write_text(text.replace("tcp:", "web:").replace("3s", "5s"))
     with Lab.up(file) as lab:

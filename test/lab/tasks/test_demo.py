@@ -1,4 +1,5 @@
 """pip installs all of it from git, by way of a wheel, into an empty environment. The demo runs there."""
+
 import json
 import os
 import subprocess
@@ -17,8 +18,9 @@ TOP = Path(__file__).parents[3]
 def run(*argv: object, cwd: Path) -> str:
     """What it prints. The environment names no checkout."""
     plain = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
-    done = subprocess.run([str(word) for word in argv], cwd=cwd, env=plain, capture_output=True, text=True,
-                          timeout=220, check=False)
+    done = subprocess.run(
+        [str(word) for word in argv], cwd=cwd, env=plain, capture_output=True, text=True, timeout=220, check=False
+    )
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 

@@ -1,4 +1,5 @@
 """docs/first-cluster.md, typed as it stands at the terminals of four hosts with nothing but the package's files."""
+
 import os
 import re
 import time
@@ -29,7 +30,7 @@ def steps(page: str) -> Iterator[Step]:
 
 def masked(text: str) -> list[str]:
     """Without colours, and what is another each time: the code, times, who leads, a name that was made up."""
-    text = re.sub(r"[^\n]*\r\x1b\[K", "", text)         # the present step, taken away when it is done
+    text = re.sub(r"[^\n]*\r\x1b\[K", "", text)  # the present step, taken away when it is done
     text = CODE.sub("CODE", re.sub(r"\x1b\[\d*m|\r|\*", "", text))
     for changing in (r"(?<=Code: ).*", r"\d+(\.\d+)? s\b", r"leader n\d", r"ledger \d+", r"\d\d:\d\d:\d\d", r"/sd\w+"):
         text = re.sub(changing, "…", text)
@@ -38,10 +39,14 @@ def masked(text: str) -> list[str]:
 
 @pytest.fixture
 def lab() -> Iterator[Lab]:
-    spec = {"lab": f"first{os.getpid() % 100000}",
-            "networks": {"public": {"subnet": "10.0.0.0/24"}, "private": {"subnet": "192.168.7.0/24"}},
-            "nodes": {name: {"addresses": {"public": f"10.0.0.{number}/24", "private": f"192.168.7.{number}/24"}}
-                      for number, name in enumerate(HOSTS, 1)}}
+    spec = {
+        "lab": f"first{os.getpid() % 100000}",
+        "networks": {"public": {"subnet": "10.0.0.0/24"}, "private": {"subnet": "192.168.7.0/24"}},
+        "nodes": {
+            name: {"addresses": {"public": f"10.0.0.{number}/24", "private": f"192.168.7.{number}/24"}}
+            for number, name in enumerate(HOSTS, 1)
+        },
+    }
     with Lab.up(spec) as found:
         for host in HOSTS:
             found.wait_booted(host, 60)
@@ -62,8 +67,9 @@ def test_what_the_page_has_typed_makes_a_cluster_and_prints_what_it_says(lab: La
             if masked(terminal.text) == masked(step.shown):
                 break
             # What a cluster says of itself becomes so.
-            assert step.command.startswith("sundog status") and time.monotonic() < until, \
+            assert step.command.startswith("sundog status") and time.monotonic() < until, (
                 f"{step.host}# {step.command}\n{terminal.text}\n--- the page:\n{step.shown}"
+            )
             time.sleep(1)
         if step.host in waiting:
             continue
@@ -75,6 +81,7 @@ def test_what_the_page_has_typed_makes_a_cluster_and_prints_what_it_says(lab: La
 
 def leaves_and_comes_back(site: Site) -> None:
     """The fourth host, by the commands of docs/tasks.md."""
+
     def typed(host: str, command: str, answers: str = "", code: str = "") -> Terminal:
         terminal = Terminal(site.lab, Step(host, command, answers), code).run()
         assert not terminal.process.poll(), terminal.text
@@ -83,15 +90,24 @@ def leaves_and_comes_back(site: Site) -> None:
     remove, disable = commands("Take a host out")
     assert disable in " ".join(masked(typed("n1", remove).text))
     typed("n4", disable)
-    site.until("its services have ended", lambda: set(site.sh(
-        "n4", f"svcs -H -o state {disable.removeprefix('svcadm disable ')}").split()) == {"disabled"}, 90)
+    site.until(
+        "its services have ended",
+        lambda: (
+            set(site.sh("n4", f"svcs -H -o state {disable.removeprefix('svcadm disable ')}").split()) == {"disabled"}
+        ),
+        90,
+    )
     site.sh("n4", "rm -r /etc/sundog/* /var/sundog/*")
 
     invite, join, enable = commands("Add a host")
     inviting = typed("n1", invite)
     assert join in inviting.text
-    typed("n4", join, "Code: \nCluster shop has n1, n2, n3. Join it as n4, at 10.0.0.4, 192.168.7.4? [y/N]: y",
-          CODE.findall(inviting.text.replace("\r", ""))[0])
+    typed(
+        "n4",
+        join,
+        "Code: \nCluster shop has n1, n2, n3. Join it as n4, at 10.0.0.4, 192.168.7.4? [y/N]: y",
+        CODE.findall(inviting.text.replace("\r", ""))[0],
+    )
     assert "n4 has joined" in inviting.run().text
     typed("n4", enable)
     site.until("it is in the cluster", lambda: site.status("n4").get("lease_s") and site.owner("n4"), 90)

@@ -1,4 +1,5 @@
 """A host whose SMF refuses the instances of one group: who is told, what still runs, and how it is repaired."""
+
 import json
 from pathlib import Path
 from typing import Iterator
@@ -41,8 +42,15 @@ def site(tmp_path: Path) -> Iterator[Site]:
     with Lab.up(layout(tmp_path, "layout", 131, NODES, timeout_s=RESTARTS_WITHIN_S)) as lab:
         for node in NODES:
             lab.wait_booted(node, 60)
-            lab.exec(node, ["/bin/sh", "-c", "svccfg add site/plain && svccfg && svcadm disable site/plain:default "
-                                             "site/plain:other"], input=PLAIN)
+            lab.exec(
+                node,
+                [
+                    "/bin/sh",
+                    "-c",
+                    "svccfg add site/plain && svccfg && svcadm disable site/plain:default site/plain:other",
+                ],
+                input=PLAIN,
+            )
         site = Site(lab, NODES)
         site.start()
         site.until("all have joined", lambda: all(site.status(node).get("lease_s") for node in NODES), 60)
@@ -63,8 +71,11 @@ def add_a_resource_that_the_owner_cannot_set_up(good: Site, text: str) -> None:
     assert done.returncode == 1 and "n2 cannot take the configuration" in " ".join(done.stderr.split()), done
     before = good.pid("n2")
     good.sh("n2", f"svcadm restart {COORDINATOR}")
-    good.until("another coordinator says the same",
-               lambda: good.pid("n2") not in ("", before) and ("n2", None) in failures(good, "n2"), 60)
+    good.until(
+        "another coordinator says the same",
+        lambda: good.pid("n2") not in ("", before) and ("n2", None) in failures(good, "n2"),
+        60,
+    )
     good.until("the group is online there", lambda: good.owner("n3") == "n2", 60)
     assert servers and good.sh("n2", f"svcs -Hp {APP}").splitlines()[1:] == servers
     assert "CONFIG-EDITED" not in good.lab.path("n2", "/var/sundog/journal").read_text()
@@ -98,10 +109,14 @@ def test_a_group_that_one_host_cannot_set_up_fails_apply_and_runs_elsewhere(site
     site.until("n1 has taken over", lambda: good.owner("n3") == "n1", 60)
     site.lab.boot("n2")
     site.lab.wait_booted("n2", 60)
-    site.until("n2 is back, and says the same", lambda: site.status("n2").get("lease_s")
-               and failures(site, "n1") == [("n2", "bad")], 60)
-    assert site.sh("n2", f"grep -c 'Executing start method' $(svcs -L {COORDINATOR})").strip() == "3", \
+    site.until(
+        "n2 is back, and says the same",
+        lambda: site.status("n2").get("lease_s") and failures(site, "n1") == [("n2", "bad")],
+        60,
+    )
+    assert site.sh("n2", f"grep -c 'Executing start method' $(svcs -L {COORDINATOR})").strip() == "3", (
         "one each boot, and the restart"
+    )
 
     site.sh("n2", "svccfg import /lib/svc/manifest/system/sundog/resource-service.xml")
     site.lab.exec("n1", apply, timeout=120)

@@ -1,4 +1,5 @@
 """No ordinary user of a host can interfere with Sundog, and a non-global zone cannot become a node."""
+
 import json
 import subprocess
 from pathlib import Path
@@ -15,11 +16,13 @@ PATIENCE_S = 120
 RUN = "/var/run/sundog"
 MONITOR = "svc:/system/sundog/monitor:default"
 FOLDERS = f"{RUN} /var/sundog /etc/sundog /var/log/sundog-console"
-AS_ANN = ["setpriv", "--reuid", "ann", "--regid", "60002", "--clear-groups"]        # the console's group, noaccess
+AS_ANN = ["setpriv", "--reuid", "ann", "--regid", "60002", "--clear-groups"]  # the console's group, noaccess
 #: All that is open to users. The control socket asks who calls, and a certificate is no secret.
 PUBLIC = {f"{RUN}/control": ["connect"], "/etc/sundog/console/certificate.pem": ["read"]}
-READ_LOCK = ("import fcntl, sys; file = open(sys.argv[1]); fcntl.lockf(file, fcntl.LOCK_SH); "
-             "print('held', flush=True); sys.stdin.read()")
+READ_LOCK = (
+    "import fcntl, sys; file = open(sys.argv[1]); fcntl.lockf(file, fcntl.LOCK_SH); "
+    "print('held', flush=True); sys.stdin.read()"
+)
 
 MANY_CONNECTIONS = """
 import select, socket, sys
@@ -38,19 +41,36 @@ WHO = "echo $(id -un) $LOGNAME $(ulimit -n)\n"
 def site(tmp_path_factory):
     """One host with a group, a console and a witness."""
     files = {"/opt/ordinary_user.py": (Path(__file__).parents[1] / "ordinary_user.py").read_text(), "/opt/who": WHO}
-    file = layout(tmp_path_factory.mktemp("users"), "lu", 137, ("n1",), files=files, more=MONITORS,
-                  timeout_s=2 * RESTARTS_WITHIN_S)
+    file = layout(
+        tmp_path_factory.mktemp("users"),
+        "lu",
+        137,
+        ("n1",),
+        files=files,
+        more=MONITORS,
+        timeout_s=2 * RESTARTS_WITHIN_S,
+    )
     with Lab.up(file) as lab:
         made = Site(lab, ("n1",))
         lab.wait_booted("n1", PATIENCE_S)
-        made.sh("n1", "useradd ann; umask 077; cd /etc/sundog; cp key wkey; "
-                      "echo 'listen: 10.137.0.1:3122' > witness.yaml; "
-                      "echo 'clusters: {other: {key_file: /etc/sundog/wkey}}' >> witness.yaml")
-        made.sh("n1", "useradd -s /bin/false bob; "
-                      "echo 'user.bob:100::::process.max-file-descriptor=(basic,345,deny)' >> /etc/project")
+        made.sh(
+            "n1",
+            "useradd ann; umask 077; cd /etc/sundog; cp key wkey; "
+            "echo 'listen: 10.137.0.1:3122' > witness.yaml; "
+            "echo 'clusters: {other: {key_file: /etc/sundog/wkey}}' >> witness.yaml",
+        )
+        made.sh(
+            "n1",
+            "useradd -s /bin/false bob; "
+            "echo 'user.bob:100::::process.max-file-descriptor=(basic,345,deny)' >> /etc/project",
+        )
         # The first thing that makes the folder in this boot.
-        lab.exec("n1", ["sh", "-c", "umask 077; sundog check /etc/sundog/cluster.yaml --here"], check=False,
-                 timeout=PATIENCE_S)
+        lab.exec(
+            "n1",
+            ["sh", "-c", "umask 077; sundog check /etc/sundog/cluster.yaml --here"],
+            check=False,
+            timeout=PATIENCE_S,
+        )
         made.first_mode = made.sh("n1", f"stat -c %a {RUN}").strip()
         made.sh("n1", "svcadm enable -r sundog sundog/console sundog/witness")
         made.until("the group is online", lambda: made.owner("n1"), PATIENCE_S)
@@ -70,8 +90,11 @@ def open_to_ann(site):
 def restart_coordinator(site):
     before = site.pid("n1")
     site.sh("n1", f"svcadm restart {COORDINATOR}")
-    site.until("another coordinator has a lease",
-               lambda: site.pid("n1") not in ("", before) and site.status("n1").get("lease_s"), PATIENCE_S)
+    site.until(
+        "another coordinator has a lease",
+        lambda: site.pid("n1") not in ("", before) and site.status("n1").get("lease_s"),
+        PATIENCE_S,
+    )
 
 
 def test_a_check_before_the_first_start_does_not_close_the_way_to_the_control_socket(site):
@@ -85,16 +108,22 @@ def test_a_user_can_open_no_file_or_socket_but_the_public_ones(site):
 
 
 def test_a_user_cannot_bind_the_port_of_the_heartbeats(site):
-    binds = ("from socket import *; udp = socket(AF_INET, SOCK_DGRAM); udp.setsockopt(SOL_SOCKET, SO_REUSEADDR, 1); "
-             "udp.bind(('10.137.0.1', 3121))")
+    binds = (
+        "from socket import *; udp = socket(AF_INET, SOCK_DGRAM); udp.setsockopt(SOL_SOCKET, SO_REUSEADDR, 1); "
+        "udp.bind(('10.137.0.1', 3121))"
+    )
     done = site.lab.exec("n1", [*AS_ANN, "/usr/bin/python3", "-c", binds], check=False, timeout=PATIENCE_S)
     assert "Address already in use" in done.stderr
 
 
 def test_the_modes_of_an_earlier_release_are_corrected_and_a_users_lock_stops_no_restart(site):
     site.sh("n1", f"cd {RUN}; touch lock; chmod 644 lock boot_id incarnation laid_out; chmod 755 /var/sundog")
-    with site.lab.popen("n1", [*AS_ANN, "/usr/bin/python3", "-c", READ_LOCK, f"{RUN}/lock"], stdin=subprocess.PIPE,
-                        stdout=subprocess.PIPE) as holder:
+    with site.lab.popen(
+        "n1",
+        [*AS_ANN, "/usr/bin/python3", "-c", READ_LOCK, f"{RUN}/lock"],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+    ) as holder:
         try:
             assert holder.stdout.readline() == b"held\n"
             site.sh("n1", f"chmod 700 {RUN}")
@@ -115,15 +144,20 @@ def test_a_command_monitor_runs_as_its_user_and_in_that_users_project(site):
 
 
 def test_a_user_with_many_connections_keeps_out_no_command_method_or_monitor(site):
-    with site.lab.popen("n1", [*AS_ANN, "/usr/bin/python3", "-c", MANY_CONNECTIONS, f"{RUN}/control"],
-                        stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+    with site.lab.popen(
+        "n1",
+        [*AS_ANN, "/usr/bin/python3", "-c", MANY_CONNECTIONS, f"{RUN}/control"],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+    ) as holder:
         try:
             assert int(holder.stdout.readline()) == MOST_OF_A_USER
             site.lab.exec("n1", ["sundog", "group", "offline", "tcp"], timeout=PATIENCE_S)
             site.sh("n1", f"svcadm disable -s {MONITOR}; svcadm enable {MONITOR}")
             site.lab.exec("n1", ["sundog", "group", "online", "tcp"], timeout=PATIENCE_S)
-            site.until("a new monitor finds the group good", lambda: site.owner("n1") and monitor_is_good(site),
-                       PATIENCE_S)
+            site.until(
+                "a new monitor finds the group good", lambda: site.owner("n1") and monitor_is_good(site), PATIENCE_S
+            )
             refused = site.lab.exec("n1", [*AS_ANN, "/usr/sbin/sundog", "status"], check=False, timeout=PATIENCE_S)
             assert "too many commands" in refused.stderr, "the connections were held all the time"
         finally:
@@ -132,15 +166,24 @@ def test_a_user_with_many_connections_keeps_out_no_command_method_or_monitor(sit
 
 @pytest.fixture(scope="module")
 def zone(site):
-    site.sh("n1", f"zonecfg -z z1 'create -b; set zonepath=/var/z1; add fs; set dir=/mnt/run; set special={RUN}; "
-                  "set type=lofs; end'")
+    site.sh(
+        "n1",
+        f"zonecfg -z z1 'create -b; set zonepath=/var/z1; add fs; set dir=/mnt/run; set special={RUN}; "
+        "set type=lofs; end'",
+    )
     site.lab.exec("n1", ["sh", "-ec", "zoneadm -z z1 install; zoneadm -z z1 boot"], timeout=PATIENCE_S)
     return lambda *argv: site.lab.exec("n1", ["zlogin", "z1", *argv], check=False, timeout=PATIENCE_S)
 
 
-@pytest.mark.parametrize(("command", "status"), [
-    ("sundog init --name shop", 2), ("sundog join 10.137.0.1 --code-file /dev/null --yes", 2),
-    ("/usr/lib/sundog/sundogd", 96), ("/usr/lib/sundog/sundog-failfast", 96)])
+@pytest.mark.parametrize(
+    ("command", "status"),
+    [
+        ("sundog init --name shop", 2),
+        ("sundog join 10.137.0.1 --code-file /dev/null --yes", 2),
+        ("/usr/lib/sundog/sundogd", 96),
+        ("/usr/lib/sundog/sundog-failfast", 96),
+    ],
+)
 def test_a_non_global_zone_is_refused_before_anything_is_written(zone, command, status):
     done = zone(*command.split())
     assert done.returncode == status and "non-global zone" in done.stdout + done.stderr, done

@@ -1,4 +1,5 @@
 """A third host comes and goes, and coordinators are restarted, while a client asks a group: no answer is missed."""
+
 import json
 from pathlib import Path
 from typing import Iterator
@@ -40,8 +41,10 @@ def restart(site: Site, node: str) -> None:
     """As for a new version of the software. Leases are renewed in between, so that none has to last two restarts."""
     before = site.pid(node)
     site.sh(node, "svcadm restart sundog/coordinator")
-    site.until(f"another coordinator runs on {node}", lambda: site.pid(node) not in ("", before)
-               and bool(site.status(node).get("lease_s")))
+    site.until(
+        f"another coordinator runs on {node}",
+        lambda: site.pid(node) not in ("", before) and bool(site.status(node).get("lease_s")),
+    )
 
 
 def test_hosts_and_coordinators_come_and_go_while_a_client_asks_a_group(two: Site) -> None:

@@ -1,4 +1,5 @@
 """`node add` and `node remove` either work whole, as one version, or are refused with nothing changed."""
+
 import json
 from pathlib import Path
 from typing import Any, Iterator
@@ -27,8 +28,11 @@ def site(tmp_path: Path) -> Iterator[Site]:
             lab.wait_booted(node, WITHIN_S)
         site = Site(lab, NODES)
         site.start()
-        site.until("all know the newest format", lambda: all(
-            site.owner(node) and site.control(node).quorum()["format"] == formats.NEWEST for node in NODES), WITHIN_S)
+        site.until(
+            "all know the newest format",
+            lambda: all(site.owner(node) and site.control(node).quorum()["format"] == formats.NEWEST for node in NODES),
+            WITHIN_S,
+        )
         yield site
 
 
@@ -38,8 +42,11 @@ def sundog(site: Site, node: str, words: str) -> dict[str, Any]:
 
 
 def until_in_force(site: Site, version: int, *nodes: str) -> None:
-    site.until(f"configuration {version} is in force", lambda: all(
-        site.control(node).ask(op="versions", here=True)["here"] == version for node in nodes), WITHIN_S)
+    site.until(
+        f"configuration {version} is in force",
+        lambda: all(site.control(node).ask(op="versions", here=True)["here"] == version for node in nodes),
+        WITHIN_S,
+    )
 
 
 def history(site: Site, node: str) -> list[dict[str, Any]]:
@@ -80,7 +87,9 @@ def test_a_dead_node_is_removed_only_once_it_is_fenced_and_rollback_brings_it_ba
     site.until("both list the same", lambda: history(site, "n1") == history(site, "n2"), WITHIN_S)
     listed = history(site, "n1")
     assert [(one["version"], one["author"][-4:], one["comment"]) for one in listed] == [
-        (1, "", ""), (2, "root", "burnt")]
+        (1, "", ""),
+        (2, "root", "burnt"),
+    ]
 
     assert sundog(site, "n2", "rollback")["restored"] == 1
     until_in_force(site, 3, "n1", "n2")

@@ -1,4 +1,5 @@
 """The package on a running host: an upgrade compiles nothing inside the lease, and an uninstall leaves nothing."""
+
 import os
 import shutil
 import subprocess
@@ -40,9 +41,11 @@ def publish_without_byte_code(site: Site, folder: Path, monkeypatch: pytest.Monk
     monkeypatch.syspath_prepend(TOP / "pkg")
     import layout as package
     import wheels
+
     needed = [wheel for wheel in wheels.fetch() if wheel.name.lower().startswith(("pyyaml-", "click-"))]
-    actions = package.lay_out(package.Source(TOP, TOP / "lib"), package.Release(NEWER, "newer", "2020-01-01"), needed,
-                              [], folder / "proto")
+    actions = package.lay_out(
+        package.Source(TOP, TOP / "lib"), package.Release(NEWER, "newer", "2020-01-01"), needed, [], folder / "proto"
+    )
     Repository.create(str(folder / "repo"))
     repository = Repository(str(folder / "repo"))
     repository.set_publisher("sundog")
@@ -55,7 +58,8 @@ def pkg(site: Site, *words: str) -> "subprocess.CompletedProcess[str]":
 
 
 def test_a_host_compiles_before_its_daemons_restart_and_nothing_is_left_after_an_uninstall(
-        site: Site, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    site: Site, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     assert site.sh("n1", COMPILED_ON_IMPORT) == ""
     publish_without_byte_code(site, tmp_path, monkeypatch)
     boot = site.lab.pid("n1")
@@ -65,8 +69,10 @@ def test_a_host_compiles_before_its_daemons_restart_and_nothing_is_left_after_an
     assert pkg(site, "update", "--deny-new-be", "sundog").returncode == 0
     site.until("the old coordinator has ended", lambda: site.pid("n1") != coordinator, 120)
     assert site.sh("n1", COMPILED_ON_IMPORT) == ""
-    site.until("the new one runs the group",
-               lambda: site.status("n1").get("nodes", {}).get("n1", {}).get("version") == NEWER and site.owner("n1"))
+    site.until(
+        "the new one runs the group",
+        lambda: site.status("n1").get("nodes", {}).get("n1", {}).get("version") == NEWER and site.owner("n1"),
+    )
     # Each coordinator writes its incarnation as it starts.
     assert site.sh("n1", "find /usr/lib/sundog -name '*.pyc' -newer /var/run/sundog/incarnation") == ""
     assert site.lab.pid("n1") == boot
@@ -74,21 +80,28 @@ def test_a_host_compiles_before_its_daemons_restart_and_nothing_is_left_after_an
 
     assert pkg(site, "uninstall", "sundog-state").returncode == 1
     assert pkg(site, "uninstall", "sundog").returncode == 0
-    left = ("find /usr/lib/sundog /usr/sbin/sundog* /var/pkg/lost+found; grep sundogui /etc/passwd; "
-            "pgrep -f 'launch[.]py'")
+    left = (
+        "find /usr/lib/sundog /usr/sbin/sundog* /var/pkg/lost+found; grep sundogui /etc/passwd; pgrep -f 'launch[.]py'"
+    )
     assert site.sh("n1", left, check=False) == ""
     assert site.sh("n1", "ls /etc/sundog/key /var/sundog/ledger").split() == ["/etc/sundog/key", "/var/sundog/ledger"]
     assert (pkg(site, "list", "sundog").returncode, site.lab.pid("n1")) == (1, boot)
 
 
 def test_a_host_has_only_the_python_packages_that_the_lab_file_names() -> None:
-    spec = {"lab": f"site{os.getpid() % 100000}", "networks": {"public": {"subnet": "10.86.0.0/24"}},
-            "nodes": {"n1": {"addresses": {"public": "10.86.0.1/24"}}}, "python-packages": ["pyodbc"],
-            "preinstalled": False}
+    spec = {
+        "lab": f"site{os.getpid() % 100000}",
+        "networks": {"public": {"subnet": "10.86.0.0/24"}},
+        "nodes": {"n1": {"addresses": {"public": "10.86.0.1/24"}}},
+        "python-packages": ["pyodbc"],
+        "preinstalled": False,
+    }
     with pytest.raises(LabError, match="no-such-driver is not installed"):
         Lab.up({**spec, "python-packages": ["no-such-driver"]})
     with Lab.up(spec) as lab:
         lab.wait_booted("n1", 60)
-        found = {name: lab.exec("n1", ["python3", "-I", "-c", f"import {name}"], check=False).returncode
-                 for name in ("pyodbc", "yaml", "pytest")}
+        found = {
+            name: lab.exec("n1", ["python3", "-I", "-c", f"import {name}"], check=False).returncode
+            for name in ("pyodbc", "yaml", "pytest")
+        }
         assert found == {"pyodbc": 0, "yaml": 1, "pytest": 1}

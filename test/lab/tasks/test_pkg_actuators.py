@@ -4,6 +4,7 @@ restart_fmri, refresh_fmri, suspend_fmri and disable_fmri (pkg(7), Actuators; pk
 src/modules/client/actuator.py). It reads state with `svcprop -c` alone and takes every exit status but 0 for a failure,
 or for a service that is not there; with --sync-actuators it waits by -s and -T, and 5 is a timeout, no failure.
 """
+
 import os
 import subprocess
 from pathlib import Path
@@ -75,10 +76,15 @@ def image(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFacto
     folder = tmp_path_factory.mktemp("pkg")
     (folder / "app.xml").write_text(MANIFEST)
     (folder / "hurry").touch()
-    spec = {"lab": f"pkg{request.param[0]}{os.getpid() % 100000}", "networks": {"public": {"subnet": "10.85.0.0/24"}},
-            "nodes": {"n1": {"addresses": {"public": "10.85.0.1/24"}, "platform": request.param}},
-            "files": {"/lib/svc/manifest/site/app.xml": str(folder / Path("app.xml")),
-                      "/var/tmp/hurry": str(folder / "hurry")}}
+    spec = {
+        "lab": f"pkg{request.param[0]}{os.getpid() % 100000}",
+        "networks": {"public": {"subnet": "10.85.0.0/24"}},
+        "nodes": {"n1": {"addresses": {"public": "10.85.0.1/24"}, "platform": request.param}},
+        "files": {
+            "/lib/svc/manifest/site/app.xml": str(folder / Path("app.xml")),
+            "/var/tmp/hurry": str(folder / "hurry"),
+        },
+    }
     with Lab.up(spec) as lab:
         lab.wait_booted("n1", 60)
         yield Image(lab, request.param)
@@ -173,8 +179,12 @@ def test_synchronous_actuators_have_done_it_when_they_return(app: Image) -> None
         return
     starts = app.lines("/var/tmp/starts")
     refreshed = app.lines("/var/tmp/refreshed")
-    for words in (["refresh", "-s", "-T 60"], ["restart", "-s", "-T 60"], ["disable", "-s", "-t"],
-                  ["enable", "-s", "-T 60"]):
+    for words in (
+        ["refresh", "-s", "-T 60"],
+        ["restart", "-s", "-T 60"],
+        ["disable", "-s", "-t"],
+        ["enable", "-s", "-T 60"],
+    ):
         assert app.call("/usr/sbin/svcadm", *words, APP).returncode == 0, words
         wanted = "disabled" if words[0] == "disable" else "online"
         assert app.call("/usr/bin/svcs", "-H", "-o", "state", APP).stdout.strip() == wanted

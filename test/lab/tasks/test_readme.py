@@ -1,4 +1,5 @@
 """README.md, followed as it stands on two hosts without Sundog: from pkg/build to a power cut and an upgrade."""
+
 import os
 import re
 import shutil
@@ -30,7 +31,7 @@ One that all hosts will reach, or '-' for none [-]: /dev/rdsk/c0t5d0s6
 Code: \n\
 Cluster shop has n1. Join it as n2, at 10.0.0.2, 192.168.7.2? [y/N]: y"""
 #: The later version gives the type zpool a parameter, which its start method writes to a file.
-NEW_PARAMETER = '''
+NEW_PARAMETER = """
 _start = start
 
 
@@ -43,7 +44,7 @@ def start(host, p, permit):
     _start(host, p, permit)
     with open("/var/tmp/label", "w") as file:
         file.write(f"label {p.label}")
-'''
+"""
 #: Its coordinator needs longer to start than the default lease of 2 s, as on a slow or busy host.
 SLOW_START = "import time; time.sleep(2.5); gc.disable()"
 
@@ -63,12 +64,17 @@ def commands(block: str) -> Iterator[tuple[str, str]]:
 
 @pytest.fixture
 def site() -> Iterator[Site]:
-    spec = {"lab": f"readme{os.getpid() % 100000}", "preinstalled": False,
-            "networks": {"public": {"subnet": "10.0.0.0/24"}, "private": {"subnet": "192.168.7.0/24"}},
-            "disks": {"c0t1d0s0": {"size": "128M"}, "c0t5d0s6": {"size": "8M"}},
-            "clients": {"client": {"addresses": {"public": "10.0.0.200/24"}}},
-            "nodes": {name: {"addresses": {"public": f"10.0.0.{number}/24", "private": f"192.168.7.{number}/24"}}
-                      for number, name in enumerate(HOSTS, 1)}}
+    spec = {
+        "lab": f"readme{os.getpid() % 100000}",
+        "preinstalled": False,
+        "networks": {"public": {"subnet": "10.0.0.0/24"}, "private": {"subnet": "192.168.7.0/24"}},
+        "disks": {"c0t1d0s0": {"size": "128M"}, "c0t5d0s6": {"size": "8M"}},
+        "clients": {"client": {"addresses": {"public": "10.0.0.200/24"}}},
+        "nodes": {
+            name: {"addresses": {"public": f"10.0.0.{number}/24", "private": f"192.168.7.{number}/24"}}
+            for number, name in enumerate(HOSTS, 1)
+        },
+    }
     with Lab.up(spec) as lab:
         for host in HOSTS:
             lab.wait_booted(host, 60)
@@ -113,7 +119,7 @@ def install(site: Site, block: str) -> str:
                 assert ended.process.returncode == 0, ended.text
             waiting = []
         else:
-            if line.startswith("sundog status"):        # the services start in the background
+            if line.startswith("sundog status"):  # the services start in the background
                 site.until("both hosts have joined", partial(all_have_joined, site), WITHIN_S)
             run(site, host, with_package(line, package))
     return build_line
@@ -144,15 +150,17 @@ def commit_later_version(tree: Path) -> None:
 
 
 def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Site, tmp_path: Path) -> None:
-    installation, = blocks("Install it on two hosts")
+    (installation,) = blocks("Install it on two hosts")
     cluster, zone, preparation, upgrade = blocks("A group that fails over")
-    tree = checkout.copy_tree(tmp_path, ".gitignore", "LICENSE", "docs/reference", "lib/sundog", "manifests", "pkg",
-                              "smf")
+    tree = checkout.copy_tree(
+        tmp_path, ".gitignore", "LICENSE", "docs/reference", "lib/sundog", "manifests", "pkg", "smf"
+    )
     commit_later_version(tree)
     checkout.git(tree, "checkout", "-q", "HEAD~")
     checkout.send(site.lab, "n1", tree)
-    assert not any(site.sh(host, "ls -d /usr/sbin/sundog /etc/sundog; svcs -H '*sundog*'", check=False)
-                   for host in HOSTS)
+    assert not any(
+        site.sh(host, "ls -d /usr/sbin/sundog /etc/sundog; svcs -H '*sundog*'", check=False) for host in HOSTS
+    )
 
     build_line = install(site, installation)
     write(site, "n1", "/root/cluster.yaml", cluster)
@@ -177,9 +185,11 @@ def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Sit
     running = site.lab.pid("n2"), run(site, "n2", "zoneadm list -p")
     for done, (host, line) in enumerate(commands(upgrade), 1):
         run(site, host, with_package(line, newer))
-        site.until(f"{host} runs the new version",
-                   lambda done=done: versions(site, "n2").count(f"{VERSION}-0.2") == done and all_have_joined(site),
-                   WITHIN_S)
+        site.until(
+            f"{host} runs the new version",
+            lambda done=done: versions(site, "n2").count(f"{VERSION}-0.2") == done and all_have_joined(site),
+            WITHIN_S,
+        )
     assert (site.lab.pid("n2"), run(site, "n2", "zoneadm list -p")) == running, site.told("n2")
     site.until("timeouts are no longer stretched", lambda: site.status("n2").get("maintenance") == [])
     assert site.lab.exec("n2", ["pkg", "update"], check=False).returncode == 4, "the zone must not block pkg"
@@ -189,5 +199,8 @@ def test_the_readme_leads_from_a_checkout_to_a_failover_and_an_upgrade(site: Sit
     assert run(site, "n1", "cat /var/tmp/label") == "label None"
     write(site, "n1", "/root/cluster.yaml", cluster.replace("pool: shopweb", "pool: shopweb, label: second"))
     run(site, "n1", "sundog apply --yes /root/cluster.yaml")
-    site.until("the new parameter reaches the method",
-               lambda: "label second" in (site.sh(host, "cat /var/tmp/label", check=False) for host in HOSTS), WITHIN_S)
+    site.until(
+        "the new parameter reaches the method",
+        lambda: "label second" in (site.sh(host, "cat /var/tmp/label", check=False) for host in HOSTS),
+        WITHIN_S,
+    )

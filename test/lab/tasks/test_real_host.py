@@ -1,4 +1,5 @@
 """test/real-host builds, installs and tests Sundog on a host that does not have it, and reports each stage."""
+
 import os
 import re
 import shutil
@@ -16,23 +17,29 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 SCRIPT = f"{CHECKOUT}/test/real-host"
 WHEELS = "/var/tmp/wheels"
 #: A lab host has no network, and Debian's Python has pip only as a wheel.
-OFFLINE = (f"PIP_NO_INDEX=1 PIP_FIND_LINKS={WHEELS} PIP_CONFIG_FILE=/dev/null "
-           "PYTHONPATH=$(echo /usr/share/python-wheels/pip-*.whl)")
-WRONG_CASE = '''
+OFFLINE = (
+    f"PIP_NO_INDEX=1 PIP_FIND_LINKS={WHEELS} PIP_CONFIG_FILE=/dev/null "
+    "PYTHONPATH=$(echo /usr/share/python-wheels/pip-*.whl)"
+)
+WRONG_CASE = """
 from conformance.rows import row
 
 
 @row("WRONG-01", "no source")
 def test_a_wrong_assumption(host):
     assert host.do("zonename") == "local"
-'''
+"""
 
 
 @pytest.fixture(scope="module")
 def lab(tmp_path_factory):
-    spec = {"lab": f"real{os.getpid() % 100000}", "preinstalled": False,
-            "networks": {"public": {"subnet": "10.0.0.0/24"}}, "disks": {"c0t1d0s0": {"size": "128M"}},
-            "nodes": {"n1": {"addresses": {"public": "10.0.0.1/24"}}}}
+    spec = {
+        "lab": f"real{os.getpid() % 100000}",
+        "preinstalled": False,
+        "networks": {"public": {"subnet": "10.0.0.0/24"}},
+        "disks": {"c0t1d0s0": {"size": "128M"}},
+        "nodes": {"n1": {"addresses": {"public": "10.0.0.1/24"}}},
+    }
     folder = tmp_path_factory.mktemp("checkout")
     (folder / "test/conformance").mkdir(parents=True)
     (folder / "test/conformance/test_wrong.py").write_text(WRONG_CASE)
@@ -53,8 +60,13 @@ def test_every_stage_runs_and_a_failed_case_is_in_the_report_and_the_status(lab)
     done = sh(lab, f"cd /root; {OFFLINE} /usr/bin/ksh93 {SCRIPT} --yes --no-zone --report=report --cases '{cases}'")
     report = sh(lab, "cat /root/report").stdout
     assert re.findall(r"(?m)^(\w+) +\d+ s  (.*)", report) == [
-        ("passed", "install git, pip and pytest"), ("passed", "build the package"), ("passed", "install the package"),
-        ("passed", "sundog check --here"), ("passed", "sundog trial"), ("FAILED", "conformance suite")], done
+        ("passed", "install git, pip and pytest"),
+        ("passed", "build the package"),
+        ("passed", "install the package"),
+        ("passed", "sundog check --here"),
+        ("passed", "sundog trial"),
+        ("FAILED", "conformance suite"),
+    ], done
     assert done.returncode == 1
     assert "1 failed, 1 passed" in report and "test_wrong.py::test_a_wrong_assumption" in report
     assert "Sundog trial report" in report and "4 SMF instances are online" in report
@@ -62,12 +74,14 @@ def test_every_stage_runs_and_a_failed_case_is_in_the_report_and_the_status(lab)
 
 
 def test_bad_use_is_refused_before_anything_is_done_and_a_failed_stage_spares_the_rest(lab):
-    for line, reason in ((SCRIPT, "use --yes"),
-                         (f"{SCRIPT} --yes --report", "--report needs a value"),
-                         (f"{SCRIPT} --yes --report /none/report", "cannot write /none/report"),
-                         (f"{SCRIPT} --yes --disk /dev/dsk/c9t9d0s0", "there is no disk"),
-                         (f"zpool create tank c0t1d0s0; {SCRIPT} --yes --disk /dev/dsk/c0t1d0s0", "imported pool"),
-                         (f"mkdir /etc/sundog; touch /etc/sundog/cluster.yaml; {SCRIPT} --yes", "no cluster")):
+    for line, reason in (
+        (SCRIPT, "use --yes"),
+        (f"{SCRIPT} --yes --report", "--report needs a value"),
+        (f"{SCRIPT} --yes --report /none/report", "cannot write /none/report"),
+        (f"{SCRIPT} --yes --disk /dev/dsk/c9t9d0s0", "there is no disk"),
+        (f"zpool create tank c0t1d0s0; {SCRIPT} --yes --disk /dev/dsk/c0t1d0s0", "imported pool"),
+        (f"mkdir /etc/sundog; touch /etc/sundog/cluster.yaml; {SCRIPT} --yes", "no cluster"),
+    ):
         done = sh(lab, line)
         assert (done.returncode, done.stdout) == (2, "") and reason in done.stderr, done
     done = sh(lab, f"zpool destroy tank; rm -r /etc/sundog; PIP_NO_INDEX=1 {SCRIPT} --yes --report /root/report")

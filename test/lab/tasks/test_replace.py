@@ -1,4 +1,5 @@
 """docs/disaster-recovery.md, "A reinstalled node": two nodes and a vote disk, and one host is installed anew twice."""
+
 import json
 import shutil
 from pathlib import Path
@@ -31,8 +32,16 @@ ZONE = "create -b\nset zonepath=/tank/spare\n"
 
 @pytest.fixture
 def site(tmp_path: Path) -> Iterator[Site]:
-    place = layout(tmp_path, "anew", NET, NODES, QUORUM, disks={"c0t5d0s6": {"size": "8M"}}, more=MORE,
-                   files={"/etc/sundog/zones/spare.cfg": ZONE})
+    place = layout(
+        tmp_path,
+        "anew",
+        NET,
+        NODES,
+        QUORUM,
+        disks={"c0t5d0s6": {"size": "8M"}},
+        more=MORE,
+        files={"/etc/sundog/zones/spare.cfg": ZONE},
+    )
     with Lab.up(place) as lab:
         for node in NODES:
             lab.wait_booted(node, WITHIN_S)
@@ -79,7 +88,7 @@ def test_a_reinstalled_host_takes_the_place_of_its_node(site: Site) -> None:
     site.until("the group is on n1", lambda: site.owner("n1") == "n1", WITHIN_S)
     epoch = site.status("n1")["groups"]["tcp"]["epoch"]
 
-    reinstall(site, 0x0badcafe)
+    reinstall(site, 0x0BADCAFE)
     inviting = Terminal(site.lab, Step("n1", replace, ""), "").run()
     join = join.replace("10.0.0.", f"10.{NET}.0.")
     assert join in inviting.text
@@ -101,15 +110,20 @@ def test_a_reinstalled_host_takes_the_place_of_its_node(site: Site) -> None:
     site.until("n2 can be replaced", lambda: site.sh("n1", "sundog node replace n2 --dry-run", check=False), WITHIN_S)
     site.sh("n1", "sundog node replace n2 --no-invite")
     for name in ("key", "cluster.yaml", "zones/spare.cfg"):
-        site.lab.exec("n2", ["/bin/sh", "-c", f"umask 077; mkdir -p /etc/sundog/zones; cat > /etc/sundog/{name}"],
-                      input=site.sh("n1", f"cat /etc/sundog/{name}"))
+        site.lab.exec(
+            "n2",
+            ["/bin/sh", "-c", f"umask 077; mkdir -p /etc/sundog/zones; cat > /etc/sundog/{name}"],
+            input=site.sh("n1", f"cat /etc/sundog/{name}"),
+        )
     site.sh("n2", enable)
     site.until("n2 has a third vote file", lambda: voting_life(site) not in ("", *lives), WITHIN_S)
     site.until_fit("n2", "n1", WITHIN_S)
     assert lives[0] != lives[1] and "VOTE-DISTRUSTED" not in site.sh("n1", "cat /var/sundog/journal")
     versions = json.loads(site.sh("n2", "sundog rollback --list --json"))["versions"]
     assert [(one["change"], one["comment"]) for one in versions[1:]] == [
-        ("node replaced: n2", "new system disk"), ("node replaced: n2", "")]
+        ("node replaced: n2", "new system disk"),
+        ("node replaced: n2", ""),
+    ]
 
     # The new vote counts, and the fence devices are known: n2 goes on with the disk alone.
     site.lab.kill("n1")

@@ -1,4 +1,5 @@
 """The section on backups of docs/disaster-recovery.md, typed on hosts that have lost everything."""
+
 import json
 from pathlib import Path
 
@@ -60,20 +61,32 @@ def reinstall(site, backup, *nodes):
 
 
 def test_a_cluster_is_restored_and_imports_its_pool_only_when_that_is_safe(tmp_path):
-    lab_file = layout(tmp_path, "rest", NET, ("n1", "n2"), disks=DISKS, timeout_s=8,
-                      quorum=f"quorum: {{holders: {{disk1: {{type: disk, device: {VOTES}}}}}}}",
-                      server="exec, start: /opt/web/start, needs: [data]}\n      data: {type: zpool, pool: tank")
+    lab_file = layout(
+        tmp_path,
+        "rest",
+        NET,
+        ("n1", "n2"),
+        disks=DISKS,
+        timeout_s=8,
+        quorum=f"quorum: {{holders: {{disk1: {{type: disk, device: {VOTES}}}}}}}",
+        server="exec, start: /opt/web/start, needs: [data]}\n      data: {type: zpool, pool: tank",
+    )
     configuration = tmp_path / "cluster.yaml"
     configuration.write_text(configuration.read_text().replace("  tcp:", "  web:"))
     with fresh_hosts(lab_file, "web") as site:
         site.configure("n1", "n2")
         for node in site.nodes:
             site.sh(node, "mkdir -p /opt/web; cat > /opt/web/start; chmod 750 /opt/web/start", input=SCRIPT)
-        site.sh("n1", "zpool create -o cachefile=none tank mirror c0t1d0s0 c0t2d0s0; echo kept > /tank/file; "
-                      "zpool export tank; useradd ann; useradd -P 'Sundog Observation' bob")
+        site.sh(
+            "n1",
+            "zpool create -o cachefile=none tank mirror c0t1d0s0 c0t2d0s0; echo kept > /tank/file; "
+            "zpool export tank; useradd ann; useradd -P 'Sundog Observation' bob",
+        )
         site.start()
-        site.until("the ledger knows the pool", lambda: site.owner("n1") and "GUID" not in site.sh(
-            "n1", f"sundog backup {BACKUP} --dry-run"))
+        site.until(
+            "the ledger knows the pool",
+            lambda: site.owner("n1") and "GUID" not in site.sh("n1", f"sundog backup {BACKUP} --dry-run"),
+        )
         site.sh("n1", "sundog secret set bmc; sundog allow ann web --here", input="hunter2\n")
         said = type_in(site, "n1", commands("Make a backup"))
         assert "scripts: /opt/web/start" in said and "rights of: bob, ann" in said and "not included" not in said
@@ -130,8 +143,11 @@ def test_a_single_host_is_restored(tmp_path):
         site.sh("n1", "mkdir -p /opt/web; cat > /opt/web/start; chmod 755 /opt/web/start", input=SCRIPT)
         site.sh("n1", "cat > /var/tmp/z1.cfg", input=ZONE)
         site.sh("n1", "cat > /var/tmp/single.yaml; sundog apply /var/tmp/single.yaml", input=SINGLE)
-        site.sh("n1", "umask 077; cat > /etc/sundog/console.yaml; echo abc > /root/token; svcadm enable -r sundog",
-                input=CONSOLE)
+        site.sh(
+            "n1",
+            "umask 077; cat > /etc/sundog/console.yaml; echo abc > /root/token; svcadm enable -r sundog",
+            input=CONSOLE,
+        )
         site.until("the group is online", lambda: site.owner("n1"))
         answers = f"Passphrase: {PASSPHRASE}Repeat for confirmation: {PASSPHRASE}"
         typed = Terminal(site.lab, Step("n1", commands("Make a backup")[0], answers), "").run()

@@ -1,4 +1,5 @@
 """Real users on real hosts: the kernel's credentials, RBAC, svcadm, PAM, and a console outside the cluster."""
+
 import json
 import re
 import subprocess
@@ -43,15 +44,22 @@ def typed(site, node, heading):
 
 
 def as_ann(site, node, line):
-    return site.lab.exec(node, ["setpriv", "--reuid", "ann", "--regid", "10", "--clear-groups", *line.split()],
-                         check=False, timeout=PATIENCE_S)
+    return site.lab.exec(
+        node,
+        ["setpriv", "--reuid", "ann", "--regid", "10", "--clear-groups", *line.split()],
+        check=False,
+        timeout=PATIENCE_S,
+    )
 
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     file = layout(tmp_path_factory.mktemp("rights"), "ri", 131, NODES, more=WEB)
-    file.write_text(json.dumps({**json.loads(file.read_text()),
-                                "clients": {"client": {"addresses": {"public": "10.131.0.200/24"}}}}))
+    file.write_text(
+        json.dumps(
+            {**json.loads(file.read_text()), "clients": {"client": {"addresses": {"public": "10.131.0.200/24"}}}}
+        )
+    )
     with Lab.up(console.with_office(file, "10.131.0.9/24")) as lab:
         made = Site(lab, NODES, "web")
         for node in (*NODES, "office"):
@@ -61,8 +69,9 @@ def site(tmp_path_factory):
             made.sh(node, "svcadm enable -r sundog")
         made.until("web is online", lambda: all(map(made.owner, NODES)), PATIENCE_S)
         assert "ann may not ask for 'status'" in as_ann(made, "n3", "sundog status").stderr
-        assert typed(made, "n1", "Let a user operate one group") \
-            == 2 * "".join(f"{node}: ann may manage web\n" for node in NODES)
+        assert typed(made, "n1", "Let a user operate one group") == 2 * "".join(
+            f"{node}: ann may manage web\n" for node in NODES
+        )
         yield made
 
 
@@ -98,8 +107,11 @@ def test_a_user_operates_her_group_by_the_command_and_by_svcadm(site):
 
 def test_a_user_who_floods_the_journal_is_refused_and_wipes_nothing(site):
     first = site.sh("n2", "head -n 1 /var/sundog/journal")
-    done = site.lab.exec("n2", ["setpriv", "--reuid", "ann", "--regid", "10", "--clear-groups", "python3", "-c", FLOOD],
-                         timeout=PATIENCE_S)
+    done = site.lab.exec(
+        "n2",
+        ["setpriv", "--reuid", "ann", "--regid", "10", "--clear-groups", "python3", "-c", FLOOD],
+        timeout=PATIENCE_S,
+    )
     codes = done.stdout.split()
     assert len(codes) == 800 and set(codes) == {"written", "rate-limited"} and codes.count("written") <= 70
     assert site.sh("n2", "head -n 1 /var/sundog/journal") == first
@@ -112,8 +124,10 @@ def test_without_settings_the_console_listens_on_localhost_and_not_as_root(site)
     console.wait_online(site.lab, "n3")
     listening = [row.split()[1] for row in site.sh("n3", "cat /proc/net/tcp").splitlines() if ":0C33 " in row]
     assert listening == ["0100007F:0C33"]
-    site.until("it has a journal of its own user", lambda: site.sh(
-        "n3", "stat -c %U /var/log/sundog-console/journal", check=False) == "sundogui\n")
+    site.until(
+        "it has a journal of its own user",
+        lambda: site.sh("n3", "stat -c %U /var/log/sundog-console/journal", check=False) == "sundogui\n",
+    )
     site.sh("n3", "echo 'lisen: 1' > /etc/sundog/console.yaml; svcadm restart sundog/console")
     site.until("a wrong file shows", lambda: site.state("n3", "sundog/console") == "maintenance", PATIENCE_S)
     assert "did you mean 'listen'" in site.sh("n3", "cat $(svcs -L sundog/console)")
@@ -123,14 +137,18 @@ def test_without_settings_the_console_listens_on_localhost_and_not_as_root(site)
 def test_a_console_outside_takes_passwords_by_pam_and_follows_a_power_cut(site):
     def measured():
         found = text_string_to_metric_families(bob.get("/metrics").text)
-        return {family.name[len("sundog_"):]: {tuple(sorted(one.labels.values())): one.value for one in family.samples}
-                for family in found if family.samples}
+        return {
+            family.name[len("sundog_") :]: {tuple(sorted(one.labels.values())): one.value for one in family.samples}
+            for family in found
+            if family.samples
+        }
 
     lab = site.lab
     site.bring("n1", "n3", PATIENCE_S)
     console.start_consoles(lab, "site", NODES[:2])
-    console.write(lab, "office", "/etc/pam.d/sundog",
-                  "auth required pam_unix.so nodelay\naccount required pam_unix.so\n")
+    console.write(
+        lab, "office", "/etc/pam.d/sundog", "auth required pam_unix.so nodelay\naccount required pam_unix.so\n"
+    )
     with lab.popen("n2", ["sundog", "invite", "--json"], stdout=subprocess.PIPE) as invite:
         try:
             assert json.loads(invite.stdout.readline())["port"] == 3124
@@ -148,10 +166,17 @@ def test_a_console_outside_takes_passwords_by_pam_and_follows_a_power_cut(site):
     with ann.events() as events:
         lab.kill("n1")
         groups = (told["status"]["groups"] for _, told in events if told["status"])
-        assert list(next(one for one in groups if one["web"]["state"] == "online" and one["web"]["owner"] != "n1")) \
-            == ["web"]
-    now = site.until("every metric is there, and the failover", lambda: set(one := measured()) >= set(METRICS)
-                     and one["group_failovers"].get(("1d", "site", "web")) and one, PATIENCE_S)
-    assert (now["node_up"]["n1", "site"], now["vote_answering"]["n1", "node", "site"], now["votes_needed"]["site",]) \
-        == (0, 0, 2)
+        assert list(next(one for one in groups if one["web"]["state"] == "online" and one["web"]["owner"] != "n1")) == [
+            "web"
+        ]
+    now = site.until(
+        "every metric is there, and the failover",
+        lambda: set(one := measured()) >= set(METRICS) and one["group_failovers"].get(("1d", "site", "web")) and one,
+        PATIENCE_S,
+    )
+    assert (
+        now["node_up"]["n1", "site"],
+        now["vote_answering"]["n1", "node", "site"],
+        now["votes_needed"]["site",],
+    ) == (0, 0, 2)
     assert now["group_away_seconds"]["1d", "site", "unplanned", "web"] > 0

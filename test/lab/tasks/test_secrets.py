@@ -1,4 +1,5 @@
 """A secret reaches every node, also one that was down or joins later, and shows nowhere else."""
+
 import json
 import subprocess
 
@@ -42,8 +43,11 @@ def test_secrets_reach_nodes_that_were_down_or_join_later(tmp_path):
     configuration.write_text(without_node(configuration.read_text(), "n3"))
     with fresh_hosts(lab_file, "tcp") as site:
         site.configure("n1", "n2")
-        site.sh("n1", "cat > /var/tmp/new.yaml", input=configuration.read_text().replace(
-            "    resources:", f"    {MONITOR}\n    resources:"))
+        site.sh(
+            "n1",
+            "cat > /var/tmp/new.yaml",
+            input=configuration.read_text().replace("    resources:", f"    {MONITOR}\n    resources:"),
+        )
         check = "sundog check --here /var/tmp/new.yaml"
         assert "sundog secret set mail" in " ".join(site.run("n1", check).stdout.split())
         assert "n2: pending" in site.sh("n1", "sundog secret set mail", input=f"{FIRST}\r\n")
@@ -59,12 +63,14 @@ def test_secrets_reach_nodes_that_were_down_or_join_later(tmp_path):
         assert value(site, "n3", "old") == "to be removed\n"
 
         # n3's coordinator is down for a change and a removal.
-        answer = json.loads(site.sh("n2", "sundog secret set mail --json; sundog secret remove old > /dev/null",
-                                    input=SECOND))
+        answer = json.loads(
+            site.sh("n2", "sundog secret set mail --json; sundog secret remove old > /dev/null", input=SECOND)
+        )
         assert answer["changed"] and [node for node, one in answer["hosts"].items() if one["error"]] == ["n3"]
         site.start("n3")
-        site.until("n3 has caught up",
-                   lambda: (value(site, "n3", "mail"), value(site, "n3", "old")) == (f"{SECOND}\n", None))
+        site.until(
+            "n3 has caught up", lambda: (value(site, "n3", "mail"), value(site, "n3", "old")) == (f"{SECOND}\n", None)
+        )
         (listed,) = json.loads(site.sh("n3", "sundog secret list --json"))["secrets"]
         assert (listed["name"], listed["hosts"]) == ("mail", dict.fromkeys(site.nodes, "ok"))
 
@@ -74,6 +80,10 @@ def test_secrets_reach_nodes_that_were_down_or_join_later(tmp_path):
         assert "asks: set secret mail" in site.sh("n2", "sundog log --local")
         site.sh("n1", "sundog collect --output /var/tmp/all.tgz; cd /var/tmp; gzip -d all.tgz")
         for node in site.nodes:
-            found = site.run(node, "grep -rlsF -D skip -f - /etc/sundog /var/sundog /var/run/sundog /var/svc/log "
-                                   "/var/adm /var/tmp/all.tar", f"{FIRST}\nZweites-Pa\n")
+            found = site.run(
+                node,
+                "grep -rlsF -D skip -f - /etc/sundog /var/sundog /var/run/sundog /var/svc/log "
+                "/var/adm /var/tmp/all.tar",
+                f"{FIRST}\nZweites-Pa\n",
+            )
             assert found.stdout.split() == ["/etc/sundog/mail"]

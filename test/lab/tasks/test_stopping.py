@@ -1,4 +1,5 @@
 """Coordinators that are disabled, a stopped cluster, a renamed host, other time-outs: no host that serves is reset."""
+
 import json
 import shlex
 from typing import Iterator
@@ -93,21 +94,26 @@ def test_a_group_runs_on_through_a_stretch_another_timeout_and_the_end_of_all_co
     assert f"after {3 * RESTARTS_WITHIN_S} s" in three.sh("n2", stretch) and "storage firmware" in three.sh("n2", show)
     three.until("SMF has the longer limits", lambda: limits(three) == [3 * limit_s for limit_s in plain])
     longer_s = RESTARTS_WITHIN_S + 1
-    three.sh("n2", f"sed 's/timeout: {RESTARTS_WITHIN_S}s/timeout: {longer_s}s/' /etc/sundog/cluster.yaml "
-                   "> /tmp/cluster.yaml")
+    three.sh(
+        "n2",
+        f"sed 's/timeout: {RESTARTS_WITHIN_S}s/timeout: {longer_s}s/' /etc/sundog/cluster.yaml > /tmp/cluster.yaml",
+    )
     for line in lines("Change the timeout or a link"):
         three.sh("n2", f"cd /tmp && {line}")
 
     three.sh("n2", suspend)
-    three.sh("n1", f"{disable} && svcadm disable -s {FAILFAST}")             # that ends only when it is disarmed
+    three.sh("n1", f"{disable} && svcadm disable -s {FAILFAST}")  # that ends only when it is disarmed
     assert "n1 runs its groups without a coordinator" in three.sh("n2", "sundog status || true")
     for node in three.nodes[1:]:
         three.sh(node, disable.replace(" -s", ""))
     three.until("no coordinator runs", lambda: not any(map(three.pid, three.nodes)), 60)
     for node in three.nodes:
         three.sh(node, enable)
-    three.until("n1 is guarded again", lambda: three.status("n1").get("lease_s")
-                and not three.status("n1")["nodes"]["n1"]["detached"], 60)
+    three.until(
+        "n1 is guarded again",
+        lambda: three.status("n1").get("lease_s") and not three.status("n1")["nodes"]["n1"]["detached"],
+        60,
+    )
     three.sh("n1", f"{resume} && {reset}")
     three.until("SMF has its limits back", lambda: limits(three) == plain)
     three.until("the new timeout is in force", lambda: three.status("n1")["timeouts"]["timeout_s"] == longer_s, 90)

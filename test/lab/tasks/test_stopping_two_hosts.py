@@ -1,4 +1,5 @@
 """The coordinators of two hosts are disabled, with each kind of third vote: no host that serves is reset."""
+
 import json
 import subprocess
 from typing import Iterator
@@ -15,7 +16,8 @@ DISK = "c0t5d0s6"
 QUORUM = {
     "nothing": "",
     "a disk": f"quorum: {{holders: {{disk1: {{type: disk, device: /dev/rdsk/{DISK}}}}}}}\n",
-    "a witness": f"quorum: {{holders: {{w1: {{type: witness, address: 10.{NET}.9.9}}}}}}\n"}
+    "a witness": f"quorum: {{holders: {{w1: {{type: witness, address: 10.{NET}.9.9}}}}}}\n",
+}
 
 
 @pytest.fixture(scope="module")
@@ -43,8 +45,10 @@ def test_two_hosts_and_the_third_vote(two: Served, third: str) -> None:
     """Also where they have none: the last host then goes on by itself."""
     for node in two.nodes:
         two.sh(node, "rm -rf /var/sundog /var/run/sundog/incarnation")
-        two.sh(node, f"cd /etc/sundog && sed '/^quorum:/d' cluster.yaml > c && echo '{QUORUM[third]}' >> c && "
-                     "mv c cluster.yaml")
+        two.sh(
+            node,
+            f"cd /etc/sundog && sed '/^quorum:/d' cluster.yaml > c && echo '{QUORUM[third]}' >> c && mv c cluster.yaml",
+        )
     two.begin()
     two.one_after_the_other()
 
@@ -60,8 +64,14 @@ def test_a_coordinator_waits_for_a_group_that_somebody_uses_unless_it_is_enabled
         two.until("it says who", lambda: "/tank" in two.status(owner).get("host", {}).get("coordinator", ""))
         ending = two.pid(owner)
         two.sh(owner, f"svcadm enable {COORDINATOR}")
-        two.until("another goes on", lambda: (now := two.status(owner)).get("lease_s")
-                  and "/tank" not in now["host"].get("coordinator", "") and two.pid(owner) not in ("", ending))
+        two.until(
+            "another goes on",
+            lambda: (
+                (now := two.status(owner)).get("lease_s")
+                and "/tank" not in now["host"].get("coordinator", "")
+                and two.pid(owner) not in ("", ending)
+            ),
+        )
         assert two.owner(owner) == owner
         two.sh(owner, f"svcadm disable {COORDINATOR}")
         two.until("it waits again", lambda: "/tank" in two.status(owner).get("host", {}).get("coordinator", ""))

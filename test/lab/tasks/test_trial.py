@@ -1,4 +1,5 @@
 """`sundog trial` on one host and between two: it passes on both platforms, and nothing is left however it ends."""
+
 import json
 import os
 import signal
@@ -11,9 +12,11 @@ from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(300)]
 
-TRACES = ("zpool list; zoneadm list -cp; dladm show-link; ipadm show-addr; ipadm show-if; ls -A /root /var/tmp; "
-          "ls -d /sundog* /etc/zones/*.xml; find /var/sundog /etc/sundog; pgrep -x cat; pgrep -x sleep; "
-          "ls /dev/dsk /dev/rdsk; svcs -Ho state,fmri -s fmri '*sundog*'")
+TRACES = (
+    "zpool list; zoneadm list -cp; dladm show-link; ipadm show-addr; ipadm show-if; ls -A /root /var/tmp; "
+    "ls -d /sundog* /etc/zones/*.xml; find /var/sundog /etc/sundog; pgrep -x cat; pgrep -x sleep; "
+    "ls /dev/dsk /dev/rdsk; svcs -Ho state,fmri -s fmri '*sundog*'"
+)
 
 
 #: In the place of sshd and ssh.
@@ -41,15 +44,22 @@ while part := line.recv(65536):
 
 @pytest.fixture(scope="module")
 def lab() -> Iterator[Lab]:
-    with Lab.up({"lab": f"tri{os.getpid() % 100000}", "networks": {"public": {"subnet": "10.89.0.0/24"}},
-                 "nodes": {"n1": {"addresses": {"public": "10.89.0.1/24"}},
-                           "n2": {"addresses": {"public": "10.89.0.2/24"}, "platform": "solaris11.4"},
-                           "n3": {"addresses": {"public": "10.89.0.3/24"}, "platform": "solaris11.4"}}}) as lab:
+    with Lab.up(
+        {
+            "lab": f"tri{os.getpid() % 100000}",
+            "networks": {"public": {"subnet": "10.89.0.0/24"}},
+            "nodes": {
+                "n1": {"addresses": {"public": "10.89.0.1/24"}},
+                "n2": {"addresses": {"public": "10.89.0.2/24"}, "platform": "solaris11.4"},
+                "n3": {"addresses": {"public": "10.89.0.3/24"}, "platform": "solaris11.4"},
+            },
+        }
+    ) as lab:
         for node in lab.spec.nodes:
             lab.wait_booted(node, 60)
             # No milestone waits for these, and their methods would be among the traces of a node that still boots.
             lab.exec(node, ["svcadm", "enable", "-s", "system/sundog/upgrade", "system/zones:default"])
-            for folder in ("/root", "/var/tmp"):        # a node also sees what the machine itself writes there
+            for folder in ("/root", "/var/tmp"):  # a node also sees what the machine itself writes there
                 lab.exec(node, ["mount", "-F", "tmpfs", "swap", folder])
         lab.exec("n2", ["/bin/sh", "-c", "cat > /opt/reach; chmod +x /opt/reach"], input=REACH)
         with lab.popen("n3", ["python3", "-c", SERVER], stdout=subprocess.PIPE) as server:
@@ -63,8 +73,9 @@ def traces(lab: Lab, node: str) -> list[str]:
 
 
 def trial(lab: Lab, node: str, *words: str) -> "subprocess.Popen[bytes]":
-    return lab.popen(node, ["sundog", "trial", "--report", "/tmp/report", *words], stdout=subprocess.PIPE,
-                     stderr=subprocess.PIPE)
+    return lab.popen(
+        node, ["sundog", "trial", "--report", "/tmp/report", *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE
+    )
 
 
 def read_until(output: "IO[bytes] | None", words: str) -> None:
@@ -92,7 +103,7 @@ def test_a_trial_passes_on_both_platforms_tells_no_names_and_takes_all_away(lab:
 def test_a_trial_that_is_interrupted_takes_all_away_and_one_that_is_killed_is_cleaned_up(lab: Lab) -> None:
     before = traces(lab, "n1")
     with trial(lab, "n1") as one:
-        read_until(one.stdout, "make a pool")           # so it is amid the installation of the zone
+        read_until(one.stdout, "make a pool")  # so it is amid the installation of the zone
         lab.exec("n1", ["/bin/sh", "-c", "kill -INT `cat /var/sundog/trial/lock`"])
         assert one.wait(60) == 1
     assert traces(lab, "n1") == before

@@ -1,4 +1,5 @@
 """A change either works or is undone, and stops no more than it concerns: typed on three lab hosts."""
+
 import json
 import shlex
 
@@ -16,8 +17,10 @@ STARTS = "/var/tmp/starts"
 SERVER = "exec, start: /usr/bin/sleep 100000 &"
 BROKEN = f"exec, start: '/usr/bin/touch {STARTS}; exit 1'"
 IP = f"      ip:     {{type: floating-ip, address: 10.{NET}.0.100/24}}\n"
-MONITOR = "    monitors:\n      flag: {type: command, run: /usr/bin/test ! -e /var/tmp/ill, resource: server, " \
-          "every: 1s, start_wait: 1s}\n"
+MONITOR = (
+    "    monitors:\n      flag: {type: command, run: /usr/bin/test ! -e /var/tmp/ill, resource: server, "
+    "every: 1s, start_wait: 1s}\n"
+)
 
 
 class Operator:
@@ -58,8 +61,13 @@ class Operator:
     def sees_the_group_as_before(self):
         def is_well():
             group = self.group()
-            return (group["state"], group["owner"], group["ill"], group["failures"]) == ("online", "n1", "", []) \
-                and group["resources"] == {"server": "online", "ip": "online"}
+            return (group["state"], group["owner"], group["ill"], group["failures"]) == (
+                "online",
+                "n1",
+                "",
+                [],
+            ) and group["resources"] == {"server": "online", "ip": "online"}
+
         self.site.until("the group is healthy on n1", is_well, 60)
         assert self.site.sh("n1", "cat /etc/sundog/cluster.yaml") == self.text
         assert f"10.{NET}.0.100" in self.addresses()
@@ -69,8 +77,7 @@ class Operator:
 def site(tmp_path_factory):
     file = layout(tmp_path_factory.mktemp("undo"), "undo", NET, NODES, more=MONITOR, timeout_s=5)
     text = (file.parent / "cluster.yaml").read_text()
-    (file.parent / "cluster.yaml").write_text(text.replace(
-        f"{SERVER}}}", f"{SERVER}, watch: {{every: 1s}}}}"))
+    (file.parent / "cluster.yaml").write_text(text.replace(f"{SERVER}}}", f"{SERVER}, watch: {{every: 1s}}}}"))
     with Lab.up(file) as lab:
         site = Site(lab, NODES)
         for node in NODES:
@@ -121,8 +128,11 @@ def test_an_address_of_another_machine_is_refused_and_without_the_check_rolled_b
     assert ann.server() == server
 
 
-@pytest.mark.parametrize("text, said", [
-    ("", "is empty"), ("create\nset zonepath=/tank/z\nset autoboot=true\n", "autoboot=true")], ids=["empty", "boots"])
+@pytest.mark.parametrize(
+    "text, said",
+    [("", "is empty"), ("create\nset zonepath=/tank/z\nset autoboot=true\n", "autoboot=true")],
+    ids=["empty", "boots"],
+)
 def test_a_zone_file_that_no_start_would_take_is_refused(ann, text, said):
     version = ann.version()
     ann.writes("/var/tmp/z.cfg", text)
@@ -135,8 +145,10 @@ def test_a_group_that_does_not_start_is_rolled_back_on_its_node_though_the_termi
     version = ann.version()
     source = ann.edits((SERVER, BROKEN), (".0.100/", ".0.102/"))
     request = json.dumps({"op": "apply", "source": source, "stop": True, "rollback": True})
-    hangs_up = "import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect('/var/run/sundog/control'); " \
-               "s.sendall(sys.argv[1].encode() + b'\\n')"
+    hangs_up = (
+        "import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect('/var/run/sundog/control'); "
+        "s.sendall(sys.argv[1].encode() + b'\\n')"
+    )
     ann.types(f"python3 -c {shlex.quote(hangs_up)} {shlex.quote(request)}")
     undone = f"configuration {version + 1} was rolled back: group tcp: failed on n1: server"
     journal = ann.site.lab.path("n2", "/var/sundog/journal")
@@ -148,8 +160,9 @@ def test_a_group_that_does_not_start_is_rolled_back_on_its_node_though_the_termi
 def test_a_server_that_starts_and_fails_its_monitor_is_rolled_back(ann):
     version = ann.version()
     epoch = ann.group()["epoch"]
-    ann.edits((SERVER, "exec, start: '/usr/bin/touch /var/tmp/ill; /usr/bin/sleep 100000 &', "
-               "stop: /usr/bin/rm /var/tmp/ill"))
+    ann.edits(
+        (SERVER, "exec, start: '/usr/bin/touch /var/tmp/ill; /usr/bin/sleep 100000 &', stop: /usr/bin/rm /var/tmp/ill")
+    )
     told = json.loads(ann.types(f"sundog apply {FILE} --yes --rollback --json 2>/dev/null", 1))
     assert told["rolled_back"] == {"version": version + 1, "restored": version, "failed": {}}
     assert "monitor flag fails" in told["failed"]["tcp"]

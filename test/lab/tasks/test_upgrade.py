@@ -1,4 +1,5 @@
 """Solaris hosts of an earlier release, each upgraded to what is here while groups run and a client asks them."""
+
 import subprocess
 from functools import partial
 from pathlib import Path
@@ -30,9 +31,12 @@ SECOND_GROUP = "  other: {nodes: [n2], resources: {server: {type: exec, start: /
 
 def released(folder: Path, commit: str) -> Path:
     """The tree of a release, from git."""
+
     def git(*words: str) -> "subprocess.CompletedProcess[bytes]":
-        return subprocess.run(["git", "-c", f"safe.directory={TOP}", "-C", str(TOP), *words], capture_output=True,
-                              check=False)
+        return subprocess.run(
+            ["git", "-c", f"safe.directory={TOP}", "-C", str(TOP), *words], capture_output=True, check=False
+        )
+
     tree = git("archive", commit, "LICENSE", "bin", "lib/sundog", "manifests", "pkg", "smf")
     if tree.returncode:
         shallow = git("rev-parse", "--is-shallow-repository").stdout.strip() == b"true"
@@ -56,9 +60,18 @@ def old(commit: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterato
             change.setattr(image, "PARTS", tree)
             change.setattr(image, "PACKAGE", tree / "pkg/sundog.p5m")
             install(target)
-    place = layout(tmp_path, "older", NET, NODES, server="exec, start: /usr/bin/python3 -m http.server 8000 &",
-                   timeout_s=RESTARTS_WITHIN_S, platform="solaris11.4", more=SECOND_GROUP,
-                   files={complete.FILE: complete.PLAIN})      # those releases work on no other Solaris
+
+    place = layout(
+        tmp_path,
+        "older",
+        NET,
+        NODES,
+        server="exec, start: /usr/bin/python3 -m http.server 8000 &",
+        timeout_s=RESTARTS_WITHIN_S,
+        platform="solaris11.4",
+        more=SECOND_GROUP,
+        files={complete.FILE: complete.PLAIN},
+    )  # those releases work on no other Solaris
     monkeypatch.setattr(image, "install_product", install_old)
     with Lab.up(place) as lab:
         monkeypatch.setattr(image, "install_product", install)
@@ -88,11 +101,15 @@ def upgrade(site: Site, node: str, package: Path) -> None:
 
 def await_mixed_releases(site: Site, node: str) -> None:
     """Wait until no user can reach either socket, and the coordinator moves failfast's deadline all the same."""
+
     def deadline() -> str:
         return site.sh(node, "od -An -N8 -tx1 /var/run/sundog/deadline")
 
-    site.until("the control socket is the only one that users can reach", lambda: site.sh(
-        node, "find /var/run/sundog -maxdepth 1 -type s ! -name control", check=False) == "", 60)
+    site.until(
+        "the control socket is the only one that users can reach",
+        lambda: site.sh(node, "find /var/run/sundog -maxdepth 1 -type s ! -name control", check=False) == "",
+        60,
+    )
     assert site.sh(node, "stat -c %a /var/run/sundog/private") == "700\n"
     seen = set()
     site.until("the deadline moves", lambda: seen.add(deadline()) or len(seen) > 2, 60)
@@ -110,8 +127,11 @@ def has_new_methods(site: Site, node: str) -> bool:
 
 def missing_reports(site: Site) -> set:
     """The nodes of which n3 has no health report, each with whether that is planned."""
-    return {(one["node"], one["planned"]) for one in site.status("n3").get("problems", ())
-            if one["code"] == "report-missing"}
+    return {
+        (one["node"], one["planned"])
+        for one in site.status("n3").get("problems", ())
+        if one["code"] == "report-missing"
+    }
 
 
 @pytest.mark.parametrize("commit", [FIRST, SECOND], ids=["first", "second"])
@@ -132,11 +152,13 @@ def test_hosts_are_upgraded_one_by_one_and_no_answer_is_missed(old: Site, commit
         if node == "n3" and commit == FIRST:
             said = old.sh(node, f"sundog node add n4 --address 10.{NET}.0.4 2>&1 || true")
             assert "earlier version" in said, said
-    old.until("all use the new format", lambda: any(
-        "FORMAT" in old.lab.path(node, "/var/sundog/journal").read_text() for node in NODES))
+    old.until(
+        "all use the new format",
+        lambda: any("FORMAT" in old.lab.path(node, "/var/sundog/journal").read_text() for node in NODES),
+    )
     old.until("all nodes report", lambda: missing_reports(old) == set())
     assert "FORMAT" in old.sh("n1", "sundog log -n 100")
-    for node in NODES:      # the first release's exec had no stop_timeout, and svccfg ignores its new manifest
+    for node in NODES:  # the first release's exec had no stop_timeout, and svccfg ignores its new manifest
         old.until(f"{node} has the new methods", partial(has_new_methods, old, node))
     assert old.lab.init_pids() == booted
     assert missed(client) == ""
@@ -148,9 +170,12 @@ def test_hosts_are_upgraded_one_by_one_and_no_answer_is_missed(old: Site, commit
 
 def added_groups_are_named_as_each_host_names_its_instances(site: Site) -> None:
     """n1 loses its instances and the record of their form, as a host that is installed anew; the others keep dots."""
-    site.sh("n1", f"svcadm disable -s {COORDINATOR} && rm /var/sundog/dotted-instances /var/run/sundog/laid_out "
-                  "&& for one in $(svcs -Ho fmri '*sundog/group:*' '*sundog/resource/*'); do svccfg delete $one; done "
-                  f"&& svcadm enable {COORDINATOR}")
+    site.sh(
+        "n1",
+        f"svcadm disable -s {COORDINATOR} && rm /var/sundog/dotted-instances /var/run/sundog/laid_out "
+        "&& for one in $(svcs -Ho fmri '*sundog/group:*' '*sundog/resource/*'); do svccfg delete $one; done "
+        f"&& svcadm enable {COORDINATOR}",
+    )
     site.until("n1 is back", lambda: site.status("n1").get("lease_s"), 60)
     added = "  db:\n    nodes: [n3, n1, n2]\n    resources:\n      app: {type: exec, start: /usr/bin/sleep 100000 &}\n"
     site.lab.exec("n3", ["/bin/sh", "-c", "cat /etc/sundog/cluster.yaml - > /var/tmp/new.yaml"], input=added)

@@ -1,4 +1,5 @@
 """The tests of one file share their labs."""
+
 from contextlib import closing
 from typing import Iterator
 

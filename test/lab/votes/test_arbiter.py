@@ -1,4 +1,5 @@
 """Two hosts whose ping arbiter's target is a lab client (rule 9): a dead peer, an isolated host, a cut between them."""
+
 import json
 from pathlib import Path
 
@@ -63,8 +64,11 @@ def test_the_host_that_is_cut_off_resets_itself_and_the_other_takes_over(site: K
     site.until("n2 has the group", lambda: site.owner("n2") == "n2", 60)
     site.lab.heal()
     site.lab.wait_booted("n1", 60)
-    site.until("n1 has booted again and is in the cluster",
-               lambda: site.status("n2").get("nodes", {}).get("n1", {}).get("boot_id", "") not in ("", boot), 60)
+    site.until(
+        "n1 has booted again and is in the cluster",
+        lambda: site.status("n2").get("nodes", {}).get("n1", {}).get("boot_id", "") not in ("", boot),
+        60,
+    )
     site.until("n1 sees the group on n2", lambda: site.owner("n1") == "n2", 60)
     assert site.pid("n2") == survivor, site.told("n2")
 
@@ -77,9 +81,15 @@ def test_two_hosts_cut_from_each_other_alone_come_to_one_owner_after_healing(sit
     site.until("n2 has decided about the group", lambda: site.said("NODE-DOWN", "n2"), 60)
     site.lab.heal()
     site.until("n2 gives way", lambda: site.said("GAVE-WAY", "n2"), 60)
-    site.until("both agree", lambda: site.all_vote("n1")
-               and site.status("n1").get("leader") == site.status("n2").get("leader") == "n1"
-               and site.quorum("n2").get("this_node", {}).get("votes"), 90)
+    site.until(
+        "both agree",
+        lambda: (
+            site.all_vote("n1")
+            and site.status("n1").get("leader") == site.status("n2").get("leader") == "n1"
+            and site.quorum("n2").get("this_node", {}).get("votes")
+        ),
+        90,
+    )
     if site.said("DOUBLE-OWNER", "n1"):
         site.until("the group waits for an operator", lambda: site.status("n2")["groups"]["tcp"]["wanted"] == "offline")
         site.sh("n2", "sundog group online tcp")

@@ -1,4 +1,5 @@
 """A short storm of random faults; the long one is test/lab/chaos.py."""
+
 from pathlib import Path
 
 import pytest

@@ -2,6 +2,7 @@
 
 What the death of either and a cut between them do is in test_fault_matrix.py.
 """
+
 import time
 from pathlib import Path
 

@@ -2,6 +2,7 @@
 
 Once with no more than that, and once with a serial line, heartbeats on the partition, and controllers that fence.
 """
+
 import json
 import time
 from pathlib import Path
@@ -55,13 +56,24 @@ def holders(site: Kept) -> list[str]:
 
 def carrier(site: Kept) -> Optional[str]:
     """The node that has a lease and the group online, by its own ledger."""
-    return next((node for node in NODES if node in site.lab.init_pids() and site.owner(node) == node
-                 and site.status(node).get("lease_s")), None)
+    return next(
+        (
+            node
+            for node in NODES
+            if node in site.lab.init_pids() and site.owner(node) == node and site.status(node).get("lease_s")
+        ),
+        None,
+    )
 
 
 def carried(site: Kept) -> str:
-    return str(site.until("exactly one host has the group, and a lease",
-                          lambda: carrier(site) if holders(site) == [carrier(site)] else None, 60.0))
+    return str(
+        site.until(
+            "exactly one host has the group, and a lease",
+            lambda: carrier(site) if holders(site) == [carrier(site)] else None,
+            60.0,
+        )
+    )
 
 
 def epoch(site: Kept, ask: str = "n1") -> int:
@@ -69,7 +81,7 @@ def epoch(site: Kept, ask: str = "n1") -> int:
 
 
 def stays_online(site: Kept, ask: str, before: int) -> None:
-    time.sleep(2 * TIMEOUT_S)               # nothing is to happen, so nothing can be awaited
+    time.sleep(2 * TIMEOUT_S)  # nothing is to happen, so nothing can be awaited
     assert (carried(site), epoch(site, ask)) == ("n1", before)
 
 
@@ -94,8 +106,15 @@ def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_shared_partitio
         felt(site)
         assert carried(site) == alive
         site.lab.boot(dead)
-        site.until("the dead host is back", lambda dead=dead, alive=alive: site.owner(dead) == alive
-                   and site.status(alive)["nodes"][dead]["state"] == "up" and site.status(dead).get("lease_s"), 90)
+        site.until(
+            "the dead host is back",
+            lambda dead=dead, alive=alive: (
+                site.owner(dead) == alive
+                and site.status(alive)["nodes"][dead]["state"] == "up"
+                and site.status(dead).get("lease_s")
+            ),
+            90,
+        )
         assert holders(site) == [alive]
 
 
@@ -114,14 +133,25 @@ def test_a_host_cut_off_from_its_peer_and_without_the_majority_stops_before_the_
 
 SERIAL = "a"
 PASSWORD = "/etc/sundog/bmc"
-LINKS = (f"com1: {{type: serial, nodes: [n1, n2], device: /dev/cua/{SERIAL}}}",
-         f"disk1: {{type: disk, device: /dev/rdsk/{DISK}}}")
+LINKS = (
+    f"com1: {{type: serial, nodes: [n1, n2], device: /dev/cua/{SERIAL}}}",
+    f"disk1: {{type: disk, device: /dev/rdsk/{DISK}}}",
+)
 
 
 def equipped(folder: Path) -> Path:
     """A lab of two such hosts, their controllers on a network of their own."""
-    file = layout(folder, "mxe", 86, NODES, quorum=QUORUM, links=LINKS, serial=(dict.fromkeys(NODES, SERIAL),),
-                  disks={DISK: {"size": "8M", "faults": True}}, files={})
+    file = layout(
+        folder,
+        "mxe",
+        86,
+        NODES,
+        quorum=QUORUM,
+        links=LINKS,
+        serial=(dict.fromkeys(NODES, SERIAL),),
+        disks={DISK: {"size": "8M", "faults": True}},
+        files={},
+    )
     lab = json.loads(file.read_text())
     cluster = yaml.safe_load((folder / "cluster.yaml").read_text())
     lab["networks"]["admin"] = {"subnet": "172.31.86.0/24"}
@@ -129,8 +159,16 @@ def equipped(folder: Path) -> Path:
     for number, node in enumerate(NODES, 1):
         lab["nodes"][node]["addresses"]["admin"] = f"172.31.86.10{number}/24"
         lab["nodes"][node]["bmc"] = {"address": {"admin": f"172.31.86.{number}/24"}, "password": "s3cret"}
-        cluster["fence"][node] = [{"type": "ipmi", "address": f"172.31.86.{number}", "user": "admin", "cipher": 3,
-                                   "password_file": PASSWORD, "timeout": "10s"}]
+        cluster["fence"][node] = [
+            {
+                "type": "ipmi",
+                "address": f"172.31.86.{number}",
+                "user": "admin",
+                "cipher": 3,
+                "password_file": PASSWORD,
+                "timeout": "10s",
+            }
+        ]
     (folder / "bmc").write_text("s3cret\n")
     lab["files"][PASSWORD] = {"from": "bmc", "mode": "0600"}
     file.write_text(json.dumps(lab))

@@ -1,4 +1,5 @@
 """Nodes are switched off by real controllers: ipmitool, Redfish, a ClusterLabs agent and an operator's word."""
+
 import json
 from pathlib import Path
 from subprocess import PIPE
@@ -28,13 +29,24 @@ def bmc(node: str) -> str:
 
 
 def ipmi(node: str) -> dict[str, Any]:
-    return {"type": "ipmi", "address": bmc(node), "user": "admin", "password_file": PASSWORD, "cipher": 3,
-            "timeout": "10s"}
+    return {
+        "type": "ipmi",
+        "address": bmc(node),
+        "user": "admin",
+        "password_file": PASSWORD,
+        "cipher": 3,
+        "timeout": "10s",
+    }
 
 
 def redfish(node: str) -> dict[str, Any]:
-    return {"type": "redfish", "address": bmc(node), "user": "admin", "password_file": PASSWORD,
-            "certificate": "unchecked"}
+    return {
+        "type": "redfish",
+        "address": bmc(node),
+        "user": "admin",
+        "password_file": PASSWORD,
+        "certificate": "unchecked",
+    }
 
 
 def agent(node: str) -> dict[str, Any]:
@@ -68,8 +80,10 @@ def fenced(folder: Path) -> Path:
     file.write_text(json.dumps(lab))
     cluster = yaml.safe_load((folder / "cluster.yaml").read_text())
     cluster["fence"] = each(ipmi, manual)
-    cluster["groups"]["other"] = {"nodes": ["n2", "n3"], "resources": {
-        "server": {"type": "exec", "start": "/usr/bin/sleep 100000 &"}}}
+    cluster["groups"]["other"] = {
+        "nodes": ["n2", "n3"],
+        "resources": {"server": {"type": "exec", "start": "/usr/bin/sleep 100000 &"}},
+    }
     # JSON is YAML too.
     (folder / "cluster.yaml").write_text(json.dumps(cluster))
     return file
@@ -175,5 +189,8 @@ def test_without_its_plug_a_node_holds_its_groups_until_an_operator_confirms(sit
     site.sh("n2", "sundog fence test n1; test $? = 1")
     assert " not answer " in site.status("n2")["fence"]["n1"][0]["error"]
     assert "nodes taken out: n1" in site.lab.exec("n2", remove.split(), timeout=PATIENCE_S).stdout
-    site.until("its devices and its place in groups are gone",
-               lambda: '"n1"' not in site.sh("n2", "cat /etc/sundog/cluster.yaml"), PATIENCE_S)
+    site.until(
+        "its devices and its place in groups are gone",
+        lambda: '"n1"' not in site.sh("n2", "cat /etc/sundog/cluster.yaml"),
+        PATIENCE_S,
+    )

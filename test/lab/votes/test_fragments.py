@@ -1,4 +1,5 @@
 """Three hosts whose switches drop the fragments of large datagrams, and a ledger that is larger than one."""
+
 import random
 import string
 from pathlib import Path
@@ -14,7 +15,7 @@ from sunlab.lab import Lab
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
 
 NODES = ("n1", "n2", "n3")
-GROUPS = 60                             # of a node that is not there, with names that do not compress
+GROUPS = 60  # of a node that is not there, with names that do not compress
 AWAY = "nodes:\n  away: {votes: 0, addresses: [10.94.0.9]}\n"
 
 
@@ -24,11 +25,27 @@ def site(tmp_path: Path) -> Iterator[Site]:
     chance = random.Random(1)
     names = ["g" + "".join(chance.choices(string.ascii_letters + string.digits, k=31)) for _ in range(GROUPS)]
     file = tmp_path / "cluster.yaml"
-    file.write_text(file.read_text().replace("nodes:\n", AWAY, 1) + "".join(
-        f"  {name}: {{nodes: [away], resources: {{data: {{type: zpool, pool: {name}}}}}}}\n" for name in names))
+    file.write_text(
+        file.read_text().replace("nodes:\n", AWAY, 1)
+        + "".join(
+            f"  {name}: {{nodes: [away], resources: {{data: {{type: zpool, pool: {name}}}}}}}\n" for name in names
+        )
+    )
     with Lab.up(plan) as lab:
-        network.run(["ip", "netns", "exec", lab.places.netns, "nft", "add", "rule", *network.TABLE.split(), "cuts",
-                     "ip frag-off & 0x3fff != 0 drop"])
+        network.run(
+            [
+                "ip",
+                "netns",
+                "exec",
+                lab.places.netns,
+                "nft",
+                "add",
+                "rule",
+                *network.TABLE.split(),
+                "cuts",
+                "ip frag-off & 0x3fff != 0 drop",
+            ]
+        )
         for node in NODES:
             lab.wait_booted(node, 60)
         yield Asked(lab)

@@ -1,4 +1,5 @@
 """Two hosts with two LANs, one of them IPv6, a serial line and two shared partitions, one of which votes."""
+
 import os
 from pathlib import Path
 
@@ -10,8 +11,11 @@ from lab.site import layout
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
 
 NODES = ("n1", "n2")
-LINKS = ("com1: {type: serial, nodes: [n1, n2], device: /dev/cua/a}",
-         "disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}", "disk2: {type: disk, device: /dev/rdsk/c0t6d0s6}")
+LINKS = (
+    "com1: {type: serial, nodes: [n1, n2], device: /dev/cua/a}",
+    "disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}",
+    "disk2: {type: disk, device: /dev/rdsk/c0t6d0s6}",
+)
 QUORUM = """quorum:
   holders:
     disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}
@@ -27,8 +31,17 @@ for burst in sys.argv[1:]:
 
 
 def laid_out(folder: Path) -> Path:
-    return layout(folder, "lk", 89, NODES, quorum=QUORUM, links=LINKS, serial=({"n1": "a", "n2": "a"},), ipv6=True,
-                  disks={disk: {"size": "8M", "faults": "true"} for disk in DISKS.values()})
+    return layout(
+        folder,
+        "lk",
+        89,
+        NODES,
+        quorum=QUORUM,
+        links=LINKS,
+        serial=({"n1": "a", "n2": "a"},),
+        ipv6=True,
+        disks={disk: {"size": "8M", "faults": "true"} for disk in DISKS.values()},
+    )
 
 
 @pytest.fixture
@@ -40,16 +53,25 @@ def whole(keeper: Keeper) -> Kept:
 
 
 def listed(site: Kept, ask: str) -> dict[str, str]:
-    """"TO FROM LINK" -> state, as `sundog link list` says it there."""
+    """ "TO FROM LINK" -> state, as `sundog link list` says it there."""
     rows: list[list[str]] = [line.split() for line in site.sh(ask, "sundog link list").splitlines()[1:]]
     return {" ".join(row[:3]): row[3] for row in rows if len(row) > 3 and row[0] in NODES}
 
 
 def test_a_serial_line_alone_keeps_both_hosts_in_the_cluster(whole: Kept) -> None:
     whole.lab.cut("n1")
-    whole.until("both know that only the line works", lambda: all(
-        [whole.links(ask).get(f"{to} {frm} {lan}") for lan in ("private", "public") for to, frm in
-         (NODES, NODES[::-1])] == ["lost"] * 4 for ask in NODES))
+    whole.until(
+        "both know that only the line works",
+        lambda: all(
+            [
+                whole.links(ask).get(f"{to} {frm} {lan}")
+                for lan in ("private", "public")
+                for to, frm in (NODES, NODES[::-1])
+            ]
+            == ["lost"] * 4
+            for ask in NODES
+        ),
+    )
     # By then the LANs have been silent for longer than a lease lasts.
     for node in NODES:
         status = whole.status(node)
@@ -72,8 +94,10 @@ def test_noise_on_the_line_does_no_harm(whole: Kept) -> None:
 def test_a_pulled_cable_is_told_on_both_sides_and_told_again_when_it_is_back(whole: Kept) -> None:
     whole.lab.unplug("n1", "term/a")
     whole.until("the loss is told", lambda: all(whole.said("LINK-LOST", node) for node in NODES))
-    whole.until("the leader knows it of both", lambda: {
-        state for way, state in whole.links("n2").items() if way.endswith("com1")} == {"lost"})
+    whole.until(
+        "the leader knows it of both",
+        lambda: {state for way, state in whole.links("n2").items() if way.endswith("com1")} == {"lost"},
+    )
     whole.remember()
     whole.lab.plug("n1", "term/a")
     whole.until("the return is told", lambda: all(whole.said("LINK-BACK", node) for node in NODES))
@@ -82,12 +106,17 @@ def test_a_pulled_cable_is_told_on_both_sides_and_told_again_when_it_is_back(who
 
 @pytest.mark.parametrize("disk", DISKS)
 def test_a_host_that_loses_a_disk_is_told_of_by_the_other_once_and_told_of_again_when_it_is_back(
-        whole: Kept, disk: str) -> None:
+    whole: Kept, disk: str
+) -> None:
     whole.lab.disk("n1", DISKS[disk], "fail")
     whole.until("n2 tells of it", lambda: whole.said("LINK-LOST", "n2"))
-    whole.until("it is in the matrix on both", lambda: all(
-        [whole.links(ask).get(f"{to} {frm} disk:{disk}") for to, frm in (NODES, NODES[::-1])] == ["lost"] * 2
-        for ask in NODES))
+    whole.until(
+        "it is in the matrix on both",
+        lambda: all(
+            [whole.links(ask).get(f"{to} {frm} disk:{disk}") for to, frm in (NODES, NODES[::-1])] == ["lost"] * 2
+            for ask in NODES
+        ),
+    )
     whole.lab.disk("n1", DISKS[disk], "ok")
     whole.until("n2 tells of the return", lambda: whole.said("LINK-BACK", "n2"))
     whole.until("n1 sees n2 there", lambda: whole.links("n1").get(f"n1 n2 disk:{disk}") == "up")
@@ -107,6 +136,9 @@ def test_an_address_that_goes_and_comes_back_is_used_again(whole: Kept) -> None:
 
 def test_a_configuration_travels_over_the_network_of_ipv6(whole: Kept) -> None:
     whole.lab.cut("n1", "public")
-    whole.sh("n1", "sed 's/^groups:/recovery: {window: 30m}\\ngroups:/' /etc/sundog/cluster.yaml > /tmp/new.yaml"
-             " && sundog apply /tmp/new.yaml")
+    whole.sh(
+        "n1",
+        "sed 's/^groups:/recovery: {window: 30m}\\ngroups:/' /etc/sundog/cluster.yaml > /tmp/new.yaml"
+        " && sundog apply /tmp/new.yaml",
+    )
     whole.until("n2 has it", lambda: "window: 30m" in whole.sh("n2", "cat /etc/sundog/cluster.yaml"))

@@ -1,4 +1,5 @@
 """The sections of docs/disaster-recovery.md on a lost vote disk and a lost site, typed as they stand."""
+
 import re
 from pathlib import Path
 
@@ -17,9 +18,15 @@ NEW_DISK = "c0t6d0s6"
 
 
 def two_and_a_disk(folder: Path) -> Path:
-    return layout(folder, "lost", NET, ("n1", "n2"), timeout_s=4,
-                  quorum=f"quorum: {{holders: {{disk1: {{type: disk, device: /dev/rdsk/{OLD_DISK}}}}}}}",
-                  disks=dict.fromkeys((OLD_DISK, NEW_DISK), {"size": "8M", "faults": True}))
+    return layout(
+        folder,
+        "lost",
+        NET,
+        ("n1", "n2"),
+        timeout_s=4,
+        quorum=f"quorum: {{holders: {{disk1: {{type: disk, device: /dev/rdsk/{OLD_DISK}}}}}}}",
+        disks=dict.fromkeys((OLD_DISK, NEW_DISK), {"size": "8M", "faults": True}),
+    )
 
 
 def steps(heading: str) -> list[Step]:

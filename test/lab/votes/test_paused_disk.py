@@ -1,4 +1,5 @@
 """A disk that pauses holds up only the threads that use it, though a fork on illumos would wait for them."""
+
 import contextlib
 import time
 from pathlib import Path
@@ -28,9 +29,18 @@ protection: {{root_disk: {{action: reset, within: 30s}}}}"""
 def two_hosts(folder: Path) -> Path:
     disks = {name: {"size": "8M", "faults": True} for name in (VOTE_DISK, DATA_DISK)}
     disks[VAR_DISK] = {"size": "64M", "faults": True}
-    return layout(folder, "pause", 83, NODES, server=SERVER, timeout_s=RESTARTS_WITHIN_S, disks=disks, more=MORE,
-                  quorum=f"quorum: {{holders: {{disk1: {{type: disk, device: /dev/rdsk/{VOTE_DISK}}}}}}}",
-                  links=(f"disk1: {{type: disk, device: /dev/rdsk/{VOTE_DISK}}}",))
+    return layout(
+        folder,
+        "pause",
+        83,
+        NODES,
+        server=SERVER,
+        timeout_s=RESTARTS_WITHIN_S,
+        disks=disks,
+        more=MORE,
+        quorum=f"quorum: {{holders: {{disk1: {{type: disk, device: /dev/rdsk/{VOTE_DISK}}}}}}}",
+        links=(f"disk1: {{type: disk, device: /dev/rdsk/{VOTE_DISK}}}",),
+    )
 
 
 class Pausing(Kept):
@@ -41,9 +51,13 @@ class Pausing(Kept):
 
     def waits_for_disk(self, node: str, module: str) -> bool:
         """Is a thread of that daemon in disk I/O now?"""
-        with contextlib.suppress(OSError):          # a process or thread has just ended
-            return any(wait.read_text() == "request_wait_answer" for pid in processes(self.lab, node)
-                       if module in command_line(pid) for wait in Path(f"/proc/{pid}/task").glob("*/wchan"))
+        with contextlib.suppress(OSError):  # a process or thread has just ended
+            return any(
+                wait.read_text() == "request_wait_answer"
+                for pid in processes(self.lab, node)
+                if module in command_line(pid)
+                for wait in Path(f"/proc/{pid}/task").glob("*/wchan")
+            )
         return False
 
 
@@ -57,7 +71,7 @@ def test_no_host_is_reset_when_the_vote_disk_pauses_for_20_s(site: Pausing) -> N
     try:
         for node in NODES:
             site.lab.disk(node, VOTE_DISK, "hang")
-        time.sleep(PAUSE_S)                 # nothing is to happen, so nothing can be awaited
+        time.sleep(PAUSE_S)  # nothing is to happen, so nothing can be awaited
         assert site.lab.init_pids() == site.inits
         assert all(site.status(node).get("lease_s") for node in NODES)
     finally:
@@ -71,6 +85,7 @@ def test_no_host_is_reset_when_the_vote_disk_pauses_for_20_s(site: Pausing) -> N
 def test_a_health_check_that_hangs_in_the_kernel_does_not_stop_the_others(site: Pausing) -> None:
     def checks() -> int:
         return len(site.sh("n1", f"cat {CHECKS}", check=False))
+
     site.lab.disk("n1", DATA_DISK, "hang")
     try:
         site.until("a check hangs", lambda: site.waits_for_disk("n1", "sundog.monitord"), 60)

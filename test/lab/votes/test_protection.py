@@ -2,6 +2,7 @@
 
 And a user space that stands still, and a failfast that is told to end.
 """
+
 import json
 import os
 import signal
@@ -27,8 +28,10 @@ COUNTDOWN_S = 15
 VAR_DISK = "c0t2d0s0"
 #: While that file is there, which no boot outlives, the server does not stop.
 ENDLESS = "/tmp/endless"
-SERVER = ("exec, start: '/usr/bin/sleep 100000 & echo $! > /tmp/server', timeout: 9m, "
-          f"stop: '/usr/bin/test ! -e {ENDLESS} || /usr/bin/sleep 1000; kill $(cat /tmp/server)'")
+SERVER = (
+    "exec, start: '/usr/bin/sleep 100000 & echo $! > /tmp/server', timeout: 9m, "
+    f"stop: '/usr/bin/test ! -e {ENDLESS} || /usr/bin/sleep 1000; kill $(cat /tmp/server)'"
+)
 #: The lab's ZFS lets a file be overwritten beyond the quota, unless a snapshot has its blocks. Today's ZFS never does.
 NO_OVERWRITING = "mv /var/sundog/reserve.* /tmp; zfs snapshot vartank@s; mv /tmp/reserve.* /var/sundog"
 FILL = "head -c 4194304 /dev/urandom >> /var/sundog/filler; echo x >> /var/sundog/filler.1 || echo full"
@@ -75,8 +78,10 @@ class Sick(Kept):
 
 def probed(folder: Path) -> Path:
     """Probes that act after the shortest time. For a group that does not stop the cluster itself fences nobody."""
-    sections = ("protection:\n  processes: {action: reset, within: 5s}\n  memory: {action: report, within: 5s}\n"
-                "  shutdown: 10s\nrecovery: {on_stop_failed: block}\n")
+    sections = (
+        "protection:\n  processes: {action: reset, within: 5s}\n  memory: {action: report, within: 5s}\n"
+        "  shutdown: 10s\nrecovery: {on_stop_failed: block}\n"
+    )
     return layout(folder, "sick", 84, NODES, quorum=sections, server=SERVER, timeout_s=TIMEOUT_S)
 
 
@@ -88,8 +93,11 @@ def quick(keeper: Keeper) -> Sick:
 def test_the_guards_of_a_host_do_not_wait_for_what_they_guard_and_failfast_not_for_the_coordinator(quick: Sick) -> None:
     coordinator, failfast = (quick.pids("n1", words)[0] for words in ("sundog.daemon.start", "sundog.failfast.main"))
     server = quick.pids("n1", "sleep 100000")[-1]
-    assert [os.sched_getscheduler(pid) for pid in (coordinator, failfast, server)] == \
-        [os.SCHED_RR, os.SCHED_RR, os.sched_getscheduler(0)]
+    assert [os.sched_getscheduler(pid) for pid in (coordinator, failfast, server)] == [
+        os.SCHED_RR,
+        os.SCHED_RR,
+        os.sched_getscheduler(0),
+    ]
     assert os.sched_getparam(failfast).sched_priority > os.sched_getparam(coordinator).sched_priority
 
 
@@ -107,9 +115,13 @@ def test_a_standby_whose_process_table_is_full_is_unfit_and_stays_up(quick: Sick
     with Limited(quick.lab, "n2", "pids") as limit:
         limit.set("pids.max", "1")
         quick.until("n2 says so", lambda: "no process" in quick.host("n2").get("processes", ""))
-        quick.until("nothing is placed there", lambda: any(
-            one["node"] == "n2" and "no process can be started" in one["verdict"]
-            for one in quick.answer("n1", "explain", group="tcp").get("candidates", ())))
+        quick.until(
+            "nothing is placed there",
+            lambda: any(
+                one["node"] == "n2" and "no process can be started" in one["verdict"]
+                for one in quick.answer("n1", "explain", group="tcp").get("candidates", ())
+            ),
+        )
         assert "n2 is not well: no process can be started" in quick.sh("n2", "sundog status")
         quick.sh("n1", "sundog group move tcp")
         quick.until("it goes past n2", lambda: quick.owner("n1") == "n3")
@@ -143,7 +155,8 @@ def test_a_host_without_memory_is_reset_by_failfast(quick: Sick) -> None:
 
 
 def test_a_failfast_that_is_restarted_holds_on_and_one_that_is_disabled_waits_until_nothing_is_active(
-        quick: Sick) -> None:
+    quick: Sick,
+) -> None:
     first = quick.host("n1")["failfast"]["pid"]
     quick.sh("n1", f"svcadm restart {FAILFAST}")
     quick.until("another one is told", lambda: quick.host("n1").get("failfast", {}).get("pid") not in (None, first))
@@ -157,11 +170,14 @@ def test_a_failfast_that_is_restarted_holds_on_and_one_that_is_disabled_waits_un
 
 def test_a_second_failfast_is_refused_and_the_group_and_its_host_live_on(quick: Sick) -> None:
     first = quick.host("n1")["failfast"]["pid"]
-    for arguments, status, said in (("--help", 0, "usage: sundog-failfast"), ("--version", 2, "takes no arguments"),
-                                    ("", 1, "another sundog-failfast runs on this host")):
+    for arguments, status, said in (
+        ("--help", 0, "usage: sundog-failfast"),
+        ("--version", 2, "takes no arguments"),
+        ("", 1, "another sundog-failfast runs on this host"),
+    ):
         text = quick.sh("n1", f"/usr/lib/sundog/sundog-failfast {arguments} 2>&1; echo status $?")
         assert said in text and text.endswith(f"status {status}\n"), text
-    time.sleep(2 * TIMEOUT_S + 1)           # more than twice as long as a lease
+    time.sleep(2 * TIMEOUT_S + 1)  # more than twice as long as a lease
     assert quick.lab.init_pids() == quick.inits and quick.owner("n2") == "n1"
     assert quick.host("n1")["failfast"]["pid"] == first and not quick.said("FAILFAST-SILENT", "n1")
     quick.sh("n1", f"kill -9 {first}")
@@ -181,13 +197,27 @@ def with_controllers(folder: Path) -> Path:
     """Two hosts with watchdogs, a partition that votes, and a disk that can hang."""
     addresses = {node: f"192.168.87.10{number}" for number, node in enumerate(NODES[:2], 1)}
     # ipmi_sim moves the end of a countdown only in its interrupt: without one it resets a host that strokes, too.
-    watchdog = {"type": "ipmi", "interface": "lanplus", "timeout": f"{COUNTDOWN_S}s", "user": "admin", "cipher": 3,
-                "interrupt": "message", "password_file": "/etc/sundog/bmc", "addresses": addresses}
+    watchdog = {
+        "type": "ipmi",
+        "interface": "lanplus",
+        "timeout": f"{COUNTDOWN_S}s",
+        "user": "admin",
+        "cipher": 3,
+        "interrupt": "message",
+        "password_file": "/etc/sundog/bmc",
+        "addresses": addresses,
+    }
     protection = {"watchdog": watchdog, "root_disk": {"action": "reset", "within": "5s"}, "expiry": "panic"}
-    file = layout(folder, "sick", 87, NODES[:2], timeout_s=RESTARTS_WITHIN_S,
-                  more=f"protection: {json.dumps(protection)}",
-                  quorum="quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}",
-                  disks={VAR_DISK: {"size": "64M", "faults": True}, "c0t5d0s6": {"size": "8M"}})
+    file = layout(
+        folder,
+        "sick",
+        87,
+        NODES[:2],
+        timeout_s=RESTARTS_WITHIN_S,
+        more=f"protection: {json.dumps(protection)}",
+        quorum="quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}",
+        disks={VAR_DISK: {"size": "64M", "faults": True}, "c0t5d0s6": {"size": "8M"}},
+    )
     lab = json.loads(file.read_text())
     for node, address in addresses.items():
         lab["nodes"][node]["bmc"] = {"address": {"private": f"{address}/24"}, "password": PASSWORD}
@@ -237,8 +267,9 @@ def test_a_daemon_that_is_restarted_keeps_the_watchdog_and_a_host_that_runs_noth
 
 
 def test_a_full_var_sundog_stops_no_coordinator_and_its_restart_resets_no_host(watched: Watched) -> None:
-    watched.until("space is held back",
-                  lambda: int(watched.sh("n1", "cat /var/sundog/reserve.* | wc -c")) == 4 << 20, 120)
+    watched.until(
+        "space is held back", lambda: int(watched.sh("n1", "cat /var/sundog/reserve.* | wc -c")) == 4 << 20, 120
+    )
     first = watched.pid("n1")
     watched.sh("n1", f"{NO_OVERWRITING}; zfs set quota=8M vartank")
     try:
@@ -248,8 +279,15 @@ def test_a_full_var_sundog_stops_no_coordinator_and_its_restart_resets_no_host(w
         assert watched.pid("n1") == first
         starts = watched.starts()
         watched.sh("n1", f"svcadm restart {COORDINATOR}")
-        watched.until("the next coordinator has a lease", lambda: watched.lab.init_pids() != watched.inits
-                      or watched.starts() > starts and watched.status("n1").get("lease_s"), 60)
+        watched.until(
+            "the next coordinator has a lease",
+            lambda: (
+                watched.lab.init_pids() != watched.inits
+                or watched.starts() > starts
+                and watched.status("n1").get("lease_s")
+            ),
+            60,
+        )
         assert watched.lab.init_pids() == watched.inits and watched.owner("n2") == "n1"
     finally:
         watched.sh("n1", "zfs set quota=none vartank; zfs destroy vartank@s; rm -f /var/sundog/filler*", check=False)

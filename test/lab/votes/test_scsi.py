@@ -2,6 +2,7 @@
 
 tgtd knows no PREEMPT AND ABORT, so these tests fence by `method: preempt`.
 """
+
 import json
 import re
 from pathlib import Path
@@ -33,8 +34,14 @@ def scsi(**more: Any) -> dict[str, Any]:
 
 
 def ipmi(node: str) -> dict[str, Any]:
-    return {"type": "ipmi", "address": f"192.168.{NET}.10{node[1:]}", "user": "admin", "password_file": PASSWORD,
-            "cipher": 3, "timeout": "10s"}
+    return {
+        "type": "ipmi",
+        "address": f"192.168.{NET}.10{node[1:]}",
+        "user": "admin",
+        "password_file": PASSWORD,
+        "cipher": 3,
+        "timeout": "10s",
+    }
 
 
 def each(**more: Any) -> dict[str, list[dict[str, Any]]]:
@@ -66,8 +73,11 @@ class Barring(Kept):
         self.sh("n1", f"zpool create -f -o cachefile=none tank /dev/dsk/{POOL} && zpool export tank")
 
     def home(self) -> None:
-        self.until("every disk has every key and is reserved", lambda: all(
-            keys(self, disk) == set(KEYS.values()) and reserved(self, disk) for disk in DISKS), PATIENCE_S)
+        self.until(
+            "every disk has every key and is reserved",
+            lambda: all(keys(self, disk) == set(KEYS.values()) and reserved(self, disk) for disk in DISKS),
+            PATIENCE_S,
+        )
         super().home()
 
 
@@ -115,7 +125,8 @@ def refusal(site: Site, line: str) -> str:
 
 
 def test_a_dead_owner_loses_its_keys_on_every_disk_before_its_pool_is_taken_and_gets_them_back_when_it_boots(
-        site: Kept) -> None:
+    site: Kept,
+) -> None:
     """The group waits as long as the array does not know the method, and while one of the disks is out of reach."""
     tested = json.loads(site.sh("n2", "sundog fence test n1 --json"))
     assert [one["state"] for one in tested["n1"]] == ["on", "operator"]
@@ -126,8 +137,9 @@ def test_a_dead_owner_loses_its_keys_on_every_disk_before_its_pool_is_taken_and_
     assert all(KEYS["n1"] in keys(site, disk) for disk in DISKS)
     other_disk(site, "fail")
     site.configure(fence=each())
-    site.until("the disk is named", lambda: f"/dev/rdsk/{OTHER}" in why(site) and "preempt-abort" not in why(site),
-               PATIENCE_S)
+    site.until(
+        "the disk is named", lambda: f"/dev/rdsk/{OTHER}" in why(site) and "preempt-abort" not in why(site), PATIENCE_S
+    )
     assert why(site).startswith("waits for fencing of n1") and not site.said("FENCED")
     assert site.status("n2")["groups"]["tcp"]["owner"] == "n1"
     other_disk(site, "ok")
@@ -182,9 +194,11 @@ def test_where_the_disks_fail_the_next_level_is_tried(site: Kept) -> None:
 
 def test_an_owner_that_nothing_can_reset_is_refused_by_the_disks_when_it_goes_on(site: Kept) -> None:
     # What would reset it is stalled: only the disks are left.
-    stalled = "svcs -Hp svc:/system/sundog/failfast:default svc:/system/sundog/coordinator:default | " \
-              "awk '$2 ~ /^[0-9]+$/ {print $2}'"
-    site.sh("n1", f"for pid in $({stalled}); do kill -STOP $pid || test ! -d /proc/$pid; done")    # a child may end
+    stalled = (
+        "svcs -Hp svc:/system/sundog/failfast:default svc:/system/sundog/coordinator:default | "
+        "awk '$2 ~ /^[0-9]+$/ {print $2}'"
+    )
+    site.sh("n1", f"for pid in $({stalled}); do kill -STOP $pid || test ! -d /proc/$pid; done")  # a child may end
     site.lab.freeze("n1")
     site.until("the group is online elsewhere", lambda: elsewhere(site), PATIENCE_S)
     owner = str(site.owner("n2"))
@@ -192,8 +206,9 @@ def test_an_owner_that_nothing_can_reset_is_refused_by_the_disks_when_it_goes_on
     site.lab.thaw("n1")
     assert site.lab.init_pids()["n1"] == site.inits["n1"]
     write = f"dd if=/dev/zero of=/dev/rdsk/{OTHER} bs=512 seek=64 count=1 conv=notrunc oflag=direct"
-    command = f"head -c 512 /dev/zero > /tmp/zero; sg_raw -s 512 -i /tmp/zero /dev/rdsk/{OTHER} " \
-              "2a 00 00 00 00 40 00 00 01 00"
+    command = (
+        f"head -c 512 /dev/zero > /tmp/zero; sg_raw -s 512 -i /tmp/zero /dev/rdsk/{OTHER} 2a 00 00 00 00 40 00 00 01 00"
+    )
     # What has happened to it is told once, in place of an answer: of the pool's disk ZFS may have heard it already.
     assert "Reservations preempted" in refusal(site, command)
     assert "Reservation Conflict" in refusal(site, command)
@@ -201,8 +216,11 @@ def test_an_owner_that_nothing_can_reset_is_refused_by_the_disks_when_it_goes_on
     site.sh("n1", f"dd if=/dev/rdsk/{OTHER} of=/dev/null bs=512 count=1")
     site.sh(owner, write)
     with site.lab.popen("n1", ["/usr/bin/python3", "-IS", "-c", FSYNCED, "/tank/stock", "old"]):
-        site.until("n1's pool has failed", lambda: "faulted in response to IO failures" in
-                   site.sh("n1", "zpool status tank", check=False), PATIENCE_S)
+        site.until(
+            "n1's pool has failed",
+            lambda: "faulted in response to IO failures" in site.sh("n1", "zpool status tank", check=False),
+            PATIENCE_S,
+        )
         site.lab.kill("n1")
     assert site.sh(owner, "cat /tank/stock; zpool scrub tank") == "new"
     site.until("it is scrubbed", lambda: "with 0 errors" in site.sh(owner, "zpool status tank"), PATIENCE_S)
@@ -213,7 +231,7 @@ def test_a_node_is_not_fit_for_a_pool_on_a_disk_that_its_fence_does_not_name(sit
     site.request("n2", "offline")
     site.until("the pool is free", lambda: site.status("n2")["groups"]["tcp"]["state"] == "offline", PATIENCE_S)
     site.configure(fence=each(disks=DISKS[1:]))
-    site.sh("n3", f"svcadm restart {COORDINATOR}")      # it looks at its start, and then only now and then
+    site.sh("n3", f"svcadm restart {COORDINATOR}")  # it looks at its start, and then only now and then
     said = f"pool tank is on {POOL}, which the fence of n3 by scsi does not name"
     site.until("it is known", lambda: said in site.explained("n2"), PATIENCE_S)
     assert said in site.sh("n2", "sundog explain tcp", check=False)

@@ -1,4 +1,5 @@
 """Vote partitions on disks as real hosts have them: other controller numbers, a volatile cache, a pool beside them."""
+
 import json
 from typing import Iterator
 
@@ -10,8 +11,12 @@ from sunlab.lab import Lab
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(170), pytest.mark.xdist_group("vote-disks")]
 
 NODES = ("n1", "n2")
-DISKS = {"c0t4d0s6": {"size": "8M", "faults": True}, "c0t5d0s6": {"size": "8M"},
-         "c0t6d0s0": {"size": "64M"}, "c0t6d0s6": {"size": "8M"}}
+DISKS = {
+    "c0t4d0s6": {"size": "8M", "faults": True},
+    "c0t5d0s6": {"size": "8M"},
+    "c0t6d0s0": {"size": "64M"},
+    "c0t6d0s6": {"size": "8M"},
+}
 EACH = "--disk n1=/dev/rdsk/c0t5d0s6 --disk n2=/dev/rdsk/c3t5d0s6"
 
 

@@ -1,4 +1,5 @@
 """Who votes, changed while a group runs; and hosts whose vote file is lost, or put back from an older copy."""
+
 from pathlib import Path
 
 import pytest
@@ -43,9 +44,19 @@ def three(keeper: Keeper) -> Kept:
 
 def new_life(site: Kept, name: str, life: str) -> str:
     """Wait until a holder answers with another life than that."""
-    return str(site.until(f"{name} is taken in with a new life", lambda: next((
-        one["life"] for one in [site.holder("n1", name)] if one.get("life") not in (None, "", life)
-        and one["state"] == "answers"), None)))
+    return str(
+        site.until(
+            f"{name} is taken in with a new life",
+            lambda: next(
+                (
+                    one["life"]
+                    for one in [site.holder("n1", name)]
+                    if one.get("life") not in (None, "", life) and one["state"] == "answers"
+                ),
+                None,
+            ),
+        )
+    )
 
 
 def test_a_disk_is_added_replaced_and_removed_while_the_group_runs_and_breaks_the_tie_meanwhile(pair: Kept) -> None:
@@ -95,14 +106,17 @@ def test_a_node_that_lost_its_vote_file_votes_again_with_a_new_life(three: Kept)
 def test_an_older_vote_file_never_votes_until_it_is_removed(three: Kept) -> None:
     server = pid_of_server(three, "n1")
     life = three.holder("n1", "n3")["life"]
-    three.sh("n3", f"svcadm disable -s {COORDINATOR}; cp /var/sundog/ledger /var/sundog/copy; "
-                   f"svcadm enable {COORDINATOR}")
+    three.sh(
+        "n3", f"svcadm disable -s {COORDINATOR}; cp /var/sundog/ledger /var/sundog/copy; svcadm enable {COORDINATOR}"
+    )
     three.until("n3 answers", lambda: three.holder("n3", "n3").get("state") == "answers")
-    three.sh("n3", f"svcadm disable -s {COORDINATOR}; cp /var/sundog/copy /var/sundog/ledger; "
-                   f"svcadm enable {COORDINATOR}")
+    three.sh(
+        "n3", f"svcadm disable -s {COORDINATOR}; cp /var/sundog/copy /var/sundog/ledger; svcadm enable {COORDINATOR}"
+    )
     three.until("n3 says that it is not to be trusted", lambda: three.said("VOTE-DISTRUSTED", "n3"))
-    three.until("n3 is silent as a voter", lambda: three.holder("n1", "n3").get("state") in (
-        "silent", "has not answered yet"))
+    three.until(
+        "n3 is silent as a voter", lambda: three.holder("n1", "n3").get("state") in ("silent", "has not answered yet")
+    )
     assert three.quorum("n3")["this_node"]["votes"] is False
     three.sh("n3", f"svcadm disable -s {COORDINATOR}; rm /var/sundog/ledger; svcadm enable {COORDINATOR}")
     assert new_life(three, "n3", life).endswith("+")

@@ -1,4 +1,5 @@
 """Two hosts and a witness on a third site as the third vote."""
+
 import json
 from pathlib import Path
 
@@ -41,7 +42,8 @@ def witness(site: Witnessed) -> WitnessProcess:
 
 
 def test_a_witness_that_restarts_goes_on_voting_and_one_that_lost_its_files_is_told_of(
-        site: Kept, witness: WitnessProcess) -> None:
+    site: Kept, witness: WitnessProcess
+) -> None:
     witness.stop()
     site.until("it is missed", lambda: site.said("HOLDER-FAILED"))
     witness.start()
@@ -55,11 +57,15 @@ def test_a_witness_that_restarts_goes_on_voting_and_one_that_lost_its_files_is_t
 
 
 def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_witness_whose_key_has_changed_meanwhile(
-        site: Kept, witness: WitnessProcess) -> None:
+    site: Kept, witness: WitnessProcess
+) -> None:
     holders = json.loads(site.sh("n1", "sundog quorum status --json"))["holders"]
     assert {name: one["kind"] for name, one in holders.items()} == {"n1": "node", "n2": "node", "w1": "witness"}
     assert [line.split()[:2] for line in site.sh("n2", "sundog quorum status").splitlines()[1:4]] == [
-        ["n1", "node"], ["n2", "node"], ["w1", "witness"]]
+        ["n1", "node"],
+        ["n2", "node"],
+        ["w1", "witness"],
+    ]
     server = site.sh("n1", "pgrep -x sleep")
     make, change = commands("Change the cluster's key")
     new = site.sh("n1", f"{make}; cat /root/new-key").strip()

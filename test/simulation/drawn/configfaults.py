@@ -1,4 +1,5 @@
 """Faults of operators who change the configuration in a storm, and of nodes that do not get it or have another one."""
+
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -16,9 +17,13 @@ class ConfigFaults(Part):
     """`Storm` has the rest."""
 
     def config_kinds(self) -> list[Kind]:
-        return [("apply", 2, self.apply), ("other contents", 2, self.other_contents),
-                ("not fetched", 2, self.not_fetched), ("other timeout", 1, self.other_timeout),
-                ("address handed on", 2, self.address_handed_on)]
+        return [
+            ("apply", 2, self.apply),
+            ("other contents", 2, self.other_contents),
+            ("not fetched", 2, self.not_fetched),
+            ("other timeout", 1, self.other_timeout),
+            ("address handed on", 2, self.address_handed_on),
+        ]
 
     def apply(self) -> bool:
         """One more group, up to a handful, or another order of nodes for one that is there."""
@@ -76,9 +81,17 @@ class ConfigFaults(Part):
         machine = self.machine()
         groups = cluster.groups
         if machine is not None and one in groups and other in groups:
-            self.world.apply(replace(cluster, groups={
-                **groups, one: replace(groups[one], resources=groups[other].resources),
-                other: replace(groups[other], resources=groups[one].resources)}), machine.key)
+            self.world.apply(
+                replace(
+                    cluster,
+                    groups={
+                        **groups,
+                        one: replace(groups[one], resources=groups[other].resources),
+                        other: replace(groups[other], resources=groups[one].resources),
+                    },
+                ),
+                machine.key,
+            )
 
     def _rename(self, group: str) -> None:
         """No name comes twice: the epochs of a group that is gone are forgotten."""
@@ -86,23 +99,34 @@ class ConfigFaults(Part):
         machine = self.machine()
         if machine is not None and group in cluster.groups:
             name = f"{group.partition('.')[0]}.{len(self.world.configurations)}"
-            self.world.apply(replace(cluster, groups={
-                name if old == group else old: replace(one, name=name) if old == group else one
-                for old, one in cluster.groups.items()}), machine.key)
+            self.world.apply(
+                replace(
+                    cluster,
+                    groups={
+                        name if old == group else old: replace(one, name=name) if old == group else one
+                        for old, one in cluster.groups.items()
+                    },
+                ),
+                machine.key,
+            )
 
     def not_fetched(self) -> bool:
         """A node does not get the configuration that the ledger names, for a while."""
+
         def behind(machine: "Machine") -> None:
             self.world.behind.add(machine.key)
             self.later(self.a_while() * 4, lambda: self.world.behind.discard(machine.key))
+
         return self._on_a_machine(behind)
 
     def other_timeout(self) -> bool:
         """An operator changes `timing.timeout` on one node, restarts its coordinator, and finds out later."""
+
         def change(machine: "Machine") -> None:
             machine.timeout_s = self.world.cluster.timing.timeout_s * self.random.choice((0.5, 1.5, 3.0))
             self._restart(machine)
             self.later(self.a_while() * 4, lambda: self.same_timeout(machine))
+
         return self._on_a_machine(change)
 
     def same_timeout(self, machine: "Machine") -> None:

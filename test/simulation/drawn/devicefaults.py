@@ -1,4 +1,5 @@
 """Faults of clocks that stop or are set, and of fence devices."""
+
 from typing import TYPE_CHECKING, Optional
 
 from simulation.hardware.devices import Device
@@ -14,10 +15,16 @@ class DeviceFaults(Part):
     """What a storm does to clocks and devices; `Storm` has the rest."""
 
     def device_kinds(self) -> list[Kind]:
-        return [("suspend", 3, self.suspend), ("suspend in a step", 2, self.suspend_in_a_step),
-                ("wall clock set", 2, self.set_wall_clock), ("all wall clocks set", 1, self.set_all_wall_clocks),
-                ("sick device", 8, self.sick_device), ("device out of reach", 3, self.device_out_of_reach),
-                ("operator fences", 2, self.operator_fences), ("operator confirms", 2, self.operator_confirms)]
+        return [
+            ("suspend", 3, self.suspend),
+            ("suspend in a step", 2, self.suspend_in_a_step),
+            ("wall clock set", 2, self.set_wall_clock),
+            ("all wall clocks set", 1, self.set_all_wall_clocks),
+            ("sick device", 8, self.sick_device),
+            ("device out of reach", 3, self.device_out_of_reach),
+            ("operator fences", 2, self.operator_fences),
+            ("operator confirms", 2, self.operator_confirms),
+        ]
 
     # ---- clocks
 

@@ -1,4 +1,5 @@
 """Everything that can go wrong, drawn by chance: each fault breaks something now and mends it after a while."""
+
 from collections import deque
 from contextlib import suppress
 from dataclasses import replace
@@ -23,16 +24,32 @@ from simulation.world import World
 from sundog.core.ledger.events import Preflight
 
 
-class Storm(TimingFaults, WireFaults, DeviceFaults, ConfigFaults, IllFaults, LeavingFaults, MemberFaults, StrayFaults,
-            MirrorFaults, ForceFaults):
+class Storm(
+    TimingFaults,
+    WireFaults,
+    DeviceFaults,
+    ConfigFaults,
+    IllFaults,
+    LeavingFaults,
+    MemberFaults,
+    StrayFaults,
+    MirrorFaults,
+    ForceFaults,
+):
     """Faults at random instants, on average one in `every_s` seconds, or those of a script, until `end()`.
 
     `faults` has what struck, with what each drew; `factors` multiply the weights of kinds, `weights` replace them all.
     Draw from `random` only.
     """
 
-    def __init__(self, world: World, every_s: float = 4.0, factors: Optional[Mapping[str, float]] = None,
-                 script: Optional[Sequence[Fault]] = None, weights: Optional[Mapping[str, float]] = None) -> None:
+    def __init__(
+        self,
+        world: World,
+        every_s: float = 4.0,
+        factors: Optional[Mapping[str, float]] = None,
+        script: Optional[Sequence[Fault]] = None,
+        weights: Optional[Mapping[str, float]] = None,
+    ) -> None:
         self.world = world
         self.every_s = every_s
         self.random = Draws(Random(world.seed ^ 0x570))
@@ -40,28 +57,49 @@ class Storm(TimingFaults, WireFaults, DeviceFaults, ConfigFaults, IllFaults, Lea
         self.over = False
         self.memory = Memory(self)
         self.kinds: list[tuple[str, int, Callable[[], bool]]] = [
-            ("power cut", 6, self.power_cut), ("power cut in a step", 3, self.power_cut_in_a_step),
-            ("freeze", 4, self.freeze), ("freeze in a step", 2, self.freeze_in_a_step),
-            ("stall", 4, self.stall), ("daemon crash", 5, self.daemon_crash),
+            ("power cut", 6, self.power_cut),
+            ("power cut in a step", 3, self.power_cut_in_a_step),
+            ("freeze", 4, self.freeze),
+            ("freeze in a step", 2, self.freeze_in_a_step),
+            ("stall", 4, self.stall),
+            ("daemon crash", 5, self.daemon_crash),
             ("daemon crash in a step", 3, self.daemon_crash_in_a_step),
             ("daemon stays down", 1, self.daemon_stays_down),
-            ("cut off", 5, self.cut_off), ("cut pair", 5, self.cut_pair), ("cut one link", 3, self.cut_one_link),
-            ("bad link", 5, self.bad_link), ("method fails", 3, self.method_fails),
+            ("cut off", 5, self.cut_off),
+            ("cut pair", 5, self.cut_pair),
+            ("cut one link", 3, self.cut_one_link),
+            ("bad link", 5, self.bad_link),
+            ("method fails", 3, self.method_fails),
             ("slow methods", 2, self.slow_methods),
-            ("resource dies", 4, self.resource_dies), ("svcadm", 3, self.svcadm),
+            ("resource dies", 4, self.resource_dies),
+            ("svcadm", 3, self.svcadm),
             ("start astray", 6, self.start_astray),
-            ("operator", 10, self.operator), ("unfit", 2, self.unfit), ("all power cut", 1, self.all_power_cut),
-            ("slow disk", 3, self.slow_disk), ("failing disk", 3, self.failing_disk),
-            ("lost path", 2, self.lost_path), ("hung disk", 2, self.hung_disk)]
-        self.kinds += [*self.config_kinds(), *self.wire_kinds(), *self.device_kinds(), *self.memory.kinds(),
-                       *self.ill_kinds(), *self.leaving_kinds(), *self.member_kinds(), *self.timing_kinds()]
+            ("operator", 10, self.operator),
+            ("unfit", 2, self.unfit),
+            ("all power cut", 1, self.all_power_cut),
+            ("slow disk", 3, self.slow_disk),
+            ("failing disk", 3, self.failing_disk),
+            ("lost path", 2, self.lost_path),
+            ("hung disk", 2, self.hung_disk),
+        ]
+        self.kinds += [
+            *self.config_kinds(),
+            *self.wire_kinds(),
+            *self.device_kinds(),
+            *self.memory.kinds(),
+            *self.ill_kinds(),
+            *self.leaving_kinds(),
+            *self.member_kinds(),
+            *self.timing_kinds(),
+        ]
         self.kinds += self.stray_kinds()
         self.kinds += self.mirror_kinds()
         self.kinds += self.force_kinds()
         factor = (factors or {}).get
         self._names = [name for name, _, _ in self.kinds]
-        self._weights = [weight * factor(name, 1.0) if weights is None else weights.get(name, 0)
-                         for name, weight, _ in self.kinds]
+        self._weights = [
+            weight * factor(name, 1.0) if weights is None else weights.get(name, 0) for name, weight, _ in self.kinds
+        ]
         self._calls = {name: call for name, _, call in self.kinds}
         if script is None:
             self._next()
@@ -122,8 +160,8 @@ class Storm(TimingFaults, WireFaults, DeviceFaults, ConfigFaults, IllFaults, Lea
     def _unless_over(self, call: Callable[[], object]) -> None:
         if not self.over:
             if self.world.health is not None:
-                self.world.health.look_at_links()       # they may be about to be mended
-            with suppress(Void):                        # what a script names may not be there any more
+                self.world.health.look_at_links()  # they may be about to be mended
+            with suppress(Void):  # what a script names may not be there any more
                 call()
 
     # ---- choosing
@@ -135,16 +173,20 @@ class Storm(TimingFaults, WireFaults, DeviceFaults, ConfigFaults, IllFaults, Lea
         chance = self.random.free
         if not up:
             return None
-        return self.random.pick(lambda: chance.choice(sore if sore and chance.random() < 0.5 else up),
-                                lambda key: _among(key, up))
+        return self.random.pick(
+            lambda: chance.choice(sore if sore and chance.random() < 0.5 else up), lambda key: _among(key, up)
+        )
 
     def _group(self) -> str:
         return self.random.choice(sorted(self.world.cluster.groups))
 
     def a_while(self) -> float:
         """Mostly about as long as the timeout, sometimes much shorter or longer."""
-        return self.world.cluster.timing.timeout_s * self.random.choice((0.1, 0.4, 0.5, 0.9, 1.0, 1.1, 1.5, 3.0, 8.0)) \
+        return (
+            self.world.cluster.timing.timeout_s
+            * self.random.choice((0.1, 0.4, 0.5, 0.9, 1.0, 1.1, 1.5, 3.0, 8.0))
             * self.random.uniform(0.8, 1.2)
+        )
 
     def _on_a_machine(self, do: Callable[[Machine], object]) -> bool:
         machine = self.machine()
@@ -207,6 +249,7 @@ class Storm(TimingFaults, WireFaults, DeviceFaults, ConfigFaults, IllFaults, Lea
         def down(machine: Machine) -> None:
             machine.kill_daemon()
             self.later(self.a_while() * 2, machine.start_daemon)
+
         return self._on_a_machine(down)
 
     # ---- groups
@@ -216,6 +259,7 @@ class Storm(TimingFaults, WireFaults, DeviceFaults, ConfigFaults, IllFaults, Lea
             what = (machine.key, self._group(), self.random.choice(("start", "start", "stop")))
             self.world.failing.add(what)
             self.later(self.a_while() * 2, lambda: self.world.failing.discard(what))
+
         return self._on_a_machine(fails)
 
     def slow_methods(self) -> bool:
@@ -223,6 +267,7 @@ class Storm(TimingFaults, WireFaults, DeviceFaults, ConfigFaults, IllFaults, Lea
 
         def mend() -> None:
             self.world.slowness = 1.0
+
         self.later(self.a_while() * 2, mend)
         return True
 
@@ -241,12 +286,14 @@ class Storm(TimingFaults, WireFaults, DeviceFaults, ConfigFaults, IllFaults, Lea
                 machine.smf.operator_disables(self.random.choice(sorted(machine.smf.groups)))
             else:
                 machine.smf.operator_enables(self.random.choice(sorted(machine.smf.groups)))
+
         return self._on_a_machine(run)
 
     def start_astray(self) -> bool:
         def run(machine: Machine) -> None:
             assert machine.smf is not None
             machine.smf.start_astray(self.random.choice(sorted(machine.smf.groups)))
+
         return self._on_a_machine(run)
 
     def unfit(self) -> bool:
@@ -257,7 +304,9 @@ class Storm(TimingFaults, WireFaults, DeviceFaults, ConfigFaults, IllFaults, Lea
             def mend() -> None:
                 machine.unfit = {}
                 machine.happen(_preflight())
+
             self.later(self.a_while() * 4, mend)
+
         return self._on_a_machine(run)
 
     def operator(self) -> bool:

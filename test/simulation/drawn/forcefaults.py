@@ -1,4 +1,5 @@
 """A site is lost, an operator forces quorum on the rest, and the lost hosts and vote holders come back later."""
+
 from typing import Sequence
 
 from simulation.hardware.machine import Machine
@@ -26,13 +27,24 @@ class ForceFaults(Part):
         lost = [machine for key, machine in self.world.machines.items() if key not in survivors]
         holders = [name for name in sorted(self.world.partitions) if self.random.random() < 0.7]
         cut_for_s = self.random.choice((0.0, 2 * self.a_while()))
-        ways = {(link, *pair) for link in self.world.wire.qualities for key in survivors for other in lost
-                for pair in ((key, other.key), (other.key, key))} - self.world.wire.cuts if cut_for_s else set()
+        ways = (
+            {
+                (link, *pair)
+                for link in self.world.wire.qualities
+                for key in survivors
+                for other in lost
+                for pair in ((key, other.key), (other.key, key))
+            }
+            - self.world.wire.cuts
+            if cut_for_s
+            else set()
+        )
         self.world.wire.cuts |= ways
 
         def lose() -> None:
             self.world.wire.cuts -= ways
             self._force(survivors, lost, holders, self.world.now + _PATIENCE_S)
+
         self._cut_from(holders, survivors)
         self.later(cut_for_s, lose)
         return True

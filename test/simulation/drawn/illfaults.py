@@ -1,4 +1,5 @@
 """Faults of resources that run and do not serve, of the checks that look at them, and of people who hold up a stop."""
+
 from typing import TYPE_CHECKING
 
 from simulation.hardware.ills import Illness
@@ -8,7 +9,7 @@ from sundog.core.ledger.events import MOVE, RESET, RESTART, Preflight
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
 
-_PARTS = ("data", "ip")                 # of a group, as layout.with_group makes them
+_PARTS = ("data", "ip")  # of a group, as layout.with_group makes them
 _LATE_S = (1.0, 5.0, 30.0)
 
 
@@ -16,10 +17,16 @@ class IllFaults(Part):
     """`Storm` has the rest."""
 
     def ill_kinds(self) -> list[Kind]:
-        return [("cable pulled", 3, self.cable_pulled), ("disks lost", 3, self.disks_lost),
-                ("ill here", 3, self.ill_here), ("ill everywhere", 3, self.ill_everywhere), ("outage", 1, self.outage),
-                ("lying check", 2, self.lying_check), ("late checks", 2, self.late_checks),
-                ("held up", 4, self.held_up)]
+        return [
+            ("cable pulled", 3, self.cable_pulled),
+            ("disks lost", 3, self.disks_lost),
+            ("ill here", 3, self.ill_here),
+            ("ill everywhere", 3, self.ill_everywhere),
+            ("outage", 1, self.outage),
+            ("lying check", 2, self.lying_check),
+            ("late checks", 2, self.late_checks),
+            ("held up", 4, self.held_up),
+        ]
 
     def _for_a_while(self, illness: Illness) -> None:
         self.world.ills.begin(illness)
@@ -29,13 +36,16 @@ class IllFaults(Part):
 
     def cable_pulled(self) -> bool:
         """Every address on the host is there, and nobody reaches it; what comes there starts all the same."""
+
         def pull(machine: "Machine") -> None:
             self._for_a_while(Illness(MOVE, resource="ip", host=machine.key))
             self._seen_by_preflight(machine, tuple(self.world.cluster.groups), "the public link is down")
+
         return self._on_a_machine(pull)
 
     def disks_lost(self) -> bool:
         """Pools are suspended: neither a start nor a stop works on that host, nor does anything but a reset help."""
+
         def lose(machine: "Machine") -> None:
             groups = tuple(name for name, one in self.world.cluster.groups.items() if one.resources[0].type == "zpool")
             blocked = {(machine.key, group, method) for group in groups for method in ("start", "stop")}
@@ -47,7 +57,9 @@ class IllFaults(Part):
             def mend() -> None:
                 self.world.failing -= blocked
                 self.world.ills.end(illness)
+
             self.later(self.a_while() * 4, mend)
+
         return self._on_a_machine(lose)
 
     def _seen_by_preflight(self, machine: "Machine", groups: tuple[str, ...], why: str) -> None:
@@ -58,22 +70,38 @@ class IllFaults(Part):
         def show(unfit: tuple[str, ...]) -> None:
             machine.unfit = dict.fromkeys(unfit, why)
             machine.happen(Preflight(dict(machine.unfit)))
+
         self.later(self.a_while(), lambda: show(groups))
         self.later(self.a_while() * 5, lambda: show(()))
 
     def ill_here(self) -> bool:
         """A process that hangs until it is started anew; or it does not work on this host, however often."""
+
         def falls_ill(machine: "Machine") -> None:
-            self._for_a_while(Illness(RESTART, self._group(), self.random.choice(_PARTS), machine.key,
-                                      until_restart=self.random.random() < 0.5))
+            self._for_a_while(
+                Illness(
+                    RESTART,
+                    self._group(),
+                    self.random.choice(_PARTS),
+                    machine.key,
+                    until_restart=self.random.random() < 0.5,
+                )
+            )
+
         return self._on_a_machine(falls_ill)
 
     # ---- what goes where the group goes
 
     def ill_everywhere(self) -> bool:
         """A broken database."""
-        self._for_a_while(Illness(self.random.choice((RESTART, RESTART, MOVE)), self._group(),
-                                  self.random.choice(_PARTS), until_restart=self.random.random() < 0.3))
+        self._for_a_while(
+            Illness(
+                self.random.choice((RESTART, RESTART, MOVE)),
+                self._group(),
+                self.random.choice(_PARTS),
+                until_restart=self.random.random() < 0.3,
+            )
+        )
         return True
 
     def outage(self) -> bool:
@@ -88,15 +116,24 @@ class IllFaults(Part):
         machine = self.machine()
         if machine is None:
             return False
-        self._for_a_while(Illness(self.random.choice((RESTART, MOVE, RESET)), self._group(), self.random.choice(_PARTS),
-                                  machine.key if self.random.random() < 0.6 else "", lies=True))
+        self._for_a_while(
+            Illness(
+                self.random.choice((RESTART, MOVE, RESET)),
+                self._group(),
+                self.random.choice(_PARTS),
+                machine.key if self.random.random() < 0.6 else "",
+                lies=True,
+            )
+        )
         return True
 
     def late_checks(self) -> bool:
         """They hang; what they say at last is of before a restart, or of a group that is gone."""
+
         def slow(machine: "Machine") -> None:
             machine.monitor.slow_s = self.random.choice(_LATE_S)
             self.later(self.a_while() * 4, lambda: machine.monitor.restart())
+
         return self._on_a_machine(slow)
 
     # ---- people

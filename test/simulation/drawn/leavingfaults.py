@@ -1,4 +1,5 @@
 """An operator disables a coordinator in the middle of whatever else goes on, and enables it again later."""
+
 from typing import TYPE_CHECKING, Callable
 
 from sundog.core.lead import parting, upkeep
@@ -12,9 +13,9 @@ if TYPE_CHECKING:
     from simulation.script import Draws
     from simulation.world import World
 
-_PATIENCE_S = 5.0                       # as of daemon/loop.py for a leader's answers, and of farewell.py for the ledger
+_PATIENCE_S = 5.0  # as of daemon/loop.py for a leader's answers, and of farewell.py for the ledger
 _LOOK_S = 0.05
-_ANSWERS_WITHIN = 2                     # L, as of farewell.py
+_ANSWERS_WITHIN = 2  # L, as of farewell.py
 
 
 class LeavingFaults:
@@ -30,6 +31,7 @@ class LeavingFaults:
 
     def maintenance(self) -> bool:
         """An operator suspends the cluster or a group, or drains a node, for a while that may be over early."""
+
         def ask(op: str, machine: "Machine") -> None:
             self.world.ask(op, group, node, machine.key, names=said if op == upkeep.SUSPEND else ())
 
@@ -47,12 +49,14 @@ class LeavingFaults:
 
     def leave(self) -> bool:
         """As Daemon.leave_orderly: let all groups go, stop what is left, and end when the ledger has nothing here."""
+
         def begin(machine: "Machine") -> None:
             self._fit(machine, parting.LEAVING)
             assert machine.smf is not None
             for group in machine.smf.active:
                 self.world.ask("leave", group, at=machine.key)
             self._go_on(machine, machine.run, self.world.now + _PATIENCE_S)
+
         return self._on_a_machine(begin)
 
     def _fit(self, machine: "Machine", why: str = "") -> None:
@@ -61,12 +65,15 @@ class LeavingFaults:
 
     def _go_on(self, machine: "Machine", run: int, until: float) -> None:
         if not self._is_same(machine, run) or machine.node is None or machine.smf is None:
-            self._fit(machine)                          # it has died over that, and begins again as any other
+            self._fit(machine)  # it has died over that, and begins again as any other
             return
         late = self.world.now >= until
         active = any(map(machine.smf.is_active, self.world.cluster.groups))
-        if self.world.is_up(machine.key) and not active \
-                and (late or not machine.node.ledger.held(machine.name, machine.boot_id)):
+        if (
+            self.world.is_up(machine.key)
+            and not active
+            and (late or not machine.node.ledger.held(machine.name, machine.boot_id))
+        ):
             self._retire(machine, run)
             return
         if late and self.world.is_up(machine.key):
@@ -79,8 +86,9 @@ class LeavingFaults:
         if not self._is_same(machine, run):
             self._fit(machine)
             return
-        serves = any(entry.state != OFFLINE and entry.owner != machine.name
-                     for entry in machine.node.ledger.groups.values())                      # type: ignore[union-attr]
+        serves = any(
+            entry.state != OFFLINE and entry.owner != machine.name for entry in machine.node.ledger.groups.values()
+        )  # type: ignore[union-attr]
         if not serves:
             self._end(machine)
             return
@@ -97,7 +105,7 @@ class LeavingFaults:
             self.later(_LOOK_S, lambda: self._retire(machine, run))
         elif self.world.now < until:
             self.later(_LOOK_S, lambda: self._hear(machine, run, ask, until))
-        elif machine.node.leader is None:                                                   # type: ignore[union-attr]
+        elif machine.node.leader is None:  # type: ignore[union-attr]
             self._end(machine)
         else:
             self._retire(machine, run)
@@ -108,7 +116,7 @@ class LeavingFaults:
     def _end(self, machine: "Machine") -> None:
         assert machine.smf is not None
         if any(map(machine.smf.is_active, self.world.cluster.groups)):
-            for group in machine.smf.active:            # given to it just then
+            for group in machine.smf.active:  # given to it just then
                 self.world.ask("leave", group, at=machine.key)
             self._go_on(machine, machine.run, self.world.now + _PATIENCE_S)
             return

@@ -1,4 +1,5 @@
 """Faults of operators who add nodes to the cluster, and take them out, in the middle of whatever else goes on."""
+
 from dataclasses import replace
 
 from simulation.hardware.part import Kind, Part
@@ -29,8 +30,10 @@ class MemberFaults(Part):
         known = sorted(key for key in self.world.machines if key not in cluster.nodes)
         name = self.random.choice((*known, f"n{len(self.world.machines) + 1}"))
         spec = NodeSpec(name, (f"10.0.0.{name[1:]}",), votes=self.random.choice((0, 1, 1, 1)))
-        groups = {group: replace(one, nodes=(*one.nodes, name)) if self.random.random() < 0.7 else one
-                  for group, one in cluster.groups.items()}
+        groups = {
+            group: replace(one, nodes=(*one.nodes, name)) if self.random.random() < 0.7 else one
+            for group, one in cluster.groups.items()
+        }
         self.world.apply(replace(cluster, nodes={**cluster.nodes, name: spec}, groups=groups), at.key)
         applied = [*self.world.configurations.values()][-1]
         if name not in self.world.machines:
@@ -79,8 +82,13 @@ class MemberFaults(Part):
         free = not requests.ties(name, world.invariants.latest)
         if at is not None and not in_steps:
             staying = ",".join(node for node in world.cluster.nodes if node != name)
-            world.ask(departure.DEPART, node=staying, at=at.key, digest=name,
-                      names=voters.wanted(emptied(world.cluster, name)))
+            world.ask(
+                departure.DEPART,
+                node=staying,
+                at=at.key,
+                digest=name,
+                names=voters.wanted(emptied(world.cluster, name)),
+            )
         elif at is not None and not free:
             world.ask(requests.VACATE, node=name, at=at.key)
         if at is not None and at.name != name and (free or self.random.random() < 0.05):
@@ -96,7 +104,9 @@ class MemberFaults(Part):
 def emptied(cluster: Cluster, name: str) -> Cluster:
     """The node is there yet, without a vote, and no group runs on it: each has two others."""
     others = tuple(node for node in cluster.nodes if node != name)
-    groups = {group: replace(one, nodes=tuple(node for node in one.nodes if node != name))
-              for group, one in cluster.groups.items()}
+    groups = {
+        group: replace(one, nodes=tuple(node for node in one.nodes if node != name))
+        for group, one in cluster.groups.items()
+    }
     groups = {group: one if len(one.nodes) > 1 else replace(one, nodes=others) for group, one in groups.items()}
     return replace(cluster, nodes={**cluster.nodes, name: replace(cluster.nodes[name], votes=0)}, groups=groups)

@@ -1,4 +1,5 @@
 """Worlds whose groups have placement rules, written as in cluster.yaml."""
+
 from dataclasses import replace
 from random import Random
 from typing import Any, Mapping, Sequence
@@ -19,8 +20,11 @@ def with_rules(cluster: Cluster, groups: Mapping[str, Mapping[str, Any]], capaci
             keys = {"place": "spread", **keys}
         group = with_group(cluster, name, nodes, True, keys.pop("failback", "manual")).groups[name]
         made[name] = replace(group, rules=Rules(**keys))
-    return replace(cluster, groups=resolved(made),
-                   nodes={name: replace(node, capacity=capacity) for name, node in cluster.nodes.items()})
+    return replace(
+        cluster,
+        groups=resolved(made),
+        nodes={name: replace(node, capacity=capacity) for name, node in cluster.nodes.items()},
+    )
 
 
 def drawn(cluster: Cluster, names: Sequence[str], draw: Random) -> Cluster:
@@ -28,8 +32,12 @@ def drawn(cluster: Cluster, names: Sequence[str], draw: Random) -> Cluster:
     groups: dict[str, dict[str, Any]] = {}
     for number in range(3 * (len(names) - 1)):
         place = draw.choice(("order", "spread", "ready"))
-        groups[f"g{number}"] = {"nodes": draw.sample(names, len(names)), "place": place, "uses": {"cpu": 1},
-                                "failback": draw.choice(("manual", "automatic")) if place == "order" else "manual"}
+        groups[f"g{number}"] = {
+            "nodes": draw.sample(names, len(names)),
+            "place": place,
+            "uses": {"cpu": 1},
+            "failback": draw.choice(("manual", "automatic")) if place == "order" else "manual",
+        }
     groups["g1"].update(together=["g0"], after=draw.choice(([], ["g0"])), priority=9)
     groups["g2"].update(apart=["g3"], priority=5)
     groups["g3"].update(priority=4, after=draw.choice(([], ["g1"])))

@@ -1,4 +1,5 @@
 """Kinds of runs: what worlds are drawn, how often something breaks, and which faults come more often than others."""
+
 from dataclasses import dataclass, field
 from random import Random
 from typing import Callable, Mapping, Optional
@@ -6,42 +7,166 @@ from typing import Callable, Mapping, Optional
 from simulation.drawn import placed
 from simulation.world import World
 
-HOSTS = ("power cut", "power cut in a step", "freeze", "freeze in a step", "stall", "daemon crash",
-         "daemon crash in a step", "daemon stays down", "all power cut")
+HOSTS = (
+    "power cut",
+    "power cut in a step",
+    "freeze",
+    "freeze in a step",
+    "stall",
+    "daemon crash",
+    "daemon crash in a step",
+    "daemon stays down",
+    "all power cut",
+)
 LINKS = ("cut off", "cut pair", "cut one link", "bad link", "bad way", "halves", "ring", "heard by some")
 DISKS = ("slow disk", "failing disk", "lost path", "hung disk")
 CLOCKS = ("suspend", "suspend in a step", "wall clock set", "all wall clocks set")
 VOTES = ("other voters", "lost vote file", "older vote file", "new label")
 FENCES = ("sick device", "device out of reach", "operator fences", "operator confirms")
 #: What is drawn for two nodes with a ping arbiter: no other holders, and each keeps its vote file.
-TWO = {"power cut": 6, "power cut in a step": 3, "freeze": 4, "freeze in a step": 2, "stall": 4, "daemon crash": 5,
-       "daemon crash in a step": 3, "cut off": 8, "cut pair": 5, "cut one link": 3, "bad link": 5, "slow methods": 2,
-       "resource dies": 3, "svcadm": 3, "start astray": 4, "operator": 8, "all power cut": 2, "targets lost": 24}
+TWO = {
+    "power cut": 6,
+    "power cut in a step": 3,
+    "freeze": 4,
+    "freeze in a step": 2,
+    "stall": 4,
+    "daemon crash": 5,
+    "daemon crash in a step": 3,
+    "cut off": 8,
+    "cut pair": 5,
+    "cut one link": 3,
+    "bad link": 5,
+    "slow methods": 2,
+    "resource dies": 3,
+    "svcadm": 3,
+    "start astray": 4,
+    "operator": 8,
+    "all power cut": 2,
+    "targets lost": 24,
+}
 #: What goes on while coordinators are disabled and enabled again.
-UPKEEP = {"leave": 20, "maintenance": 12, "power cut": 4, "freeze": 3, "stall": 3, "daemon crash": 4, "cut off": 3,
-          "cut pair": 3, "bad link": 3, "method fails": 2, "slow methods": 3, "resource dies": 3, "operator": 8,
-          "slow disk": 3, "suspend": 2, "started by hand": 6}
+UPKEEP = {
+    "leave": 20,
+    "maintenance": 12,
+    "power cut": 4,
+    "freeze": 3,
+    "stall": 3,
+    "daemon crash": 4,
+    "cut off": 3,
+    "cut pair": 3,
+    "bad link": 3,
+    "method fails": 2,
+    "slow methods": 3,
+    "resource dies": 3,
+    "operator": 8,
+    "slow disk": 3,
+    "suspend": 2,
+    "started by hand": 6,
+}
 #: What goes on while nodes are added to the cluster and taken out of it.
-MEMBERS = {"node joins": 16, "node leaves": 16, "power cut": 5, "power cut in a step": 2, "freeze": 3, "stall": 3,
-           "daemon crash": 4, "cut off": 4, "cut pair": 3, "halves": 2, "bad link": 3, "not fetched": 6, "apply": 3,
-           "other voters": 3, "slow methods": 2, "resource dies": 2, "operator": 6, "start astray": 2, "slow disk": 2,
-           "suspend": 2, "operator fences": 2, "all power cut": 1}
+MEMBERS = {
+    "node joins": 16,
+    "node leaves": 16,
+    "power cut": 5,
+    "power cut in a step": 2,
+    "freeze": 3,
+    "stall": 3,
+    "daemon crash": 4,
+    "cut off": 4,
+    "cut pair": 3,
+    "halves": 2,
+    "bad link": 3,
+    "not fetched": 6,
+    "apply": 3,
+    "other voters": 3,
+    "slow methods": 2,
+    "resource dies": 2,
+    "operator": 6,
+    "start astray": 2,
+    "slow disk": 2,
+    "suspend": 2,
+    "operator fences": 2,
+    "all power cut": 1,
+}
 #: Resources that run and do not serve, checks that err, and what goes on meanwhile.
-ILL = {"cable pulled": 4, "disks lost": 4, "ill here": 6, "ill everywhere": 5, "outage": 2, "lying check": 4,
-       "late checks": 4, "held up": 8, "resource dies": 3, "daemon crash": 2}
+ILL = {
+    "cable pulled": 4,
+    "disks lost": 4,
+    "ill here": 6,
+    "ill everywhere": 5,
+    "outage": 2,
+    "lying check": 4,
+    "late checks": 4,
+    "held up": 8,
+    "resource dies": 3,
+    "daemon crash": 2,
+}
 #: What goes on while time-outs change, and coordinators end under groups that run.
-STRETCH = {"stretch": 14, "apply timeout": 6, "detach": 5, "power cut": 3, "power cut in a step": 2, "freeze": 6,
-           "freeze in a step": 2, "stall": 5, "daemon crash": 3, "daemon crash in a step": 3, "cut off": 7,
-           "cut pair": 3, "bad link": 4, "not fetched": 2, "operator": 4, "slow disk": 2, "lost path": 1}
+STRETCH = {
+    "stretch": 14,
+    "apply timeout": 6,
+    "detach": 5,
+    "power cut": 3,
+    "power cut in a step": 2,
+    "freeze": 6,
+    "freeze in a step": 2,
+    "stall": 5,
+    "daemon crash": 3,
+    "daemon crash in a step": 3,
+    "cut off": 7,
+    "cut pair": 3,
+    "bad link": 4,
+    "not fetched": 2,
+    "operator": 4,
+    "slow disk": 2,
+    "lost path": 1,
+}
 #: What makes groups move.
-PLACEMENT = {"power cut": 10, "power cut in a step": 2, "freeze": 2, "daemon crash": 4, "cut off": 3, "operator": 14,
-             "all power cut": 1, "maintenance": 4, "leave": 3, "method fails": 3, "resource dies": 4, "held up": 3,
-             "unfit": 2, "ill here": 2}
+PLACEMENT = {
+    "power cut": 10,
+    "power cut in a step": 2,
+    "freeze": 2,
+    "daemon crash": 4,
+    "cut off": 3,
+    "operator": 14,
+    "all power cut": 1,
+    "maintenance": 4,
+    "leave": 3,
+    "method fails": 3,
+    "resource dies": 4,
+    "held up": 3,
+    "unfit": 2,
+    "ill here": 2,
+}
 #: What goes on while sites are lost, quorum is forced, and they come back.
-FORCED = {"site lost": 30, "power cut": 4, "power cut in a step": 3, "daemon crash": 4, "daemon crash in a step": 3,
-          "freeze": 2, "stall": 2, "cut off": 2, "cut pair": 3, "bad link": 3, "operator": 8}
-PEOPLE = ("svcadm", "start astray", "operator", "unfit", "apply", "other contents", "not fetched", "other timeout",
-          "method fails", "slow methods", "resource dies", "address handed on", "started by hand")
+FORCED = {
+    "site lost": 30,
+    "power cut": 4,
+    "power cut in a step": 3,
+    "daemon crash": 4,
+    "daemon crash in a step": 3,
+    "freeze": 2,
+    "stall": 2,
+    "cut off": 2,
+    "cut pair": 3,
+    "bad link": 3,
+    "operator": 8,
+}
+PEOPLE = (
+    "svcadm",
+    "start astray",
+    "operator",
+    "unfit",
+    "apply",
+    "other contents",
+    "not fetched",
+    "other timeout",
+    "method fails",
+    "slow methods",
+    "resource dies",
+    "address handed on",
+    "started by hand",
+)
 
 
 @dataclass(frozen=True)
@@ -51,61 +176,149 @@ class Profile:
     `factors` multiply the weights of kinds of faults, `weights` replace them all. `honest`: there are two nodes whose
     tie is broken by ping targets, which both may reach while they are cut unless it is True; None: no targets.
     """
+
     name: str
     about: str
     nodes: tuple[int, ...]
     every_s: tuple[float, ...] = (4.0,)
     factors: Mapping[str, float] = field(default_factory=dict)
-    disks: tuple[int, ...] = ()                 # for any count of nodes; none: where nodes cannot break a tie
+    disks: tuple[int, ...] = ()  # for any count of nodes; none: where nodes cannot break a tie
     links: tuple[int, ...] = (1, 1, 2)
     drifts: tuple[float, ...] = (0.02, 0.02, 0.05)
     weights: Optional[Mapping[str, float]] = None
     honest: Optional[bool] = None
-    mirrored: float = 0.0                       # the share of worlds whose pools are mirrors
+    mirrored: float = 0.0  # the share of worlds whose pools are mirrors
 
 
 def _more(*kinds: str, by: float = 6.0) -> dict[str, float]:
     return dict.fromkeys(kinds, by)
 
 
-PROFILES = {one.name: one for one in (
-    Profile("mixed", "what CI runs: 2 to 5 nodes, everything that can go wrong", (2, 2, 3, 3, 3, 3, 4, 5),
-            mirrored=0.25),
-    Profile("calm", "a fault every 30 to 60 s: what must come right in between", (2, 3, 3, 5, 7), (30.0, 60.0)),
-    Profile("partitions", "links: cuts, halves, rings, one way only", (3, 4, 5, 5, 7), (3.0,), _more(*LINKS)),
-    Profile("disks", "one to three disks that vote, and that fail", (2, 2, 3, 4), (4.0,), _more(*DISKS, by=10.0),
-            (1, 2, 3)),
-    Profile("hosts", "power, freezes, daemons", (2, 3, 3, 5), (3.0,), _more(*HOSTS)),
-    Profile("clocks", "clocks that stop with their hosts, or are set", (2, 3, 4), (4.0,), _more(*CLOCKS)),
-    Profile("votes", "other vote holders, and holders that forget", (2, 3, 4, 5), (3.0,), _more(*VOTES)),
-    Profile("fences", "fence devices that are slow, dead, or out of reach", (2, 3, 4), (4.0,), _more(*FENCES)),
-    Profile("operators", "operators, methods, configurations", (2, 3, 4), (3.0,), _more(*PEOPLE)),
-    Profile("upkeep", "coordinators that are disabled in order, drained hosts, suspended groups", (2, 3, 3, 4, 5),
-            (3.0,), weights=UPKEEP),
-    Profile("stretch", "time-outs that are stretched or applied, groups without a coordinator", (2, 2, 3, 3, 4),
-            (2.0, 5.0), weights={**STRETCH, "other timeout": 1, "wall clock set": 2}),
-    Profile("stretch-pings", "the same with two nodes and ping targets", (2,), (3.0,), honest=True,
-            weights={**STRETCH, "targets lost": 8}),
-    Profile("members", "nodes that are added, and taken out, while groups run", (2, 3, 3, 4), (3.0,), weights=MEMBERS),
-    Profile("ill", "resources that are ill, checks that err, stops that are held up", (2, 2, 3, 3, 4), (3.0, 8.0),
-            weights=ILL),
-    Profile("pings", "two nodes and ping targets that break the tie", (2,), (3.0,), weights=TWO, honest=True),
-    Profile("forks", "the same, and both may reach the targets while they are cut", (2,), (3.0,), weights=TWO,
-            honest=False),
-    Profile("forced", "sites that are lost, forced quorums, and the return of the lost", (2, 2, 3, 3, 4, 5), (4.0, 8.0),
-            weights={**FORCED, "maintenance": 3, "apply": 2, "apply timeout": 1, "other voters": 2, "slow disk": 1,
-                     "lost vote file": 1, "older vote file": 1}),
-    Profile("forced-pings", "the same with two nodes and ping targets", (2,), (4.0, 8.0), weights=FORCED, honest=True),
-    Profile("placement", "capacity, priorities, groups that are together, apart or after others", (3, 3, 4), (4.0, 8.0),
-            links=(1,), weights=PLACEMENT),
-    Profile("mirrors", "pools on two arrays that lose a half, and then their owner with the other", (2, 3, 3, 4),
-            (4.0, 8.0), _more("half lost", "half lost, then the site"), mirrored=1.0),
-    Profile("large", "8 to 32 nodes, of which 5 or 7 vote", (8, 12, 16, 32), (2.0,), links=(1,)),
-)}
+PROFILES = {
+    one.name: one
+    for one in (
+        Profile(
+            "mixed", "what CI runs: 2 to 5 nodes, everything that can go wrong", (2, 2, 3, 3, 3, 3, 4, 5), mirrored=0.25
+        ),
+        Profile("calm", "a fault every 30 to 60 s: what must come right in between", (2, 3, 3, 5, 7), (30.0, 60.0)),
+        Profile("partitions", "links: cuts, halves, rings, one way only", (3, 4, 5, 5, 7), (3.0,), _more(*LINKS)),
+        Profile(
+            "disks",
+            "one to three disks that vote, and that fail",
+            (2, 2, 3, 4),
+            (4.0,),
+            _more(*DISKS, by=10.0),
+            (1, 2, 3),
+        ),
+        Profile("hosts", "power, freezes, daemons", (2, 3, 3, 5), (3.0,), _more(*HOSTS)),
+        Profile("clocks", "clocks that stop with their hosts, or are set", (2, 3, 4), (4.0,), _more(*CLOCKS)),
+        Profile("votes", "other vote holders, and holders that forget", (2, 3, 4, 5), (3.0,), _more(*VOTES)),
+        Profile("fences", "fence devices that are slow, dead, or out of reach", (2, 3, 4), (4.0,), _more(*FENCES)),
+        Profile("operators", "operators, methods, configurations", (2, 3, 4), (3.0,), _more(*PEOPLE)),
+        Profile(
+            "upkeep",
+            "coordinators that are disabled in order, drained hosts, suspended groups",
+            (2, 3, 3, 4, 5),
+            (3.0,),
+            weights=UPKEEP,
+        ),
+        Profile(
+            "stretch",
+            "time-outs that are stretched or applied, groups without a coordinator",
+            (2, 2, 3, 3, 4),
+            (2.0, 5.0),
+            weights={**STRETCH, "other timeout": 1, "wall clock set": 2},
+        ),
+        Profile(
+            "stretch-pings",
+            "the same with two nodes and ping targets",
+            (2,),
+            (3.0,),
+            honest=True,
+            weights={**STRETCH, "targets lost": 8},
+        ),
+        Profile(
+            "members", "nodes that are added, and taken out, while groups run", (2, 3, 3, 4), (3.0,), weights=MEMBERS
+        ),
+        Profile(
+            "ill",
+            "resources that are ill, checks that err, stops that are held up",
+            (2, 2, 3, 3, 4),
+            (3.0, 8.0),
+            weights=ILL,
+        ),
+        Profile("pings", "two nodes and ping targets that break the tie", (2,), (3.0,), weights=TWO, honest=True),
+        Profile(
+            "forks",
+            "the same, and both may reach the targets while they are cut",
+            (2,),
+            (3.0,),
+            weights=TWO,
+            honest=False,
+        ),
+        Profile(
+            "forced",
+            "sites that are lost, forced quorums, and the return of the lost",
+            (2, 2, 3, 3, 4, 5),
+            (4.0, 8.0),
+            weights={
+                **FORCED,
+                "maintenance": 3,
+                "apply": 2,
+                "apply timeout": 1,
+                "other voters": 2,
+                "slow disk": 1,
+                "lost vote file": 1,
+                "older vote file": 1,
+            },
+        ),
+        Profile(
+            "forced-pings", "the same with two nodes and ping targets", (2,), (4.0, 8.0), weights=FORCED, honest=True
+        ),
+        Profile(
+            "placement",
+            "capacity, priorities, groups that are together, apart or after others",
+            (3, 3, 4),
+            (4.0, 8.0),
+            links=(1,),
+            weights=PLACEMENT,
+        ),
+        Profile(
+            "mirrors",
+            "pools on two arrays that lose a half, and then their owner with the other",
+            (2, 3, 3, 4),
+            (4.0, 8.0),
+            _more("half lost", "half lost, then the site"),
+            mirrored=1.0,
+        ),
+        Profile("large", "8 to 32 nodes, of which 5 or 7 vote", (8, 12, 16, 32), (2.0,), links=(1,)),
+    )
+}
 NAMES = (*PROFILES, "nightly")
-_NIGHTLY = ("mixed", "mixed", "calm", "partitions", "disks", "hosts", "clocks", "votes", "fences", "operators", "pings",
-            "forks", "large", "upkeep", "ill", "members", "stretch", "stretch-pings", "placement",
-            "mirrors", "forced", "forced-pings")
+_NIGHTLY = (
+    "mixed",
+    "mixed",
+    "calm",
+    "partitions",
+    "disks",
+    "hosts",
+    "clocks",
+    "votes",
+    "fences",
+    "operators",
+    "pings",
+    "forks",
+    "large",
+    "upkeep",
+    "ill",
+    "members",
+    "stretch",
+    "stretch-pings",
+    "placement",
+    "mirrors",
+    "forced",
+    "forced-pings",
+)
 
 
 def chosen(name: str, seed: int) -> Profile:
@@ -131,12 +344,16 @@ def world_of(seed: int, timeout_s: float = 2.0, profile: str = "mixed") -> World
         _targets(world.nodes(*names), kind.honest, draw)
     for number in range(draw.choice((1, 2, 2, 3)) if count < 8 else count // 2):
         nodes = tuple(draw.sample(names, draw.randint(2, min(count, 6))))
-        world.group(f"g{number}", nodes=nodes, pool=draw.random() < 0.8,
-                    failback=draw.choice(("manual", "manual", "automatic")))
+        world.group(
+            f"g{number}", nodes=nodes, pool=draw.random() < 0.8, failback=draw.choice(("manual", "manual", "automatic"))
+        )
     if kind.name == "placement":
         world.cluster = placed.drawn(world.cluster, names, draw)
-    world.recovery(window_s=60.0, on_stop_failed=draw.choice(("fence", "fence", "block")),
-                   fencing=draw.choice(("required", "required", "tried")))
+    world.recovery(
+        window_s=60.0,
+        on_stop_failed=draw.choice(("fence", "fence", "block")),
+        fencing=draw.choice(("required", "required", "tried")),
+    )
     # Two nodes that have each gone on alone would shoot each other.
     with_device = draw.choice((0, 0, count, count - 1)) if kind.honest is not False else 0
     if not with_device:

@@ -30,8 +30,12 @@ def wrong_starts(cluster: Cluster, before: Ledger, after: Ledger) -> list[str]:
     """P1. A group that it is after may begin to stop in the same change."""
     wrong = []
     for name, entry in after.groups.items():
-        if entry.state == STARTING and name in cluster.groups and entry.owner is not None \
-                and entry.epoch != before.groups.get(name, GroupEntry()).epoch:
+        if (
+            entry.state == STARTING
+            and name in cluster.groups
+            and entry.owner is not None
+            and entry.epoch != before.groups.get(name, GroupEntry()).epoch
+        ):
             early = any(after.groups[other].state in (OFFLINE, STARTING) for other in cluster.groups[name].rules.after)
             rule = "after" if early else broken(cluster, after, name, entry.owner)
             wrong += [f"{name} starts on {entry.owner} against the rule: {rule}"] if rule else []

@@ -1,4 +1,5 @@
 """The usual shapes of a cluster and the faults that each has to survive: one table for the simulator and the lab."""
+
 from typing import Any, Mapping, NamedTuple
 
 FAULTS = ("owner dies", "standby dies", "resource fails", "host drained")
@@ -9,6 +10,7 @@ class Shape(NamedTuple):
 
     `most`: no host carries more groups after any single fault.
     """
+
     groups: Mapping[str, Mapping[str, Any]]
     first: tuple[int, ...]
     most: int

@@ -12,8 +12,12 @@ class StrayFaults(Part):
         world = self.world
         machine = self.machine()
         group = self._group()
-        if machine is None or machine.smf is None or machine.smf.is_active(group) \
-                or any(other is machine for other, _ in world.strays.of(group)):
+        if (
+            machine is None
+            or machine.smf is None
+            or machine.smf.is_active(group)
+            or any(other is machine for other, _ in world.strays.of(group))
+        ):
             return False
         world.strays.start(machine.key, group, self.random.random() < 0.5, self.random.uniform(0.0, 2.0))
         self.later(self.a_while() * 6, lambda: world.strays.stop(machine.key, group))
@@ -23,5 +27,6 @@ class StrayFaults(Part):
 
     def _take_offline_and_online(self, group: str) -> None:
         self._on_a_machine(lambda machine: self.world.ask("offline", group, at=machine.key))
-        self.later(self.a_while(), lambda: self._on_a_machine(
-            lambda machine: self.world.ask("online", group, at=machine.key)))
+        self.later(
+            self.a_while(), lambda: self._on_a_machine(lambda machine: self.world.ask("online", group, at=machine.key))
+        )

@@ -1,4 +1,5 @@
 """Operators stretch time-outs, apply another `timing.timeout`, and stop coordinators under suspended groups."""
+
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -41,10 +42,12 @@ class TimingFaults(Part):
     def apply_timeout(self) -> bool:
         timing = Timing(self.world.first.timing.timeout_s * self.random.choice((1, 1, 1.5, 3)))
         return not self.world.invariants.latest.alone and self._on_a_machine(
-            lambda machine: self.world.apply(replace(self.world.known_cluster(machine), timing=timing), machine.key))
+            lambda machine: self.world.apply(replace(self.world.known_cluster(machine), timing=timing), machine.key)
+        )
 
     def detach(self) -> bool:
         """The coordinator ends whatever came of its request, and the suspension may end before it is back."""
+
         def begin(machine: "Machine") -> None:
             suspend(machine)
             detach(machine)
@@ -53,4 +56,5 @@ class TimingFaults(Part):
 
         def end(machine: "Machine", for_s: float) -> None:
             self.world.kill_daemon(machine.key, for_s)
+
         return self._on_a_machine(begin)

@@ -1,4 +1,5 @@
 """Faults of links: cuts of one way or both, halves, rings, islands, bad links in one direction; targets lost."""
+
 from typing import TYPE_CHECKING, Callable
 
 from simulation.hardware.part import Kind, Part
@@ -12,10 +13,17 @@ class WireFaults(Part):
     """What a storm does to links; `Storm` has the rest."""
 
     def wire_kinds(self) -> list[Kind]:
-        return [("cut off", 5, self.cut_off), ("cut pair", 5, self.cut_pair), ("cut one link", 3, self.cut_one_link),
-                ("bad link", 5, self.bad_link), ("bad way", 3, self.bad_way), ("halves", 2, self.halves),
-                ("ring", 1, self.ring), ("heard by some", 2, self.heard_by_some),
-                ("targets lost", 0, self.targets_lost)]
+        return [
+            ("cut off", 5, self.cut_off),
+            ("cut pair", 5, self.cut_pair),
+            ("cut one link", 3, self.cut_one_link),
+            ("bad link", 5, self.bad_link),
+            ("bad way", 3, self.bad_way),
+            ("halves", 2, self.halves),
+            ("ring", 1, self.ring),
+            ("heard by some", 2, self.heard_by_some),
+            ("targets lost", 0, self.targets_lost),
+        ]
 
     def _mend_cuts(self, before: set[tuple[str, str, str]]) -> Callable[[], None]:
         new = self.world.wire.cuts - before
@@ -26,6 +34,7 @@ class WireFaults(Part):
             before = set(self.world.wire.cuts)
             self.world.cut(machine.key, one_way=self.random.random() < 0.3)
             self.later(self.a_while(), self._mend_cuts(before))
+
         return self._on_a_machine(off)
 
     def cut_pair(self) -> bool:
@@ -43,6 +52,7 @@ class WireFaults(Part):
             link = self.random.choice(sorted(self.world.wire.qualities))
             self.world.cut(machine.key, links=(link,), one_way=self.random.random() < 0.3)
             self.later(self.a_while(), self._mend_cuts(before))
+
         return self._on_a_machine(off)
 
     def bad_link(self) -> bool:
@@ -53,6 +63,7 @@ class WireFaults(Part):
         def mend() -> None:
             if self.world.wire.qualities[link] is bad:
                 self.world.wire.qualities[link] = Quality()
+
         self.later(self.a_while(), mend)
         return True
 
@@ -87,6 +98,7 @@ class WireFaults(Part):
 
     def heard_by_some(self) -> bool:
         """A node that only some of the others hear, while it hears all; or the reverse."""
+
         def some(machine: "Machine") -> None:
             others = sorted(key for key in self.world.machines if key != machine.key)
             deaf = self.random.sample(others, self.random.randint(1, len(others)))
@@ -97,6 +109,7 @@ class WireFaults(Part):
                 for key in deaf:
                     self.world.cut(key, machine.key, one_way=True)
             self._mend_after(before)
+
         return len(self.world.machines) > 1 and self._on_a_machine(some)
 
     def targets_lost(self) -> bool:
@@ -119,15 +132,22 @@ class WireFaults(Part):
         bad = self._bad()
         ways: dict[tuple[str, str, str], Quality] = self.world.wire.ways
         ways[link, one, other] = bad
-        self.world.note(one, f"to {other} on {link}: up to {bad.spread_s:.2g} s late, {bad.loss:.0%} lost, "
-                             f"{bad.duplicate:.0%} twice")
+        self.world.note(
+            one,
+            f"to {other} on {link}: up to {bad.spread_s:.2g} s late, {bad.loss:.0%} lost, {bad.duplicate:.0%} twice",
+        )
 
         def mend() -> None:
             if ways.get((link, one, other)) is bad:
                 del ways[link, one, other]
+
         self.later(self.a_while(), mend)
         return True
 
     def _bad(self) -> Quality:
-        return Quality(0.0005, self.random.choice((0.002, 0.05, 0.3, 1.0)) * self.world.cluster.timing.timeout_s,
-                       self.random.choice((0.0, 0.05, 0.3)), self.random.choice((0.0, 0.1)))
+        return Quality(
+            0.0005,
+            self.random.choice((0.002, 0.05, 0.3, 1.0)) * self.world.cluster.timing.timeout_s,
+            self.random.choice((0.0, 0.05, 0.3)),
+            self.random.choice((0.0, 0.1)),
+        )

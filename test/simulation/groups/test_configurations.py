@@ -1,4 +1,5 @@
 """Nodes miss what a group's name means, who votes, or who is in the cluster: nothing has two owners."""
+
 from dataclasses import replace
 
 import pytest
@@ -70,9 +71,16 @@ def test_what_a_leader_that_lags_has_started_becomes_what_the_configuration_says
     offline(world, "a", "b")
     world.behind = {"n2"}
     groups = world.cluster.groups
-    world.agreed(replace(world.cluster, groups={
-        name: replace(groups[name], resources=groups[other].resources, nodes=("n1", "n3", "n2"))
-        for name, other in (("a", "b"), ("b", "a"))}), "n1")
+    world.agreed(
+        replace(
+            world.cluster,
+            groups={
+                name: replace(groups[name], resources=groups[other].resources, nodes=("n1", "n3", "n2"))
+                for name, other in (("a", "b"), ("b", "a"))
+            },
+        ),
+        "n1",
+    )
     for group in "ab":
         assert world.answered(world.ask("online", group)).ok
     world.run(until=lambda: world.online("a") == world.online("b") == "n1").run(5)
@@ -92,9 +100,16 @@ def test_a_leader_that_lags_starts_nothing_by_the_configuration_before() -> None
     offline(world, "a", "b")
     world.behind = {"n1"}
     groups = world.cluster.groups
-    world.agreed(replace(world.cluster, groups={
-        "a": replace(groups["a"], resources=groups["b"].resources),
-        "b": replace(groups["b"], resources=groups["a"].resources)}), "n2")
+    world.agreed(
+        replace(
+            world.cluster,
+            groups={
+                "a": replace(groups["a"], resources=groups["b"].resources),
+                "b": replace(groups["b"], resources=groups["a"].resources),
+            },
+        ),
+        "n2",
+    )
     for group in "ab":
         assert world.answered(world.ask("online", group)).ok
     world.run(5)
@@ -109,8 +124,15 @@ def test_a_pool_that_died_with_its_host_is_imported_by_force_whichever_group_has
     world.power_off("n1").run(until=lambda: world.entry("a").force and world.entry("b").force, within_s=10).run(1)
     groups = world.cluster.groups
     others = {"a": "c", "b": "d"} if renamed else {"a": "b", "b": "a"}
-    assert world.answered(world.apply(replace(world.cluster, groups={
-        other: replace(groups[name], name=other, nodes=("n2", "n3")) for name, other in others.items()}), "n2")).ok
+    assert world.answered(
+        world.apply(
+            replace(
+                world.cluster,
+                groups={other: replace(groups[name], name=other, nodes=("n2", "n3")) for name, other in others.items()},
+            ),
+            "n2",
+        )
+    ).ok
     world.run(until=lambda: all(world.online(name) == "n2" for name in others.values()), within_s=10)
 
 
@@ -168,8 +190,11 @@ def test_what_was_changed_by_hand_starts_when_it_is_applied() -> None:
     offline(world, "b")
     a = world.cluster.groups["a"]
     b = world.cluster.groups["b"]
-    new = replace(world.cluster, source="by hand", groups={
-        "a": replace(a, resources=b.resources, nodes=b.nodes), "b": replace(b, resources=a.resources)})
+    new = replace(
+        world.cluster,
+        source="by hand",
+        groups={"a": replace(a, resources=b.resources, nodes=b.nodes), "b": replace(b, resources=a.resources)},
+    )
     by_hand(world, new, "n2", "n3")
     assert not world.active_on("a")
     assert world.answered(world.apply(new, "n2")).ok
@@ -185,8 +210,10 @@ def test_what_is_taken_to_be_here_does_not_keep_out_the_configuration_that_it_wa
     web = world.cluster.groups["web"]
     kept = web.resources[exclusive:]
     world.behind = {"n1"}
-    applied_at_once = world.apply(replace(world.cluster, groups={
-        "web": replace(web, resources=tuple(replace(one, needs=()) for one in kept))}), "n2")
+    applied_at_once = world.apply(
+        replace(world.cluster, groups={"web": replace(web, resources=tuple(replace(one, needs=()) for one in kept))}),
+        "n2",
+    )
     assert world.answered(applied_at_once).ok and world.answered(world.ask("online", "web")).ok
     world.run(until=lambda: world.entry("web").state == "starting").run(0.3)
     world.kill_daemon("n1").run(0.2).behind = set()
@@ -254,8 +281,11 @@ def test_a_host_whose_file_alone_was_changed_by_hand_starts_nothing_that_others_
     world = Site(1).nodes("n1", "n2", "n3").group("a", nodes=("n1",)).group("b", on="n2").settle().run(5)
     groups = world.cluster.groups
     world.power_off("n1").run(5).behind = {"n1"}
-    world.machines["n1"].cluster = replace(world.cluster, source="by hand", groups={
-        "a": replace(groups["a"], resources=groups["b"].resources), "b": groups["b"]})
+    world.machines["n1"].cluster = replace(
+        world.cluster,
+        source="by hand",
+        groups={"a": replace(groups["a"], resources=groups["b"].resources), "b": groups["b"]},
+    )
     world.boot("n1").run(until=lambda: world.joined("n1")).run(5)
     assert not world.active_on("a") and world.online("b") == "n2"
 
@@ -268,14 +298,17 @@ def test_a_pool_that_goes_to_another_group_by_hand_waits_for_the_host_that_may_h
     world.freeze("n1").run(10)
     a = world.cluster.groups["a"]
     b = world.cluster.groups["b"]
-    new = replace(world.cluster, source="by hand", groups={
-        "a": replace(a, resources=b.resources), "b": replace(b, resources=a.resources)})
+    new = replace(
+        world.cluster,
+        source="by hand",
+        groups={"a": replace(a, resources=b.resources), "b": replace(b, resources=a.resources)},
+    )
     by_hand(world, new, "n2", "n3")
     assert world.answered(world.apply(new, "n2")).ok
     assert world.answered(world.ask("online", "b")).ok
     world.run(10)
     assert not world.smf("n2").active and not world.smf("n3").active
-    assert world.entry("b").epoch == 1                  # it has not even been tried
+    assert world.entry("b").epoch == 1  # it has not even been tried
     world.devices["n1"].mend()
     world.run(until=lambda: world.online("a") and world.online("b"), within_s=60)
 
@@ -342,7 +375,7 @@ def test_a_group_that_has_left_the_configuration_can_be_taken_offline() -> None:
     world = World(1).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5)
     ledger = world.invariants.latest
     assert "web" in ledger.groups
-    world.machines[world.leader() or ""].node._state.cluster = replace(world.cluster, groups={})    # type: ignore[union-attr]
+    world.machines[world.leader() or ""].node._state.cluster = replace(world.cluster, groups={})  # type: ignore[union-attr]
     assert world.answered(world.ask("offline", "web")).ok
 
 
@@ -376,10 +409,14 @@ def test_nor_does_the_arbiter_take_a_disks_place_before(seed: int) -> None:
 def test_new_nodes_do_not_begin_a_cluster_of_their_own_beside_the_old_one(seed: int) -> None:
     """They are a majority of the new file, and do not hear the node that has the ledger, which goes on alone."""
     world = World(seed).nodes("n1", "n2", "n3").group("web", on="n1").build()
-    before = replace(world.cluster, nodes={"n1": world.cluster.nodes["n1"]}, source="the file before",
-                     groups={"web": replace(world.cluster.groups["web"], nodes=("n1",))})
+    before = replace(
+        world.cluster,
+        nodes={"n1": world.cluster.nodes["n1"]},
+        source="the file before",
+        groups={"web": replace(world.cluster.groups["web"], nodes=("n1",))},
+    )
     world.configurations[before.digest] = world.machines["n1"].cluster = before
     world.invariants.ballots.holders = frozenset(voters.wanted(before))
     world.boot("n1").run(until=lambda: world.online("web") == "n1").run(5)
     world.cut("n1", "n2", "n3").boot("n2").boot("n3").run(60)
-    assert world.online("web") == "n1" and not world.machines["n2"].node.ledger.version      # type: ignore[union-attr]
+    assert world.online("web") == "n1" and not world.machines["n2"].node.ledger.version  # type: ignore[union-attr]

@@ -1,4 +1,5 @@
 """Restarts that SMF makes by itself share the budget of Sundog's own, and wait for the end of a suspension."""
+
 import pytest
 
 from simulation.groups.test_ill import ill, moved, three

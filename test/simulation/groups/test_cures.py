@@ -1,4 +1,5 @@
 """The judge of what is done about ill resources must miss each rule that is taken out."""
+
 import pytest
 
 from simulation.groups import test_ill as ills
@@ -29,8 +30,9 @@ def test_a_group_that_is_given_up_though_a_host_could_start_it_is_missed(monkeyp
 
 
 def test_a_group_that_moves_on_and_on_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(relief, "_elsewhere", lambda draft, group, entry, *_: (
-        "n3" if entry.owner == "n2" else "n2", ""))
+    monkeypatch.setattr(
+        relief, "_elsewhere", lambda draft, group, entry, *_: ("n3" if entry.owner == "n2" else "n2", "")
+    )
     with pytest.raises(Broken, match="^R2: web moves for the 2. time"):
         ills.ill(judged()).run(60)
 

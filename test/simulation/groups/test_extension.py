@@ -1,4 +1,5 @@
 """A pool is added to a running group: nothing stops for it, and it never has two owners."""
+
 from dataclasses import replace
 
 import pytest
@@ -40,8 +41,12 @@ def test_the_group_ends_up_whole_whatever_fails_meanwhile(seed):
     world.behind = set(world.random.sample(["n1", "n2"], seed % 3))
     assert world.answered(world.apply(extended(world.cluster, "a"), "n3")).ok
     world.run(world.random.uniform(0.001, 0.6))
-    (lambda: world.power_off("n1"), lambda: world.kill_daemon("n1"), lambda: world.ask("move", "a", "n2"),
-     lambda: world.cut("n1"))[seed % 4]()
+    (
+        lambda: world.power_off("n1"),
+        lambda: world.kill_daemon("n1"),
+        lambda: world.ask("move", "a", "n2"),
+        lambda: world.cut("n1"),
+    )[seed % 4]()
     world.run(8)
     world.behind = set()
     world.run(until=lambda: world.online("a") and "pool logs" in world.smf(world.online("a")).holds, within_s=40)

@@ -1,4 +1,5 @@
 """A node is off, and known to be, before its groups start elsewhere: what an operator may rely on, in sentences."""
+
 import pytest
 
 from simulation.world import World

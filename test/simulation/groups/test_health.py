@@ -1,4 +1,5 @@
 """The health model on real cores: each situation gives its own problems, and H1 notices a model that misses one."""
+
 from typing import Callable
 
 import pytest
@@ -72,17 +73,25 @@ def group_fails_everywhere(world: World) -> None:
     world.ills.begin(Illness(group="web", resource="ip"))
 
 
-@pytest.mark.parametrize(("fault", "expected", "problems"), [
-    (witness_dies, "degraded", {("vote-lost", "w1", "")}),
-    (leader_loses_the_witness, "degraded", {("vote-unreachable", "w1", "n1")}),
-    (follower_loses_the_witness, "degraded", {("vote-unreachable", "w1", "n2")}),
-    (link_is_cut, "degraded", {("link-lost", "link0", "")}),
-    (fence_device_fails, "degraded", {("fence-device-failed", "ipmi", "n2")}),
-    (standby_is_not_ready, "degraded", {("no-standby", "web", "")}),
-    (owner_dies_and_cannot_be_fenced, "critical",
-     {("group-owner-down", "web", "n2"), ("node-down", "n2", "n2"), ("fence-device-failed", "ipmi", "n2")})])
-def test_a_fault_gives_its_problems_and_no_others(fault: Callable[[World], None], expected: str,
-                                                  problems: set[tuple[str, str, str]]) -> None:
+@pytest.mark.parametrize(
+    ("fault", "expected", "problems"),
+    [
+        (witness_dies, "degraded", {("vote-lost", "w1", "")}),
+        (leader_loses_the_witness, "degraded", {("vote-unreachable", "w1", "n1")}),
+        (follower_loses_the_witness, "degraded", {("vote-unreachable", "w1", "n2")}),
+        (link_is_cut, "degraded", {("link-lost", "link0", "")}),
+        (fence_device_fails, "degraded", {("fence-device-failed", "ipmi", "n2")}),
+        (standby_is_not_ready, "degraded", {("no-standby", "web", "")}),
+        (
+            owner_dies_and_cannot_be_fenced,
+            "critical",
+            {("group-owner-down", "web", "n2"), ("node-down", "n2", "n2"), ("fence-device-failed", "ipmi", "n2")},
+        ),
+    ],
+)
+def test_a_fault_gives_its_problems_and_no_others(
+    fault: Callable[[World], None], expected: str, problems: set[tuple[str, str, str]]
+) -> None:
     world = pair()
     fault(world)
     assert health(world.run(SETTLES_S)) == (expected, problems)
@@ -139,8 +148,12 @@ def test_planned_work_is_never_critical_and_every_problem_of_it_is_planned() -> 
     carry_out(lambda: world.owner("web") is None, whole.STOP)
     assert health(world.run(1)) == ("stopped", {("cluster-stopped", "sim", "")})
     carry_out(lambda: world.online("web"), whole.START)
-    carry_out(lambda: world.online("web") == "n1", upkeep.SUSPEND, node="n2",
-              names=upkeep.words(Upkeep("patching; stays: for a day", "ann", 1)))
+    carry_out(
+        lambda: world.online("web") == "n1",
+        upkeep.SUSPEND,
+        node="n2",
+        names=upkeep.words(Upkeep("patching; stays: for a day", "ann", 1)),
+    )
     world.power_off("n2").run(SETTLES_S).run(until=lambda: is_planned_until(lambda: True))
     assert seen >= {"group-in-transition", "cluster-stopped", "maintenance", "no-standby", "node-down"}
 
@@ -156,11 +169,17 @@ def nothing(*_: object) -> tuple[()]:
     return ()
 
 
-@pytest.mark.parametrize(("blinded", "fault"), [
-    ([(redundancy, "_votes")], witness_dies), ([(redundancy, "_votes")], leader_loses_the_witness),
-    ([(redundancy, "_links")], followers_are_cut_apart), ([(redundancy, "_fence_devices")], fence_device_fails),
-    ([(redundancy, "_standbys")], standby_is_not_ready),
-    ([(groups, "problems"), (checks, "of_group"), (redundancy, "_standbys")], group_fails_everywhere)])
+@pytest.mark.parametrize(
+    ("blinded", "fault"),
+    [
+        ([(redundancy, "_votes")], witness_dies),
+        ([(redundancy, "_votes")], leader_loses_the_witness),
+        ([(redundancy, "_links")], followers_are_cut_apart),
+        ([(redundancy, "_fence_devices")], fence_device_fails),
+        ([(redundancy, "_standbys")], standby_is_not_ready),
+        ([(groups, "problems"), (checks, "of_group"), (redundancy, "_standbys")], group_fails_everywhere),
+    ],
+)
 def test_a_model_that_misses_a_fault_breaks_the_invariant(blinded, fault, monkeypatch: pytest.MonkeyPatch) -> None:
     def play() -> Truthful:
         world = trio() if fault is followers_are_cut_apart else pair()

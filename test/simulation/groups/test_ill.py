@@ -21,8 +21,15 @@ def world() -> World:
     return three()
 
 
-def ill(world: World, cure: str = RESTART, host: str = "", resource: str = "ip", group: str = "web",
-        until_restart: bool = False, lies: bool = False) -> World:
+def ill(
+    world: World,
+    cure: str = RESTART,
+    host: str = "",
+    resource: str = "ip",
+    group: str = "web",
+    until_restart: bool = False,
+    lies: bool = False,
+) -> World:
     world.ills.begin(Illness(cure, group, resource, host, until_restart, lies))
     return world
 
@@ -118,7 +125,7 @@ def test_without_another_host_it_is_restarted_where_it_is() -> None:
 
 def test_a_move_that_somebody_holds_up_leaves_the_group_where_it_is_and_names_them(world: World) -> None:
     world.held.add(("n1", "web"))
-    for _ in range(4):                                  # it is seen before the stop, or when that fails
+    for _ in range(4):  # it is seen before the stop, or when that fails
         world.answered(world.ask("move", "web", "n2"))
         world.run(until=lambda: world.online("web") == "n1", within_s=10)
         assert "process 312 (sh) of ann" in world.entry("web").why

@@ -55,10 +55,18 @@ def test_a_leader_that_lets_all_its_groups_go_is_not_fenced() -> None:
         assert world.machines["n1"].boot == boot and all(world.online(group) for group in world.cluster.groups)
 
 
-@pytest.mark.parametrize("nodes, disks, elsewhere", [(("n1", "n2", "n3"), (), False), (("n1", "n2", "n3"), (), True),
-                                                     (("n1", "n2"), (), False), (("n1", "n2"), ("disk1",), True)])
+@pytest.mark.parametrize(
+    "nodes, disks, elsewhere",
+    [
+        (("n1", "n2", "n3"), (), False),
+        (("n1", "n2", "n3"), (), True),
+        (("n1", "n2"), (), False),
+        (("n1", "n2"), ("disk1",), True),
+    ],
+)
 def test_when_one_after_the_other_leaves_the_last_serves_on_and_ends_in_order(
-        nodes: tuple[str, ...], disks: tuple[str, ...], elsewhere: bool) -> None:
+    nodes: tuple[str, ...], disks: tuple[str, ...], elsewhere: bool
+) -> None:
     """Also where the partition that would make a majority is dead. `elsewhere`: another leads than the last."""
     world = World(3).nodes(*nodes)
     for disk in disks:

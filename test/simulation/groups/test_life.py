@@ -1,4 +1,5 @@
 """The life of a group: a start that is taken back, failures one after the other, what an operator asks twice."""
+
 import pytest
 
 from simulation.hardware.machine import Machine
@@ -41,7 +42,8 @@ def test_a_group_adopted_without_a_vote_file_that_fails_at_once_can_be_taken_off
 @pytest.mark.parametrize("file", ["kept", "lost", "older"])
 @pytest.mark.parametrize("policy, cut", [("fence", False), ("fence", True), ("block", False)])
 def test_what_a_failed_start_has_left_is_swept_by_the_next_run_of_the_daemon(
-        policy: str, cut: bool, file: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    policy: str, cut: bool, file: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The run that ordered the stop dies while it sweeps: SMF shows all of it disabled, and the pool is imported.
 
     Where the next run is `cut` off it disarms nothing: the host ends by its predecessor's deadline.
@@ -69,7 +71,8 @@ def test_what_a_failed_start_has_left_is_swept_by_the_next_run_of_the_daemon(
 
 @pytest.mark.parametrize("lost_once", [False, True])
 def test_a_host_that_has_stopped_all_by_order_is_not_reset_when_its_daemon_is_started_again_alone(
-        lost_once: bool) -> None:
+    lost_once: bool,
+) -> None:
     world = three().group("web", on="n3").settle().run(5).lead_elsewhere("n3")
     if lost_once:
         machine = world.machines["n3"]
@@ -106,7 +109,8 @@ def test_a_second_failure_on_a_node_counts_from_when_it_happened(cleared: bool) 
 
 
 def test_a_new_group_does_not_wait_for_a_node_that_cannot_get_the_configuration(
-        monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     world = three().group("web", on="n1").settle().run(5).lead_elsewhere("n3")
     fetched = world._fetched
     monkeypatch.setattr(world, "_fetched", lambda machine, order: machine.key == "n3" or fetched(machine, order))
@@ -147,6 +151,7 @@ def test_a_daemon_started_again_gets_no_lease_by_a_ledger_that_is_about_to_take_
     def proposed() -> bool:
         own = one.node.voting.writer.own.ledger if one.node else None
         return own is not None and own.groups["web"].owner == "n2"
+
     world.cut("n3", "n1", one_way=True).smf("n3").fail("web")
     world.run(until=lambda: "web" not in world.smf("n3").active)
     two.stall()
@@ -170,6 +175,7 @@ def test_a_fence_that_was_held_up_by_a_hanging_root_disk_resets_no_later_boot(mo
         store(effect)
         if any(type(one) is effects.Fence for one in machine._effects):
             machine.stall()
+
     monkeypatch.setitem(machine._carry, effects.Store, hangs)
     world.freeze("n3").run(until=lambda: machine.stalled)
     world.power_off("n3").run(1).boot("n3").run(until=lambda: world.joined("n3") and world.online("web") is not None)
@@ -198,8 +204,12 @@ def test_a_leader_whose_clock_is_slow_grants_nothing_once_another_can_lead() -> 
     world.run(until=lambda probed_at=slow.node.leads_until: slow.node.leads_until > probed_at)  # type: ignore[misc]
     world.cut("n3").run(5).smf("n2").fail("web")
     world.run(until=lambda: one.leads, within_s=40)
-    world.run(until=lambda: any(block.ledger is not None and block.ledger.groups["web"].state == "offline"
-                                for block in two.stored.blocks.values()))
+    world.run(
+        until=lambda: any(
+            block.ledger is not None and block.ledger.groups["web"].state == "offline"
+            for block in two.stored.blocks.values()
+        )
+    )
     two.kill_daemon()
     world.wire.heal()
     world.cut("n2", "n1", "n4", "n5").cut("n3", "n1", "n4", "n5")
@@ -258,6 +268,7 @@ def test_one_that_hears_again_in_the_last_moment_has_no_lease_while_it_is_being_
 
     def knows(sender: Machine, to: str, body: Body) -> bool:
         return sender.key == "n3" and sender.node is not None and sender.node.ledger.groups["web"].owner == "n3"
+
     with tapped(world, knows, lost=True):
         world.run(until=lambda: world.online("web") not in (None, "n3"))
 
@@ -303,7 +314,7 @@ def test_nor_does_it_keep_the_group_when_another_leads() -> None:
 
 def test_a_device_that_says_off_of_a_node_that_only_does_not_hear_is_not_believed() -> None:
     world = three().group("web", on="n3", nodes=("n3", "n2", "n1")).recovery(fencing="required").fence("n3").build()
-    world.devices["n3"].astray = True                   # it is another host's
+    world.devices["n3"].astray = True  # it is another host's
     cut_off_one_way(world)
     world.run(20)
     assert world.entry("web").owner == "n3" and not world.joined("n3") and world.devices["n3"].orders

@@ -1,4 +1,5 @@
 """A pool that is mirrored over two arrays is not served from a stale half without an operator's consent (D1)."""
+
 from simulation.trial import trial
 from simulation.world import World
 from sundog.core.ledger.events import Preflight

@@ -1,4 +1,5 @@
 """What happens to clusters in ordinary years: nobody is reset, and groups are where an operator looks for them."""
+
 from dataclasses import replace
 
 import pytest
@@ -14,7 +15,8 @@ def three(failback: str = "manual") -> World:
 @pytest.mark.parametrize("who", ["leader", "follower"])
 @pytest.mark.parametrize("back_in_s", [0.7, 0.8, 0.9])
 def test_a_daemon_of_two_nodes_and_a_ping_arbiter_is_started_again_and_nobody_is_reset(
-        who: str, back_in_s: float) -> None:
+    who: str, back_in_s: float
+) -> None:
     """`svcadm restart coordinator` for a new version of the software."""
     for seed in range(8):
         world = World(seed).nodes("n1", "n2").arbiter().group("web", on="n1").group("db", on="n2").settle().run(10)

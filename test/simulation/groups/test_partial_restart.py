@@ -1,4 +1,5 @@
 """The address of a running group changes: its pool stays imported, and the old address never has two owners."""
+
 from dataclasses import replace
 
 import pytest
@@ -34,6 +35,7 @@ def test_the_address_changes_under_the_same_epoch_and_the_ledger_lets_go_of_the_
     def changed():
         assert "pool a" in world.smf("n1").holds
         return set(world.smf("n1").holds) == set(world.entry("a").holds) == wanted
+
     world.run(until=changed, within_s=10)
     assert (world.online("a"), world.entry("a").epoch) == ("n1", 1)
 
@@ -63,17 +65,28 @@ def test_both_groups_end_up_whole_whatever_fails_meanwhile(seed):
     new = handed_on(world)
     world.run(world.random.uniform(0.001, 0.8))
     leader = world.machines["n3"].node.leader
-    (lambda: world.power_off("n1"), lambda: world.kill_daemon("n1"), lambda: world.ask("move", "a", "n2"),
-     lambda: world.cut("n1"), lambda: world.power_off(leader), lambda: world.kill_daemon(leader),
-     lambda: world.failing.add(("n1", "a", "stop")), lambda: None)[seed % 8]()
+    (
+        lambda: world.power_off("n1"),
+        lambda: world.kill_daemon("n1"),
+        lambda: world.ask("move", "a", "n2"),
+        lambda: world.cut("n1"),
+        lambda: world.power_off(leader),
+        lambda: world.kill_daemon(leader),
+        lambda: world.failing.add(("n1", "a", "stop")),
+        lambda: None,
+    )[seed % 8]()
     world.run(8)
     world.behind = set()
     world.failing.clear()
 
     def is_whole(name):
         node = world.online(name)
-        return node and world.entry(name).holds == new.groups[name].holds \
+        return (
+            node
+            and world.entry(name).holds == new.groups[name].holds
             and set(new.groups[name].holds) <= set(world.smf(node).holds)
+        )
+
     world.run(until=lambda: is_whole("a") and is_whole("b"), within_s=60)
 
 
@@ -91,8 +104,11 @@ def failed_on_probation():
 @pytest.mark.parametrize("end", ["asked", "power", "daemon"])
 def test_a_group_on_probation_fails_over_only_when_nobody_verifies_it_any_more(end):
     world, mark = failed_on_probation()
-    {"asked": lambda: world.ask(probation.END, "a", at="n3", digest=mark), "power": lambda: world.power_off("n3"),
-     "daemon": lambda: world.kill_daemon("n3")}[end]()
+    {
+        "asked": lambda: world.ask(probation.END, "a", at="n3", digest=mark),
+        "power": lambda: world.power_off("n3"),
+        "daemon": lambda: world.kill_daemon("n3"),
+    }[end]()
     world.run(until=lambda: world.online("a") in ("n2", "n3"), within_s=30)
     assert not world.entry("a").probation
 

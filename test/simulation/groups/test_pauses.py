@@ -1,4 +1,5 @@
 """Hosts that are paused together with their clocks, and may not see it: what a lease is still worth after that."""
+
 import pytest
 
 from simulation.hardware.health import leads
@@ -74,7 +75,8 @@ def test_a_lease_from_before_the_daemon_had_another_timeout_is_of_then() -> None
 
 @pytest.mark.parametrize("seed", range(4))
 def test_a_host_whose_first_lease_came_in_during_a_pause_that_it_cannot_see_is_judged_as_one_with_a_lease(
-        seed: int) -> None:
+    seed: int,
+) -> None:
     """It goes on with what was sent to it meanwhile: a lease for its last beat, and a group that others have by now."""
     world = World(seed, drift=0.0).nodes("n1", "n2", "n3").group("web", on="n1", nodes=("n1", "n2", "n3")).settle()
     world.run(5).power_off("n3").run(5).machines["n3"].power_on()

@@ -1,4 +1,5 @@
 """Rules between groups, priority, failback and manual start, on whole simulated clusters."""
+
 import pytest
 
 from simulation.drawn.placed import with_rules
@@ -111,11 +112,20 @@ def test_a_manual_group_fails_over_but_waits_for_an_operator_after_all_hosts_wer
     assert asked(world, "online", "web").online("web")
 
 
-@pytest.mark.parametrize("change", [
-    {"a": {"nodes": ["n2", "n3"]}}, {"a": {"nodes": ["n2", "n1"], "failback": "automatic"}}, {"a": {"apart": ["b"]}},
-    {"a": {"uses": {"cpu": 9}, "priority": 9}}, {"a": {"after": ["c"]}, "c": {"start": "manual"}},
-    {"c": {"nodes": ["n1"], "uses": {"cpu": 9}, "priority": 9}}, {"c": {"nodes": ["n2"], "together": ["a"]}},
-    {"a": {"start": "manual"}}], ids=str)
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"a": {"nodes": ["n2", "n3"]}},
+        {"a": {"nodes": ["n2", "n1"], "failback": "automatic"}},
+        {"a": {"apart": ["b"]}},
+        {"a": {"uses": {"cpu": 9}, "priority": 9}},
+        {"a": {"after": ["c"]}, "c": {"start": "manual"}},
+        {"c": {"nodes": ["n1"], "uses": {"cpu": 9}, "priority": 9}},
+        {"c": {"nodes": ["n2"], "together": ["a"]}},
+        {"a": {"start": "manual"}},
+    ],
+    ids=str,
+)
 def test_no_change_of_the_configuration_moves_a_running_group(change):
     groups = {"a": {}, "b": {"uses": ONE}}
     world = apply(cluster(**groups), **{**groups, **change})
@@ -136,8 +146,12 @@ def test_a_failback_that_was_due_outlasts_a_change():
 
 @pytest.mark.parametrize("node", ["n1", "n2", "n3"])
 def test_a_forecast_comes_true(node):
-    world = cluster(2, db={"uses": ONE, "priority": 9}, web={"uses": ONE, "together": ["db"], "after": ["db"]},
-                    **{f"g{number}": {"nodes": "any", "uses": ONE, "priority": number} for number in range(4)})
+    world = cluster(
+        2,
+        db={"uses": ONE, "priority": 9},
+        web={"uses": ONE, "together": ["db"], "after": ["db"]},
+        **{f"g{number}": {"nodes": "any", "uses": ONE, "priority": number} for number in range(4)},
+    )
     told = whatif.simulated(world.cluster, Nodes(), world.invariants.latest, outage.Present(), [node])
     assert hosts(world.power_off(node).run(15)) == [one["to"] for one in told["groups"].values()]
     assert told["homeless"] == ["g0", "g1"]

@@ -1,4 +1,5 @@
 """Random faults, seed after seed: no invariant breaks, and when the faults stop everything comes right again."""
+
 import os
 
 import pytest

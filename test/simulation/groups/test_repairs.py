@@ -1,4 +1,5 @@
 """A failure ends when its cause is gone, and a group is not blamed for what the cluster can explain."""
+
 from dataclasses import replace
 
 import pytest
@@ -98,7 +99,7 @@ def test_a_boot_ends_a_failure_and_a_restart_of_the_daemon_does_not() -> None:
 def test_a_failed_start_ends_when_the_preflight_that_failed_after_it_passes() -> None:
     world = two()
     world.failing.add(("n2", "web", "start"))
-    world.machines["n2"].unfit = {"web": "the pool is on no device that this host sees"}    # the leader is not told
+    world.machines["n2"].unfit = {"web": "the pool is on no device that this host sees"}  # the leader is not told
     world.ask("move", "web", "n2")
     assert failures(world.run(20)) == {"n2": causes.PREFLIGHT}
     world.machines["n2"].unfit = {}
@@ -218,8 +219,13 @@ def test_a_lost_link_leads_to_no_final_action(final: str) -> None:
 def web_after_db() -> World:
     world = World(1).nodes("n1", "n2", "n3").group("db", nodes=("n3",), steps=Steps(restarts=0))
     groups = world.group("web", nodes=("n1", "n2"), steps=Steps(restarts=1, final="stop-group")).cluster.groups
-    world.cluster = replace(world.cluster, groups={"db": replace(groups["db"], rules=Rules(before=("web",))),
-                                                   "web": replace(groups["web"], rules=Rules(after=("db",), depth=1))})
+    world.cluster = replace(
+        world.cluster,
+        groups={
+            "db": replace(groups["db"], rules=Rules(before=("web",))),
+            "web": replace(groups["web"], rules=Rules(after=("db",), depth=1)),
+        },
+    )
     return world.settle().run(5)
 
 

@@ -1,4 +1,5 @@
 """A node that only its disks keep from writing: what is proved by it, and what becomes of the node."""
+
 import pytest
 
 from simulation.trial import calm

@@ -1,4 +1,5 @@
 """One fault, one consequence: what an operator may rely on, said in sentences."""
+
 import pytest
 
 from simulation.layout import with_group

@@ -1,4 +1,5 @@
 """Each usual shape of a cluster survives each of four faults, and only the groups that are hit move."""
+
 from collections import Counter
 
 import pytest

@@ -1,4 +1,5 @@
 """Rule 14: resources that an operator has started by hand block a start elsewhere, or are adopted."""
+
 from simulation.hardware.health import Health
 from simulation.world import World
 

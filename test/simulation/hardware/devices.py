@@ -1,4 +1,5 @@
 """A device that switches one host off and on: slow, failing, hanging, late to say so, out of reach of some nodes."""
+
 from typing import TYPE_CHECKING
 
 from sundog.config.model import FenceLevel
@@ -20,8 +21,8 @@ class Device:
         self.world = world
         self.node = node
         self.orders = 0
-        self.over = -1                                  # the last boot of the host that is known to have ended
-        self.unreachable: set[str] = set()              # machines without a way to it
+        self.over = -1  # the last boot of the host that is known to have ended
+        self.unreachable: set[str] = set()  # machines without a way to it
         self.mend()
 
     def mend(self) -> None:
@@ -29,7 +30,7 @@ class Device:
         self.reads_s = 0.05
         self.failing = False
         self.hanging = False
-        self.astray = False                             # wired to a host that is none of the cluster's, and off
+        self.astray = False  # wired to a host that is none of the cluster's, and off
         self.unreachable.clear()
 
     @property

@@ -15,6 +15,7 @@ L2  no host of the sound part is reset, but for a stop that failed, or where one
     had been elected within L. Nor is it judged until L after one of them got the configuration, and so came to know
     who votes
 """
+
 from collections import Counter
 from itertools import combinations
 from typing import TYPE_CHECKING, Sequence
@@ -30,8 +31,8 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-_LONG = 10                              # of L
-_LATEST = 0.05                          # of L: a link with longer delays is not good
+_LONG = 10  # of L
+_LATEST = 0.05  # of L: a link with longer delays is not good
 NEVER = float("-inf")
 
 
@@ -46,14 +47,14 @@ class Health:
         self.long_s = _LONG * timeout_s
         self._every_s = timeout_s / 4
         self._latest_s = _LATEST * timeout_s
-        self._apart: dict[frozenset[str], float] = {}           # two hosts -> when a frame last was lost or late
-        self._no_path: dict[tuple[str, str], float] = {}        # disk, host -> when it last did not reach it
-        self._outsider_at = NEVER                               # when a host outside of the sound part last led
-        self._elected: dict[str, float] = {}                    # node -> when a holder last came to obey it
-        self._lagged: dict[str, float] = {}                     # host -> when it last had not got the configuration
-        self._labels: dict[str, int] = {}                       # disk -> how often it was labelled, at the last look
-        self._well: dict[str, float] = {}                       # group -> when it last was online, or excused
-        self._served: dict[str, float] = {}                     # the same, where of failures only those to start excuse
+        self._apart: dict[frozenset[str], float] = {}  # two hosts -> when a frame last was lost or late
+        self._no_path: dict[tuple[str, str], float] = {}  # disk, host -> when it last did not reach it
+        self._outsider_at = NEVER  # when a host outside of the sound part last led
+        self._elected: dict[str, float] = {}  # node -> when a holder last came to obey it
+        self._lagged: dict[str, float] = {}  # host -> when it last had not got the configuration
+        self._labels: dict[str, int] = {}  # disk -> how often it was labelled, at the last look
+        self._well: dict[str, float] = {}  # group -> when it last was online, or excused
+        self._served: dict[str, float] = {}  # the same, where of failures only those to start excuse
         world.health = self
         world.timeline.at(world.now, self._look)
 
@@ -61,8 +62,13 @@ class Health:
         world = self.world
         self.look_at_links()
         self._disks()
-        self._lagged.update({key: world.now for key, machine in world.machines.items()
-                             if world.known_cluster(machine) is not world.cluster})
+        self._lagged.update(
+            {
+                key: world.now
+                for key, machine in world.machines.items()
+                if world.known_cluster(machine) is not world.cluster
+            }
+        )
         sound = self.sound()
         # A group that was taken out of the configuration and is added again has its time.
         for well in (self._well, self._served):
@@ -79,8 +85,11 @@ class Health:
             for rule, well in (("L1", self._well), ("R1", self._served)):
                 if world.now > well.setdefault(group, world.now) + self.long_s:
                     entry = world.entry(group)
-                    world.invariants.fail(rule, f"{group} is {entry.state} at {entry.owner} ({entry.why}), though "
-                                                f"{', '.join(sorted(sound))} are sound")
+                    world.invariants.fail(
+                        rule,
+                        f"{group} is {entry.state} at {entry.owner} ({entry.why}), though "
+                        f"{', '.join(sorted(sound))} are sound",
+                    )
         world.cures.look(sound)
         world.repairs.look(sound)
         world.timeline.at(world.now + self._every_s, self._look)
@@ -110,7 +119,7 @@ class Health:
         for name, disk in self.world.partitions.items():
             anew = self._labels.setdefault(name, disk.labels) != disk.labels
             self._labels[name] = disk.labels
-            disk.late_s = 2 * self._latest_s            # written, then read
+            disk.late_s = 2 * self._latest_s  # written, then read
             bad = anew or disk.hung or disk.failing or disk.slowest_s > self._latest_s
             for key in self.world.machines if bad else disk.unreachable:
                 self._no_path[name, key] = self.world.now
@@ -123,26 +132,41 @@ class Health:
         since = self.world.now - self.long_s
         if elected:
             self._elected[elected] = world.now
-        hosts = {key for key, machine in world.machines.items() if world.is_up(key) and machine.troubled_at < since
-                 and machine.timing == world.cluster.timing and machine.name in world.cluster.nodes
-                 and not world.invariants.generations.is_stale(machine)}
+        hosts = {
+            key
+            for key, machine in world.machines.items()
+            if world.is_up(key)
+            and machine.troubled_at < since
+            and machine.timing == world.cluster.timing
+            and machine.name in world.cluster.nodes
+            and not world.invariants.generations.is_stale(machine)
+        }
         apart = [pair for pair, at in self._apart.items() if at >= since and pair <= hosts]
         while apart:
             # Those that miss most go first, all of them: of two that do not hear each other neither is the sound one.
             missing = Counter(key for pair in apart for key in pair)
             hosts -= {key for key, count in missing.items() if count == max(missing.values())}
             apart = [pair for pair in apart if pair <= hosts]
-        nodes = {world.machines[key].name: world.machines[key].stored.life for key in hosts
-                 if not world.machines[key].distrusted}
-        disks = {name: disk.life for name, disk in world.partitions.items()
-                 if all(self._no_path.get((name, key), NEVER) < since for key in hosts)}
+        nodes = {
+            world.machines[key].name: world.machines[key].stored.life
+            for key in hosts
+            if not world.machines[key].distrusted
+        }
+        disks = {
+            name: disk.life
+            for name, disk in world.partitions.items()
+            if all(self._no_path.get((name, key), NEVER) < since for key in hosts)
+        }
         # Of a change of voters that nobody can take back any more both sets are needed, chosen or not.
         before = voters.configured(world.first)
         sets = [one for ledger in world.invariants.ballots.open() for one in voters.in_force(ledger, before)]
         # Disks alone may be a majority, and yet one of the hosts has to lead.
         able = nodes and since >= 0 and voters.agree(sets, {**nodes, **disks})
-        outside = [one for key, one in world.machines.items() if (not able or key not in hosts)
-                   and not world.invariants.generations.is_stale(one)]
+        outside = [
+            one
+            for key, one in world.machines.items()
+            if (not able or key not in hosts) and not world.invariants.generations.is_stale(one)
+        ]
         if any(leads(one) or one.name == elected for one in outside):
             self._outsider_at = world.now
         ruled = world.now < self._outsider_at + world.cluster.timing.timeout_s
@@ -152,11 +176,17 @@ class Health:
         """Could others that are cut off from all of these, though in trouble lately, elect one with the same disks?"""
         world = self.world
         lately = self.world.now - self.world.cluster.timing.timeout_s
-        others = [machine for key, machine in world.machines.items() if key not in hosts and world.is_up(key)
-                  and all(self._apart.get(frozenset((key, one)), NEVER) > lately for one in hosts)]
+        others = [
+            machine
+            for key, machine in world.machines.items()
+            if key not in hosts
+            and world.is_up(key)
+            and all(self._apart.get(frozenset((key, one)), NEVER) > lately for one in hosts)
+        ]
         lives = {one.name: one.stored.life for one in others if not one.distrusted}
-        return bool(lives) and voters.agree(sets, {**lives, **{name: disk.life for name, disk in
-                                                              world.partitions.items()}})
+        return bool(lives) and voters.agree(
+            sets, {**lives, **{name: disk.life for name, disk in world.partitions.items()}}
+        )
 
     # ---- what is asked of it
 
@@ -185,29 +215,48 @@ class Health:
         failed = {failure.node for failure in self.world.entry(group).failures}
         nodes = open_nodes(self.world.cluster, self.world.invariants.latest, group)
         machines = [self.world.machines[key] for key in sound]
-        return [one.key for one in machines
-                if one.name in nodes and one.name not in failed and group not in one.unfit and not one.barred
-                and drained(self.world.invariants.latest.upkeep, one.name) is None]
+        return [
+            one.key
+            for one in machines
+            if one.name in nodes
+            and one.name not in failed
+            and group not in one.unfit
+            and not one.barred
+            and drained(self.world.invariants.latest.upkeep, one.name) is None
+        ]
 
     def _startable(self, group: str, sound: set[str]) -> list[str]:
         """The sound hosts on which its last start has not failed, as long as that counts: illness is no reason."""
         world = self.world
         nodes = open_nodes(self.world.cluster, self.world.invariants.latest, group)
         failed = {failure.node for failure in world.entry(group).failures}
-        return [one.key for one in map(world.machines.__getitem__, sound) if one.name in nodes and not one.barred
-                and group not in one.unfit and drained(world.invariants.latest.upkeep, one.name) is None
-                and not (one.name in failed and one.start_failed_at.get(group, NEVER) > world.started(one.key, group))]
+        return [
+            one.key
+            for one in map(world.machines.__getitem__, sound)
+            if one.name in nodes
+            and not one.barred
+            and group not in one.unfit
+            and drained(world.invariants.latest.upkeep, one.name) is None
+            and not (one.name in failed and one.start_failed_at.get(group, NEVER) > world.started(one.key, group))
+        ]
 
     def resets(self, machine: "Machine", why: str) -> None:
         """L2, at the moment in which a host is to be reset."""
         world = self.world
-        stuck = any((entry.state == STOP_FAILED or entry.resets) and entry.owner == machine.name
-                    for entry in world.invariants.latest.groups.values())
+        stuck = any(
+            (entry.state == STOP_FAILED or entry.resets) and entry.owner == machine.name
+            for entry in world.invariants.latest.groups.values()
+        )
         # Where an ensemble votes alone its late look, A and two exchanges leave an owner no time for a rival candidate.
         slow = world.invariants.latest.voters.keys() == {ENSEMBLE}
         sound = self.sound()
-        if machine.key in sound and not stuck and not slow and not self._lags(sound) \
-                and not self._had_to_wait(machine.key):
+        if (
+            machine.key in sound
+            and not stuck
+            and not slow
+            and not self._lags(sound)
+            and not self._had_to_wait(machine.key)
+        ):
             world.invariants.fail("L2", f"{machine.key} is reset ({why}), though it is sound")
 
     def _had_to_wait(self, key: str) -> bool:
@@ -219,11 +268,16 @@ class Health:
         """
         since = self.world.now - self.world.cluster.timing.timeout_s
         in_force = self.world.invariants.latest.voters
-        return any(other.troubled_at > since and (self._apart.get(frozenset((key, other.key)), NEVER) > since
-                                                  or other.stored.ledger.voters != in_force
-                                                  or self._elected.get(other.name, NEVER) > since
-                                                  or other.booted_at > since)
-                   for other in self.world.machines.values())
+        return any(
+            other.troubled_at > since
+            and (
+                self._apart.get(frozenset((key, other.key)), NEVER) > since
+                or other.stored.ledger.voters != in_force
+                or self._elected.get(other.name, NEVER) > since
+                or other.booted_at > since
+            )
+            for other in self.world.machines.values()
+        )
 
 
 def leads(machine: "Machine") -> bool:

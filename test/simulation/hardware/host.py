@@ -1,4 +1,5 @@
 """One host: power, clocks, failfast, and what its disk keeps. The daemon that runs on it is in machine.py."""
+
 from typing import TYPE_CHECKING, Any, Callable, Optional
 
 from simulation.hardware.ills import Monitor
@@ -14,12 +15,13 @@ if TYPE_CHECKING:
 
 Call = tuple[Callable[..., None], tuple[Any, ...]]
 _DRIFT = 0.05
-_AFTER_S = 0.001                        # what comes of an instant is seen so much later
+_AFTER_S = 0.001  # what comes of an instant is seen so much later
 
 
 class Host:
     """`key` names the host in the world, `name` is what it calls itself in the cluster: two hosts may use one name."""
-    node: Optional[Node]                                # the daemon's, while it runs
+
+    node: Optional[Node]  # the daemon's, while it runs
 
     def __init__(self, world: "World", key: str, name: str, hostid: str, clock: Clock) -> None:
         self.world = world
@@ -28,39 +30,39 @@ class Host:
         self.hostid = hostid
         self.clock = clock
         self.power = self.frozen = False
-        self.barred = False                             # its disks refuse what it writes; its addresses are its own
-        self.boot = 0                                   # grows at every power-on and power-off
+        self.barred = False  # its disks refuse what it writes; its addresses are its own
+        self.boot = 0  # grows at every power-on and power-off
         self.boot_id = f"{key}.0"
-        self.booted_at = float("-inf")                  # true time
-        self.incarnation = 0                            # on disk
-        self.ran_in = 0                                 # the boot in which the daemon was started last
-        self.files = 1                                  # how many vote files this host has had
-        self.stored = Stored(life=f"{key}.1")           # on disk
-        self.distrusted = ""                            # why the vote file is not to be trusted
-        self.cluster: Optional[Cluster] = None          # on disk, once another than the first was applied
-        self.timeout_s: Optional[float] = None          # on disk, where it differs from the other nodes'
-        self.timing = world.cluster.timing              # of its daemon's configuration
-        self.pace = self.timing                         # what its daemon goes by
-        self.leased_by = self.timing                    # of its daemon's newest lease
-        self.shelf: set[str] = set()                    # on disk: digests of the configurations kept there
-        self.holders: dict[str, DiskHolder] = {}        # on disk: holders of this and earlier configurations
-        self.left = ""                                  # why the daemon has left for good
+        self.booted_at = float("-inf")  # true time
+        self.incarnation = 0  # on disk
+        self.ran_in = 0  # the boot in which the daemon was started last
+        self.files = 1  # how many vote files this host has had
+        self.stored = Stored(life=f"{key}.1")  # on disk
+        self.distrusted = ""  # why the vote file is not to be trusted
+        self.cluster: Optional[Cluster] = None  # on disk, once another than the first was applied
+        self.timeout_s: Optional[float] = None  # on disk, where it differs from the other nodes'
+        self.timing = world.cluster.timing  # of its daemon's configuration
+        self.pace = self.timing  # what its daemon goes by
+        self.leased_by = self.timing  # of its daemon's newest lease
+        self.shelf: set[str] = set()  # on disk: digests of the configurations kept there
+        self.holders: dict[str, DiskHolder] = {}  # on disk: holders of this and earlier configurations
+        self.left = ""  # why the daemon has left for good
         self.deadline: Optional[float] = None
-        self.deadline_by = world.cluster.timing         # of the lease that it is for
+        self.deadline_by = world.cluster.timing  # of the lease that it is for
         self.smf: Optional[Smf] = None
-        self.monitor: Monitor                           # once it has had power
+        self.monitor: Monitor  # once it has had power
         self._unfit: dict[str, str] = {}
-        self.bad_monitors: tuple[str, ...] = ()         # of the host itself
-        self.unfit_at = float("-inf")                   # when that changed last
-        self.start_failed_at: dict[str, float] = {}     # group -> when a start of it has failed here last
-        self.troubled_at = float("-inf")                # when its run was last broken: power, freeze, stall, daemon
-        self.wall_s = 0.0                               # by how much the wall clock is wrong
-        self.lease_gone_at = float("inf")               # true time: a pause has outlasted the lease that it began under
-        self.woke_at = float("-inf")                    # by its clock: what was granted for older beats counts no more
-        self.unaware_until = float("-inf")              # true time: a pause cannot be seen there yet
-        self._suspended = 0                             # how often
-        self._slept_s = 0.0                             # how long, the last time
-        self._dozed_s = 0.0                             # how long in all, since it had its last new lease
+        self.bad_monitors: tuple[str, ...] = ()  # of the host itself
+        self.unfit_at = float("-inf")  # when that changed last
+        self.start_failed_at: dict[str, float] = {}  # group -> when a start of it has failed here last
+        self.troubled_at = float("-inf")  # when its run was last broken: power, freeze, stall, daemon
+        self.wall_s = 0.0  # by how much the wall clock is wrong
+        self.lease_gone_at = float("inf")  # true time: a pause has outlasted the lease that it began under
+        self.woke_at = float("-inf")  # by its clock: what was granted for older beats counts no more
+        self.unaware_until = float("-inf")  # true time: a pause cannot be seen there yet
+        self._suspended = 0  # how often
+        self._slept_s = 0.0  # how long, the last time
+        self._dozed_s = 0.0  # how long in all, since it had its last new lease
         self._failfast_due = float("inf")
         self._held: list[Call] = []
 
@@ -194,7 +196,7 @@ class Host:
         self.clock.stop()
         lease_until = self.deadline or (self.node.lease_until if self.node is not None else None)
         if lease_until is not None:
-            if self.is_of_now(lease_until):             # nothing told failfast of it if nothing runs here
+            if self.is_of_now(lease_until):  # nothing told failfast of it if nothing runs here
                 self.lease_gone_at = float("inf")
                 self._dozed_s = 0.0
             self.lease_gone_at = min(self.lease_gone_at, self.clock.true(lease_until))

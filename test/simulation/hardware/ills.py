@@ -2,6 +2,7 @@
 
 A monitor looks when something may have changed, within `LOOK_S`; what looks in between would find is known.
 """
+
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Optional, Union
 
@@ -11,20 +12,21 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-LOOK_S = 2.0                            # from one look to the next
-_TAKES_S = 0.1                          # with the second one that confirms it
+LOOK_S = 2.0  # from one look to the next
+_TAKES_S = 0.1  # with the second one that confirms it
 _NOT_SAID = "?"
 
 
 @dataclass(eq=False)
 class Illness:
     """What is left empty means all: every group, all that it has, wherever it runs."""
-    cure: str = RESTART                 # what the monitor takes for one
+
+    cure: str = RESTART  # what the monitor takes for one
     group: str = ""
     resource: str = ""
-    host: str = ""                      # the key of a machine
-    until_restart: bool = False         # the next start of such a resource ends it
-    lies: bool = False                  # nothing is wrong: the check errs
+    host: str = ""  # the key of a machine
+    until_restart: bool = False  # the next start of such a resource ends it
+    lies: bool = False  # nothing is wrong: the check errs
 
     def strikes(self, host: str, group: str, resource: str) -> bool:
         return self.host in ("", host) and self.group in ("", group) and self.resource in ("", resource)
@@ -70,10 +72,10 @@ class Monitor:
 
     def __init__(self, machine: "Machine") -> None:
         self.machine = machine
-        self.slow_s = 0.0               # how long it says nothing of what it looks at
-        self._said: dict[tuple[str, str], str] = {}     # group, resource -> the cure that it needs, "": none
-        self._free_at = 0.0             # what is said later arrives later
-        self._run = 0                   # what an earlier run had to say is lost
+        self.slow_s = 0.0  # how long it says nothing of what it looks at
+        self._said: dict[tuple[str, str], str] = {}  # group, resource -> the cure that it needs, "": none
+        self._free_at = 0.0  # what is said later arrives later
+        self._run = 0  # what an earlier run had to say is lost
 
     def came_online(self, group: str) -> None:
         """What it did before that counts no more."""
@@ -109,14 +111,16 @@ class Monitor:
         smf = self.machine.smf
         at = None if smf is None else smf.groups.get(group)
         if at is None or not at.rests:
-            return                      # it is looked at when it is online again
+            return  # it is looked at when it is online again
         for one in at.resources:
             illness = machine.world.ills.of(machine.key, group, one.name)
             cure = RESTART if at.states[one.name] != "on" else "" if illness is None else illness.cure
             if self._said.get((group, one.name), "") != cure:
                 self._said[group, one.name] = cure
-                self._tell(at.epoch, ResourceIll(group, one.name, "it does not answer", cure) if cure
-                           else ResourceWell(group, one.name))
+                self._tell(
+                    at.epoch,
+                    ResourceIll(group, one.name, "it does not answer", cure) if cure else ResourceWell(group, one.name),
+                )
 
     def _tell(self, epoch: int, found: Union[ResourceIll, ResourceWell]) -> None:
         now = self.machine.world.now

@@ -1,4 +1,5 @@
 """A group as one machine's SMF holds it."""
+
 from dataclasses import dataclass, field
 from typing import Iterable, Optional
 
@@ -19,24 +20,25 @@ DOWN = "down"
 @dataclass
 class Instance:
     """One group here. `order` is what svcadm was told last; `reporting` the run of the daemon that hears the end."""
+
     name: str
     resources: list[Resource]
     states: dict[str, str]
     order: str = DOWN
     epoch: int = 0
     reporting: Optional[int] = None
-    busy: bool = False                  # a method runs
-    enabled: bool = False               # the group's own instance
+    busy: bool = False  # a method runs
+    enabled: bool = False  # the group's own instance
     active: set[str] = field(default_factory=set)
-    left: set[str] = field(default_factory=set)         # what of it a failed start has left
+    left: set[str] = field(default_factory=set)  # what of it a failed start has left
     sweeping: str = ""
-    again: set[str] = field(default_factory=set)        # these go down, to come up again
-    paused: set[str] = field(default_factory=set)       # these go down, and stay so until the configuration changes
-    restarts: str = ""                  # the resource that a restart is about
-    revives: bool = False               # SMF restarts by itself what has crashed
-    gentle: bool = False                # where it does not stop, all of it is started again
-    given_up: str = ""                  # why the stop before this start has not been carried out
-    orders: int = 0                     # how many there were
+    again: set[str] = field(default_factory=set)  # these go down, to come up again
+    paused: set[str] = field(default_factory=set)  # these go down, and stay so until the configuration changes
+    restarts: str = ""  # the resource that a restart is about
+    revives: bool = False  # SMF restarts by itself what has crashed
+    gentle: bool = False  # where it does not stop, all of it is started again
+    given_up: str = ""  # why the stop before this start has not been carried out
+    orders: int = 0  # how many there were
 
     @property
     def serves(self) -> bool:

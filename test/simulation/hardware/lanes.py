@@ -3,6 +3,7 @@
 A lane says `-` no power, `z` frozen, `s` daemon stalled, `x` no daemon, `.` running, `L` leading, then the groups that
 are active there: `*` when it could write, else `!`.
 """
+
 import re
 from collections import deque
 from typing import TYPE_CHECKING, Iterator
@@ -11,9 +12,9 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.world import World
 
-_SAME = 6                               # a line like one of these before it, with the same lanes, is left out
+_SAME = 6  # a line like one of these before it, with the same lanes, is left out
 
-Line = tuple[float, dict[str, str], str, str]       # when, lanes, who, what
+Line = tuple[float, dict[str, str], str, str]  # when, lanes, who, what
 
 
 def line_of(world: "World", key: str, text: str) -> Line:
@@ -43,8 +44,11 @@ def drawn(lines: list[Line], from_s: float = 0.0, widest: int = 5) -> Iterator[s
     lines = [line for line in lines if line[0] >= from_s]
     if not lines:
         return
-    shown = [key for key in lines[-1][1]
-             if len(lines[-1][1]) <= widest or any(line[2] == key or line[1].get(key, ".") != "." for line in lines)]
+    shown = [
+        key
+        for key in lines[-1][1]
+        if len(lines[-1][1]) <= widest or any(line[2] == key or line[1].get(key, ".") != "." for line in lines)
+    ]
     width = {key: max(len(key), *(len(line[1].get(key, "")) for line in lines)) for key in shown}
     yield f"{'seconds':>9}  " + "  ".join(key.ljust(width[key]) for key in shown) + "  who: what"
     last: deque[tuple[str, str, str]] = deque(maxlen=_SAME)

@@ -1,4 +1,5 @@
 """What a world shows: who is up, what is active where, what the ledger says. Nothing is changed by looking."""
+
 from typing import TYPE_CHECKING, Mapping, Optional
 
 from simulation.hardware.machine import Machine
@@ -13,11 +14,12 @@ if TYPE_CHECKING:
 
 class Looking(Layout):
     """`invariants` is there when machines are: it knows what has been chosen."""
+
     invariants: "Invariants"
 
     def __init__(self, seed: int, timeout_s: float, links: int, drift: float) -> None:
         super().__init__(seed, timeout_s, links, drift)
-        self._times: dict[tuple[str, str, str], float] = {}     # (what, node, group) -> when it happened last
+        self._times: dict[tuple[str, str, str], float] = {}  # (what, node, group) -> when it happened last
 
     @property
     def members(self) -> list[str]:
@@ -34,9 +36,14 @@ class Looking(Layout):
         return smf
 
     def active_on(self, group: str) -> list[Machine]:
-        return [machine for machine in self.machines.values()
-                if machine.power and machine.smf is not None and group in machine.smf.groups
-                and machine.smf.groups[group].active]
+        return [
+            machine
+            for machine in self.machines.values()
+            if machine.power
+            and machine.smf is not None
+            and group in machine.smf.groups
+            and machine.smf.groups[group].active
+        ]
 
     def entry(self, group: str) -> GroupEntry:
         """The group in the newest ledger that a majority of holders has."""
@@ -65,13 +72,23 @@ class Looking(Layout):
         """Does the ledger name every holder of the configuration, with the life that it has?"""
         latest = self.invariants.latest
         return not latest.next_voters and latest.voters == {
-            name: self.partitions[name].life if name in self.partitions else voters.PING if name == voters.ARBITER
+            name: self.partitions[name].life
+            if name in self.partitions
+            else voters.PING
+            if name == voters.ARBITER
             else self.machines[name].stored.life
-            for name in voters.wanted(self.cluster)}
+            for name in voters.wanted(self.cluster)
+        }
 
     def leader(self) -> Optional[str]:
-        return next((m.key for m in self.machines.values()
-                     if self.is_up(m.key) and m.node is not None and m.node.leader == m.name), None)
+        return next(
+            (
+                m.key
+                for m in self.machines.values()
+                if self.is_up(m.key) and m.node is not None and m.node.leader == m.name
+            ),
+            None,
+        )
 
     def started(self, key: str, group: str) -> float:
         """When the group was last seen online there; -inf: never."""

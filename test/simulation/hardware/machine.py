@@ -3,6 +3,7 @@
 Effects are carried out in order; a fuse may burn through between two of them, and then the host loses its power, its
 daemon dies, or everything stops in the middle of a step.
 """
+
 from collections import deque
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Callable, Optional
@@ -34,29 +35,38 @@ class Machine(Host):
 
     def __init__(self, world: "World", key: str, name: str, hostid: str, clock: Clock) -> None:
         super().__init__(world, key, name, hostid, clock)
-        self.run = 0                                    # unique for every life of a daemon
+        self.run = 0  # unique for every life of a daemon
         self.node: Optional[Node] = None
         self.rechecker = Rechecker(self)
         self.stalled = False
-        self.fetching: Optional[effects.FetchConfig] = None     # the last order
+        self.fetching: Optional[effects.FetchConfig] = None  # the last order
         self.fuse: Optional[tuple[int, Callable[["Machine"], None]]] = None
-        self._stale_step = False                        # what is left of a step was decided before a pause
+        self._stale_step = False  # what is left of a step was decided before a pause
         self._effects: deque[Effect] = deque()
-        self._stores = 0                                # how many of them are a Store
+        self._stores = 0  # how many of them are a Store
         self._carrying = self._taking = False
         self._held_daemon: deque[Call] = deque()
         self._permits: dict[int, tuple[str, str, PermitAnswer]] = {}
         self._asks = self._armed_in = 0
         self._tick_due = self._wake = float("inf")
         self._carry: dict[type, Callable[[Any], None]] = {
-            effects.Send: self._send, effects.Greet: self._greet, effects.Store: self._store,
+            effects.Send: self._send,
+            effects.Greet: self._greet,
+            effects.Store: self._store,
             effects.WriteDisk: self._write_disk,
-            effects.Activate: self._activate, effects.Restart: self._restart, effects.Deactivate: self._deactivate,
+            effects.Activate: self._activate,
+            effects.Restart: self._restart,
+            effects.Deactivate: self._deactivate,
             effects.Fence: self._fence,
-            effects.SetDeadline: self._set_deadline, effects.AnswerPermit: self._answer_permit,
+            effects.SetDeadline: self._set_deadline,
+            effects.AnswerPermit: self._answer_permit,
             effects.AnswerRestart: self._answer_restart,
-            effects.AnswerRequest: self._answer_request, effects.FetchConfig: self._fetch_config,
-            effects.Journal: self._journal, effects.Leave: self._leave, effects.Forget: self._forget}
+            effects.AnswerRequest: self._answer_request,
+            effects.FetchConfig: self._fetch_config,
+            effects.Journal: self._journal,
+            effects.Leave: self._leave,
+            effects.Forget: self._forget,
+        }
 
     @property
     def leads(self) -> bool:
@@ -69,8 +79,9 @@ class Machine(Host):
 
     def understands(self, other: "Machine") -> bool:
         """As link/cluster_ids.py."""
-        return self.timing.timeout_s == other.timing.timeout_s \
-            or any(one.node is not None and one.node.ledger.timeouts is not None for one in (self, other))
+        return self.timing.timeout_s == other.timing.timeout_s or any(
+            one.node is not None and one.node.ledger.timeouts is not None for one in (self, other)
+        )
 
     # ---- what happens to the host
 
@@ -99,8 +110,12 @@ class Machine(Host):
         if self.timeout_s is not None:
             cluster = replace(cluster, timing=Timing(self.timeout_s))
         self.holders.update(cluster.holders)
-        self.node = Node(replace(cluster, retired=self.holders), self.name,
-                         Boot(self.boot_id, self.incarnation, self.hostid, self.distrusted), self.stored)
+        self.node = Node(
+            replace(cluster, retired=self.holders),
+            self.name,
+            Boot(self.boot_id, self.incarnation, self.hostid, self.distrusted),
+            self.stored,
+        )
         self._tick_due = self._wake = float("inf")
         self.troubled_at = self.world.now
         self.timing = self.leased_by = cluster.timing
@@ -153,8 +168,9 @@ class Machine(Host):
         if self._taking or not self._held_daemon:
             return
         self._taking = True
-        while self._held_daemon and not self._effects and not self.frozen and not self.stalled \
-                and self.node is not None:
+        while (
+            self._held_daemon and not self._effects and not self.frozen and not self.stalled and self.node is not None
+        ):
             call, args = self._held_daemon.popleft()
             call(*args)
         self._taking = False
@@ -206,13 +222,16 @@ class Machine(Host):
 
     def _attach(self, node: Node) -> None:
         """As daemon/leaving/detached.py: once this run has armed failfast, until the ledger knows."""
-        if node.ledger.is_detached(self.name, self.boot_id) and self._armed_in == self.run \
-                and node.ledger.detached[self.name].incarnation < self.incarnation:
+        if (
+            node.ledger.is_detached(self.name, self.boot_id)
+            and self._armed_in == self.run
+            and node.ledger.detached[self.name].incarnation < self.incarnation
+        ):
             self.request(detaching.ATTACH, "", self.name, self.boot_id, detaching.words(self.incarnation))
 
     def _end_step(self, now: float) -> None:
         if self.node is None:
-            return                                      # what the step asked for has ended the daemon
+            return  # what the step asked for has ended the daemon
         self.world.invariants.stepped(self, now)
         if not self._effects:
             self._take_held()
@@ -289,8 +308,9 @@ class Machine(Host):
         self.happen(events.PermitAsked(self._asks, group, resource))
         return True
 
-    def request(self, op: str, group: str = "", node: str = "", digest: str = "", names: tuple[str, ...] = (),
-                **more: Any) -> str:
+    def request(
+        self, op: str, group: str = "", node: str = "", digest: str = "", names: tuple[str, ...] = (), **more: Any
+    ) -> str:
         """An operator's command on this host; the answer is found in world.answers under the name returned."""
         self._asks += 1
         ask = f"{self.name}:{self.incarnation}.{self.boot_id}.{self._asks}"
@@ -334,7 +354,7 @@ class Machine(Host):
 
     def _activate(self, effect: effects.Activate) -> None:
         if self.deadline is not None and self.clock.read() >= self.deadline:
-            return                                      # as the daemon does it: failfast is about to reset this host
+            return  # as the daemon does it: failfast is about to reset this host
         if not self.world.invariants.generations.may_act(self, f"starts {effect.group}"):
             return
         # One from before a pause starts nothing: its methods ask for their permits from now on.
@@ -376,8 +396,9 @@ class Machine(Host):
         decided_in = self._suspended - self._stale_step
         self.later(0.001, self._pass_on, *self._permits.pop(effect.ask), effect, decided_in)
 
-    def _pass_on(self, group: str, resource: str, answer: PermitAnswer, effect: effects.AnswerPermit,
-                 suspended: int) -> None:
+    def _pass_on(
+        self, group: str, resource: str, answer: PermitAnswer, effect: effects.AnswerPermit, suspended: int
+    ) -> None:
         """As the daemon does it: what was answered before a pause is asked again."""
         if suspended == self._suspended or effect.permit is None:
             answer(effect)

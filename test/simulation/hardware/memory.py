@@ -2,6 +2,7 @@
 
 A holder loses its memory only while majorities of every set that may be in force keep theirs: no cluster outlives more.
 """
+
 from dataclasses import replace
 from typing import TYPE_CHECKING, Callable, Optional
 
@@ -13,7 +14,7 @@ if TYPE_CHECKING:
     from simulation.drawn.faults import Storm
 
 _DISKS = ("disk1", "disk2")
-_APART_S = 3.0                          # between an application of other holders and the loss of one
+_APART_S = 3.0  # between an application of other holders and the loss of one
 
 
 class Memory:
@@ -26,8 +27,12 @@ class Memory:
         self._applied_at = self._forgot_at = float("-inf")
 
     def kinds(self) -> list[tuple[str, int, Callable[[], bool]]]:
-        return [("other voters", 4, self.other_voters), ("lost vote file", 3, self.lost_vote_file),
-                ("older vote file", 2, self.older_vote_file), ("new label", 2, self.new_label)]
+        return [
+            ("other voters", 4, self.other_voters),
+            ("lost vote file", 3, self.lost_vote_file),
+            ("older vote file", 2, self.older_vote_file),
+            ("new label", 2, self.new_label),
+        ]
 
     def other_voters(self) -> bool:
         """An operator applies another set: some nodes, and up to two disks."""
@@ -40,8 +45,12 @@ class Memory:
         voting = set(self.random.sample(names, self.random.randint(1, len(names))))
         disks = self.random.sample(_DISKS, self.random.choice((0, 0, 1, 1, 2)))
         nodes = {name: replace(spec, votes=int(name in voting)) for name, spec in cluster.nodes.items()}
-        self.world.apply(replace(cluster, nodes=nodes, holders={
-            name: DiskHolder(name, f"/dev/rdsk/{name}") for name in sorted(disks)}), machine.key)
+        self.world.apply(
+            replace(
+                cluster, nodes=nodes, holders={name: DiskHolder(name, f"/dev/rdsk/{name}") for name in sorted(disks)}
+            ),
+            machine.key,
+        )
         return True
 
     def lost_vote_file(self) -> bool:
@@ -58,6 +67,7 @@ class Memory:
             if machine.stored.life == copy.life and machine.stored.blocks is not copy.blocks and not machine.distrusted:
                 self._change(machine, lambda one: one.put_back(copy))
                 self.storm.later(self.storm.a_while() * 3, lambda: self.mend(machine))
+
         self.storm.later(self.storm.a_while() * 2, put_back)
         return True
 
@@ -81,8 +91,10 @@ class Memory:
     def _may_forget(self, holder: str) -> bool:
         """Not in the middle of a change either: a set to come may count on the very life that is lost."""
         world = self.world
-        if not (world.voters_are_whole() and world.invariants.ballots.spared(holder)) \
-                or world.now < self._applied_at + _APART_S:
+        if (
+            not (world.voters_are_whole() and world.invariants.ballots.spared(holder))
+            or world.now < self._applied_at + _APART_S
+        ):
             return False
         self._forgot_at = world.now
         return True

@@ -7,6 +7,7 @@ D1: no pool is imported from a half that lacks acknowledged writes, unless an op
 window of docs/safety.md is open. The window is judged from the outside. It opens when a half drops out, and closes
 once the owner's daemon has run with a lease for one check and `_WINDOW` timeouts since.
 """
+
 from typing import TYPE_CHECKING, Optional
 from zlib import crc32
 
@@ -32,12 +33,12 @@ class Half:
     def __init__(self, name: str) -> None:
         self.name = name
         self.guid = crc32(name.encode())
-        self.is_up = True               # its array answers
-        self.is_complete = True         # it has every acknowledged write
-        self.is_known_stale = False     # the window has closed
+        self.is_up = True  # its array answers
+        self.is_complete = True  # it has every acknowledged write
+        self.is_known_stale = False  # the window has closed
         self.is_accepted = False
         self.resilvered_s = 0.0
-        self.reported_s = 0.0           # for how long its owner has been able to report that it is stale
+        self.reported_s = 0.0  # for how long its owner has been able to report that it is stale
 
 
 class Mirror:
@@ -50,7 +51,7 @@ class Mirror:
         self.halves = (Half(f"{pool}.east"), Half(f"{pool}.west"))
         self._tree = Vdev(crc32(pool.encode()), tuple(Vdev(half.guid) for half in self.halves))
         self._imports = 0
-        self._found: tuple[int, Tags] = (0, ())         # by which run of a daemon
+        self._found: tuple[int, Tags] = (0, ())  # by which run of a daemon
 
     @property
     def serving(self) -> list[Half]:
@@ -96,8 +97,14 @@ class Mirror:
             return None
         for half in self.halves:
             half.is_accepted = half.is_accepted or half.is_up
-        return self.world.ask(consent.ACCEPT_LOSS, group, node, at, str(entry.epoch),
-                              extends={self.thing: staleness.accepting(current, verdict)})
+        return self.world.ask(
+            consent.ACCEPT_LOSS,
+            group,
+            node,
+            at,
+            str(entry.epoch),
+            extends={self.thing: staleness.accepting(current, verdict)},
+        )
 
     # ---- methods
 
@@ -125,8 +132,9 @@ class Mirror:
         """What this half has is the pool from now on."""
         half = next(half for half in self.halves if half.is_up)
         if half.is_known_stale and not half.is_accepted:
-            self.world.invariants.fail("D1", f"{machine.key} imports {self.pool} from {half.name} alone, which lacks "
-                                             "acknowledged writes")
+            self.world.invariants.fail(
+                "D1", f"{machine.key} imports {self.pool} from {half.name} alone, which lacks acknowledged writes"
+            )
         self.world.note(machine.key, f"imports {self.pool} from the stale {half.name}")
         self.world.mirrors.losses += 1
         half.is_complete = True
@@ -165,9 +173,15 @@ class Mirror:
     def _follow_window(self, half: Half, machine: "Machine", has_started: bool) -> None:
         world = self.world
         node = machine.node
-        can_report = has_started and node is not None and world.is_up(machine.key) and not machine.estranged \
-            and machine.troubled_at < world.now - CHECK_S and node.ledger.format >= formats.THIRD \
+        can_report = (
+            has_started
+            and node is not None
+            and world.is_up(machine.key)
+            and not machine.estranged
+            and machine.troubled_at < world.now - CHECK_S
+            and node.ledger.format >= formats.THIRD
             and (node.lease_until or 0.0) > machine.clock.read()
+        )
         half.reported_s = half.reported_s + CHECK_S if can_report else 0.0
         if half.reported_s > 2 * CHECK_S + _WINDOW * world.invariants.latest.wait_s(world.cluster.timing):
             half.is_known_stale = True
@@ -204,8 +218,10 @@ class Mirrors:
     def forced(self, newest: Ledger, first: Ledger) -> None:
         """Quorum is forced. What only the lost side knew of a pool's devices is lost, as the command warns."""
         for mirror in self._by_pool.values():
-            known, kept = ([entry.devices[mirror.thing] for entry in ledger.groups.values()
-                            if mirror.thing in entry.devices] for ledger in (newest, first))
+            known, kept = (
+                [entry.devices[mirror.thing] for entry in ledger.groups.values() if mirror.thing in entry.devices]
+                for ledger in (newest, first)
+            )
             for half in mirror.halves if known != kept else ():
                 half.is_known_stale = False
                 half.reported_s = 0.0

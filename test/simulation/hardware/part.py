@@ -1,4 +1,5 @@
 """What the parts of a storm may count on: `Storm` puts them together and has these."""
+
 from typing import TYPE_CHECKING, Callable, Optional
 
 if TYPE_CHECKING:
@@ -6,7 +7,7 @@ if TYPE_CHECKING:
     from simulation.script import Draws
     from simulation.world import World
 
-Kind = tuple[str, int, Callable[[], bool]]      # name, weight, the fault: it says whether there was anything to break
+Kind = tuple[str, int, Callable[[], bool]]  # name, weight, the fault: it says whether there was anything to break
 
 
 class Part:

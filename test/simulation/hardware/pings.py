@@ -3,6 +3,7 @@
 While one node does not hear the other for the silence that entitles it, no more than one of them reaches the targets
 in a beat, unless `honest` is False: then both may, which is what the weaker mode does not protect from.
 """
+
 from random import Random
 from typing import TYPE_CHECKING, Optional
 
@@ -21,11 +22,11 @@ class Pings:
         self.world = world
         self.honest = honest
         self.random: Random = world.random
-        self.unreached: set[str] = set()                # machines cut off from the targets
-        self.hidden = False                             # addresses do not answer the other node
-        self._side: Optional["Machine"] = None          # who reaches them while the two do not hear each other
-        self._reached: dict[str, float] = {}            # machine -> when it last did
-        self._alone: tuple[str, float] = ("", float("-inf"))    # who last did as the only one that could, and when
+        self.unreached: set[str] = set()  # machines cut off from the targets
+        self.hidden = False  # addresses do not answer the other node
+        self._side: Optional["Machine"] = None  # who reaches them while the two do not hear each other
+        self._reached: dict[str, float] = {}  # machine -> when it last did
+        self._alone: tuple[str, float] = ("", float("-inf"))  # who last did as the only one that could, and when
 
     def start(self, machine: "Machine") -> None:
         """A daemon has begun: it pings each beat."""
@@ -45,10 +46,19 @@ class Pings:
 
     def _answering(self, machine: "Machine") -> dict[str, str]:
         """Addresses of groups that are active on a host which is on the LAN."""
-        return {} if self.hidden else {group: "10.0.0.100" for other in self.world.machines.values()
-                if other is not machine and other.smf is not None and not other.frozen
+        return (
+            {}
+            if self.hidden
+            else {
+                group: "10.0.0.100"
+                for other in self.world.machines.values()
+                if other is not machine
+                and other.smf is not None
+                and not other.frozen
                 and other.key not in self.unreached
-                for group in other.smf.active}
+                for group in other.smf.active
+            }
+        )
 
     def _reaches(self, machine: "Machine") -> bool:
         if machine.key in self.unreached:

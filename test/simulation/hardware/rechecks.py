@@ -1,4 +1,5 @@
 """A daemon checks its host again for the groups that have failed there, as daemon/groups/rechecks.py does."""
+
 from typing import TYPE_CHECKING, Optional
 
 from sundog.core.group import rechecks
@@ -35,8 +36,15 @@ class Rechecker:
 
     def _check(self, due: dict[str, Failure]) -> None:
         passed = {name: self._passes(name) for name in due}
-        self.machine.happen(Rechecked({name: Recheck(due[name].epoch, result, self.machine.bad_monitors)
-                                       for name, result in passed.items() if result is not None}))
+        self.machine.happen(
+            Rechecked(
+                {
+                    name: Recheck(due[name].epoch, result, self.machine.bad_monitors)
+                    for name, result in passed.items()
+                    if result is not None
+                }
+            )
+        )
         self.machine.daemon_later(EACH_S, self._again)
 
     def _again(self) -> None:
@@ -44,8 +52,11 @@ class Rechecker:
         self.follow()
 
     def _passes(self, group: str) -> Optional[bool]:
-        faults = [one for one in self.machine.world.ills.now if one.cure != RESTART and not one.lies
-                  and one.host in ("", self.machine.key) and one.group in ("", group)]
+        faults = [
+            one
+            for one in self.machine.world.ills.now
+            if one.cure != RESTART and not one.lies and one.host in ("", self.machine.key) and one.group in ("", group)
+        ]
         if group in self.machine.unfit or any(one.host for one in faults):
             return False
         return None if faults else True

@@ -11,6 +11,7 @@ time. A gentle stop that somebody holds up is not begun, or all of the group com
 every stop layer by layer: where it dies, the method under way ends, and nothing more goes down or comes up before
 another daemon says so.
 """
+
 from typing import TYPE_CHECKING, Collection, Optional
 
 from simulation.hardware.instance import BROKEN, DEAD, DOWN, OFF, ON, STARTING, STOPPING, STUCK, UP, Instance, needing
@@ -22,11 +23,11 @@ if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
 
 _MAINTENANCE = (BROKEN, DEAD, STUCK)
-_LEFT = 0.5                             # of the starts that fail when they have begun to act
-_SEEN = 0.6                             # of those who hold up a stop: they are found before it begins
+_LEFT = 0.5  # of the starts that fail when they have begun to act
+_SEEN = 0.6  # of those who hold up a stop: they are found before it begins
 _HOLDER = "process 312 (sh) of ann sits in it"
-_CHANGE = "/"                           # in place of the resource that is restarted: those that a change has stopped
-_ITSELF = ""                            # the group's own instance, which a restart leaves online
+_CHANGE = "/"  # in place of the resource that is restarted: those that a change has stopped
+_ITSELF = ""  # the group's own instance, which a restart leaves online
 
 
 class Smf:
@@ -91,12 +92,14 @@ class Smf:
             self.machine.daemon_later(0.2, self.restart, order)
             return
         if at.restarts and self._is_watched(at):
-            self.machine.world.invariants.fail("R3", f"{at.name}.{order.resource} is to be restarted on "
-                                                     f"{self.machine.key} while {at.restarts} is")
+            self.machine.world.invariants.fail(
+                "R3", f"{at.name}.{order.resource} is to be restarted on {self.machine.key} while {at.restarts} is"
+            )
         at.ordered(UP, order.epoch, self.machine.run)
         at.restarts = order.resource
-        at.again = needing(at.resources, order.resource) \
-            | {name for name, state in at.states.items() if state in _MAINTENANCE}
+        at.again = needing(at.resources, order.resource) | {
+            name for name, state in at.states.items() if state in _MAINTENANCE
+        }
         at.active.add(_ITSELF)
         self._advance(at)
 
@@ -171,8 +174,14 @@ class Smf:
     @property
     def holds(self) -> dict[str, str]:
         """What is active here, by what it is: "pool tank" -> its group."""
-        return {thing: name for name, at in self.groups.items() if at.active
-                for one in at.resources if one.name in at.active for thing in one.holds}
+        return {
+            thing: name
+            for name, at in self.groups.items()
+            if at.active
+            for one in at.resources
+            if one.name in at.active
+            for thing in one.holds
+        }
 
     # ---- what people and accidents do
 
@@ -335,8 +344,14 @@ class Smf:
     def _stop_next(self, at: Instance, among: Collection[str]) -> bool:
         """The last of these that is there; False: there is none. Only the daemon of the order disables it."""
         left = at.left if self._is_watched(at) else ()
-        resource = next((r for r in reversed(at.resources)
-                         if r.name in among and (r.name in left or at.states[r.name] in (ON, DEAD))), None)
+        resource = next(
+            (
+                r
+                for r in reversed(at.resources)
+                if r.name in among and (r.name in left or at.states[r.name] in (ON, DEAD))
+            ),
+            None,
+        )
         if resource is None:
             return False
         if self._is_watched(at):
@@ -424,9 +439,10 @@ class Smf:
         swept = at.sweeping
         at.sweeping = ""
         if swept and not self._is_watched(at):
-            at.states[resource.name] = OFF              # the sweep has died with the daemon
-        elif self.machine.world.method_fails(self.machine, at.name, "stop") \
-                or (resource is at.resources[0] and self._is_held(at)):
+            at.states[resource.name] = OFF  # the sweep has died with the daemon
+        elif self.machine.world.method_fails(self.machine, at.name, "stop") or (
+            resource is at.resources[0] and self._is_held(at)
+        ):
             at.states[resource.name] = OFF if swept else STUCK
             if swept:
                 self._not_swept(at, "what a failed start has left does not stop")

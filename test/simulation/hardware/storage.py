@@ -3,6 +3,7 @@
 A partition has two slots a writer and overwrites the older one, so a write torn by a power cut loses only itself.
 A pool is as ZFS shows it: imported by the host named in its label until exported (zpool(8)).
 """
+
 from random import Random
 from typing import TYPE_CHECKING, Callable, Optional
 
@@ -19,24 +20,30 @@ if TYPE_CHECKING:
 class Partition:
     """One passive holder, seen by all machines: a disk, a witness or an ensemble, which differ in their timing."""
 
-    def __init__(self, name: str, timeline: Timeline, random: Random,
-                 read_back: Callable[["Partition", Block, tuple[Block, ...]], None], usual_s: float = 0.01) -> None:
+    def __init__(
+        self,
+        name: str,
+        timeline: Timeline,
+        random: Random,
+        read_back: Callable[["Partition", Block, tuple[Block, ...]], None],
+        usual_s: float = 0.01,
+    ) -> None:
         self.name = name
         self.timeline = timeline
         self.random = random
         self.read_back = read_back
         self.slots: dict[str, Block] = {}
-        self.labels = 1                                     # how often it was labelled
+        self.labels = 1  # how often it was labelled
         self.slowest_s = self.usual_s = usual_s
-        self.failing = 0.0                                  # probability that an exchange fails
-        self.unreachable: set[str] = set()                  # keys of machines that have lost their path
-        self.hung = False                                   # takes orders and does nothing, until it is released
-        self.late_s = float("inf")                          # an exchange that takes longer is a trouble
-        self.troubled: dict[str, float] = {}                # machine -> until when it waited for such a one, or in vain
+        self.failing = 0.0  # probability that an exchange fails
+        self.unreachable: set[str] = set()  # keys of machines that have lost their path
+        self.hung = False  # takes orders and does nothing, until it is released
+        self.late_s = float("inf")  # an exchange that takes longer is a trouble
+        self.troubled: dict[str, float] = {}  # machine -> until when it waited for such a one, or in vain
         self._hanging: list[Callable[[], None]] = []
         self._count = 0
-        self._landed: dict[str, int] = {}                   # writer -> the newest of its writes that stands there
-        self._busy: dict[tuple[str, int], Optional[WriteDisk]] = {}     # (machine, run) -> the newest order that waits
+        self._landed: dict[str, int] = {}  # writer -> the newest of its writes that stands there
+        self._busy: dict[tuple[str, int], Optional[WriteDisk]] = {}  # (machine, run) -> the newest order that waits
 
     @property
     def life(self) -> str:
@@ -84,15 +91,17 @@ class Partition:
         # One that was given up may land all the same, and late: a command that timed out is only then aborted.
         late_s = self.random.choice((0.0, 0.1, 1.0)) if fails else 0.0
         self._count += 1
-        self.timeline.at(self.timeline.now + written_in + late_s, self._write, machine, at, boot, order, lands,
-                         self._count)
+        self.timeline.at(
+            self.timeline.now + written_in + late_s, self._write, machine, at, boot, order, lands, self._count
+        )
         read_in = written_in + 0.0005 + self.slowest_s * self.random.random()
         if fails or read_in > self.late_s:
             self._trouble(machine, read_in)
         machine.daemon_later(read_in, self._read, machine, at, order, fails)
 
-    def _write(self, machine: "Machine", at: tuple[str, int], boot: int, order: WriteDisk, lands: bool,
-               count: int) -> None:
+    def _write(
+        self, machine: "Machine", at: tuple[str, int], boot: int, order: WriteDisk, lands: bool, count: int
+    ) -> None:
         """A daemon does not end while its own write is under way; two slots keep the newer of two that overlap."""
         if order.block is None or not lands or machine.boot != boot or count < self._landed.get(machine.name, 0):
             return

@@ -5,6 +5,7 @@ They are not in SMF and have no lease. They end with their host's power, by hand
 S1  no group starts beside a copy that a node has reported. A report counts if the ledger has it, or if the node is in
     the sound part and made it 2 L ago. The only exception is a start on that node, of a copy that can be adopted.
 """
+
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -30,8 +31,8 @@ class Copy:
 class Strays:
     def __init__(self, world: "World") -> None:
         self.world = world
-        self._copies: dict[tuple[str, str], Copy] = {}          # by machine and group
-        self._reporting: set[str] = set()                       # machines that have ever had one
+        self._copies: dict[tuple[str, str], Copy] = {}  # by machine and group
+        self._reporting: set[str] = set()  # machines that have ever had one
 
     def start(self, key: str, group: str, adoptable: bool, found_after_s: float = 0.0) -> None:
         """An operator starts something of the group there. The host's next check finds it."""
@@ -52,18 +53,25 @@ class Strays:
 
     def of(self, group: str) -> list[tuple["Machine", Copy]]:
         machines = self.world.machines
-        return [(machines[key], copy) for (key, name), copy in self._copies.items()
-                if name == group and machines[key].boot == copy.boot]
+        return [
+            (machines[key], copy)
+            for (key, name), copy in self._copies.items()
+            if name == group and machines[key].boot == copy.boot
+        ]
 
     def report(self, machine: "Machine") -> None:
         if machine.node is None or machine.key not in self._reporting:
             return
-        here = {group: copy for (key, group), copy in sorted(self._copies.items())
-                if key == machine.key and copy.boot == machine.boot}
+        here = {
+            group: copy
+            for (key, group), copy in sorted(self._copies.items())
+            if key == machine.key and copy.boot == machine.boot
+        }
         for copy in here.values():
             copy.reported_at = min(copy.reported_at, self.world.now)
-        machine.happen(StraysFound(tuple(StrayReport(group, copy.adoptable, "it runs; stop it")
-                                         for group, copy in here.items())))
+        machine.happen(
+            StraysFound(tuple(StrayReport(group, copy.adoptable, "it runs; stop it") for group, copy in here.items()))
+        )
 
     def excuses(self, group: str, sound: set[str]) -> bool:
         """May the group be down for a copy that runs, or for the report of a node that cannot withdraw it?"""
@@ -76,13 +84,19 @@ class Strays:
             for machine, copy in self.of(group) if entry.epoch != before.groups.get(group, NEW).epoch else ():
                 is_adopted = copy.adoptable and machine.name == entry.owner
                 if not is_adopted and self._counts(machine, copy, group, after):
-                    self.world.invariants.fail("S1", f"{group} starts on {entry.owner}, though {machine.key} has "
-                                                     "reported it as active")
+                    self.world.invariants.fail(
+                        "S1", f"{group} starts on {entry.owner}, though {machine.key} has reported it as active"
+                    )
 
     def _counts(self, machine: "Machine", copy: Copy, group: str, ledger: Ledger) -> bool:
-        if any((stray.node, stray.adoptable) == (machine.name, copy.adoptable)
-               for stray in ledger.groups[group].strays):
+        if any(
+            (stray.node, stray.adoptable) == (machine.name, copy.adoptable) for stray in ledger.groups[group].strays
+        ):
             return True
         world = self.world
-        return ledger.format >= formats.THIRD and world.health is not None and machine.key in world.health.sound() \
+        return (
+            ledger.format >= formats.THIRD
+            and world.health is not None
+            and machine.key in world.health.sound()
             and world.now > copy.reported_at + 2 * world.cluster.timing.timeout_s
+        )

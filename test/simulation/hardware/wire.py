@@ -3,6 +3,7 @@
 Replay protection of the link floor is modelled by what it lets through: the same frame once per link, its body once,
 nothing from a run of the daemon that a later one has replaced, nothing meant for a run of ours that is over.
 """
+
 from dataclasses import dataclass, field
 from random import Random
 from typing import TYPE_CHECKING, Optional
@@ -20,12 +21,13 @@ class Frame:
     boot_id: str
     incarnation: int
     body: Optional[Body]
-    came_over: dict[int, list[str]] = field(default_factory=dict)      # receiver's run -> links
+    came_over: dict[int, list[str]] = field(default_factory=dict)  # receiver's run -> links
 
 
 @dataclass
 class Quality:
     """How a link behaves. Delays in seconds; loss and duplicate are probabilities per frame."""
+
     shortest_s: float = 0.0002
     spread_s: float = 0.0008
     loss: float = 0.0
@@ -41,9 +43,9 @@ class Wire:
         self.timeline = timeline
         self._random = random.random
         self.qualities = {link: Quality() for link in links}
-        self.cuts: set[tuple[str, str, str]] = set()       # link, from, to: machine keys
-        self.ways: dict[tuple[str, str, str], Quality] = {}    # one direction that is not as its link
-        self.machines: dict[str, list["Machine"]] = {}      # by the name they use
+        self.cuts: set[tuple[str, str, str]] = set()  # link, from, to: machine keys
+        self.ways: dict[tuple[str, str, str], Quality] = {}  # one direction that is not as its link
+        self.machines: dict[str, list["Machine"]] = {}  # by the name they use
         self.frames = 0
 
     def send(self, sender: "Machine", to: str, body: Optional[Body]) -> None:
@@ -51,7 +53,7 @@ class Wire:
         frame = Frame(sender.name, sender.boot_id, sender.incarnation, body)
         for receiver in self.machines[to]:
             if receiver is sender or receiver.node is None or not receiver.understands(sender):
-                continue                                # frames of another timeout are as those of another cluster
+                continue  # frames of another timeout are as those of another cluster
             for link, quality in self.qualities.items():
                 if self.cuts and (link, sender.key, receiver.key) in self.cuts:
                     continue

@@ -3,6 +3,7 @@
 Each mutant replaces the one function that keeps the rule (the table in sundog/core/__init__.py). The same scenario
 passes with the rule in place, so it is the rule that is found missing and not the scenario that is wrong.
 """
+
 import importlib
 import re
 from dataclasses import dataclass
@@ -60,6 +61,7 @@ from sundog.core.lead.retiming import step
 @dataclass(frozen=True)
 class Mutant:
     """`function` is replaced by `broken`; one of `scenarios` must fail then."""
+
     rule: int
     function: str
     broken: Callable[..., Any]
@@ -71,9 +73,14 @@ def confirmed_by_epoch(entry: Any, report: Any) -> bool:
 
 
 MUTANTS = [
-    Mutant(1, "voters.in_force", lambda ledger, before: (
-        (before,) if ledger is None or not ledger.voters else (ledger.next_voters or ledger.voters,)),
-        (storms_of_memory,)),
+    Mutant(
+        1,
+        "voters.in_force",
+        lambda ledger, before: (
+            (before,) if ledger is None or not ledger.voters else (ledger.next_voters or ledger.voters,)
+        ),
+        (storms_of_memory,),
+    ),
     Mutant(1, "paxos.required", lambda blocks, before: (before,), (storms_of_memory,)),
     Mutant(1, "voters.counts", lambda named, life: True, (forgets_all, storms_of_memory)),
     Mutant(1, "paxos.merged", lambda kept, block: block, (storms_of_memory,)),
@@ -81,13 +88,22 @@ MUTANTS = [
     Mutant(1, "paxos.newest", lambda blocks: None, (*storms(), leader_dies_in_a_change)),
     Mutant(2, "authority.refuses_for", lambda *_: 0.0, (leader_cut_one_way, *storms())),
     Mutant(2, "authority.disk_free_at", lambda moved_at, _: moved_at, (disk_leader_cut_off, *storms())),
-    Mutant(2, "authority.outlasts", lambda *_: 0.0,
-           (lambda: timeouts.test_what_a_disk_keeps_tells_of_a_longer_timeout_that_a_node_has_missed(0),)),
-    Mutant(3, "lease.until", lambda sent_at, timeout_s, guard_s: sent_at + timeout_s + 1.0,
-           (owner_is_late, owner_cut_off)),
+    Mutant(
+        2,
+        "authority.outlasts",
+        lambda *_: 0.0,
+        (lambda: timeouts.test_what_a_disk_keeps_tells_of_a_longer_timeout_that_a_node_has_missed(0),),
+    ),
+    Mutant(
+        3, "lease.until", lambda sent_at, timeout_s, guard_s: sent_at + timeout_s + 1.0, (owner_is_late, owner_cut_off)
+    ),
     Mutant(3, "lease.until", lambda sent_at, timeout_s, guard_s: sent_at + timeout_s, (owner_is_late, owner_cut_off)),
-    Mutant(3, "lease.is_due", lambda *_: True,
-           (lambda: pauses.test_a_leader_that_cannot_see_its_pause_gives_no_lease_that_outlasts_it(1.2, 0),)),
+    Mutant(
+        3,
+        "lease.is_due",
+        lambda *_: True,
+        (lambda: pauses.test_a_leader_that_cannot_see_its_pause_gives_no_lease_that_outlasts_it(1.2, 0),),
+    ),
     Mutant(4, "lease.deadline", lambda *_: None, (owner_stalls,)),
     Mutant(4, "lease.deadline", lambda active, until, standing: until + 5 if active else None, (owner_stalls,)),
     Mutant(5, "takeover.objection", lambda *_: None, (*storms(first=2), owner_cut_off, owner_freezes)),
@@ -96,23 +112,43 @@ MUTANTS = [
     Mutant(5, "proofs.leasable", lambda course: True, (barred_and_alive,)),
     Mutant(5, "fencing.refute", lambda *_: None, (device_of_another_host,)),
     Mutant(5, "fence_requests.alive", lambda *_: None, (device_does_not_answer_and_the_operator_is_early,)),
-    Mutant(5, "retiming.step", lambda old, timeout_s, times, age_s: step(old, timeout_s, times, float("inf")),
-           (lambda: stretch.test_a_long_lease_is_waited_for_though_the_stretch_has_ended(False),)),
+    Mutant(
+        5,
+        "retiming.step",
+        lambda old, timeout_s, times, age_s: step(old, timeout_s, times, float("inf")),
+        (lambda: stretch.test_a_long_lease_is_waited_for_though_the_stretch_has_ended(False),),
+    ),
     Mutant(5, "fencing.runs_detached", lambda *_: False, (lambda: stretch.detached(stretch.site(), "n1"),)),
-    Mutant(9, "retiming.is_known_to_both", lambda *_: True,
-           (stretch.test_a_node_that_carries_on_alone_gives_itself_no_longer_lease,)),
+    Mutant(
+        9,
+        "retiming.is_known_to_both",
+        lambda *_: True,
+        (stretch.test_a_node_that_carries_on_alone_gives_itself_no_longer_lease,),
+    ),
     Mutant(6, "moves.confirmed", confirmed_by_epoch, (slow_move,)),
-    Mutant(6, "moves.taken", lambda *_: None,
-           (configurations.test_a_pool_that_goes_to_another_group_by_hand_waits_for_the_host_that_may_have_it_still,)),
-    Mutant(6, "holdings.has_released", lambda *_: True,
-           (partial_restart.test_another_group_gets_the_old_address_only_when_it_is_down,)),
+    Mutant(
+        6,
+        "moves.taken",
+        lambda *_: None,
+        (configurations.test_a_pool_that_goes_to_another_group_by_hand_waits_for_the_host_that_may_have_it_still,),
+    ),
+    Mutant(
+        6,
+        "holdings.has_released",
+        lambda *_: True,
+        (partial_restart.test_another_group_gets_the_old_address_only_when_it_is_down,),
+    ),
     Mutant(7, "permits.objection", lambda *_: None, (start_by_hand,)),
     Mutant(8, "agent.adopted_state", lambda found: "stop-failed", (daemon_restarts,)),
     Mutant(10, "moves.fences", lambda *_: False, (stop_fails,)),
     Mutant(11, "join.unclean", lambda *_: None, (comes_back_unclean,)),
     Mutant(9, "arbiter.entitled", lambda *_: True, (in_peace,)),
-    Mutant(9, "arbiter.is_shared", lambda *_: True, (
-        lambda: timeouts.test_of_two_with_a_ping_arbiter_only_the_one_with_the_earlier_timeout_goes_on_alone(2),)),
+    Mutant(
+        9,
+        "arbiter.is_shared",
+        lambda *_: True,
+        (lambda: timeouts.test_of_two_with_a_ping_arbiter_only_the_one_with_the_earlier_timeout_goes_on_alone(2),),
+    ),
     Mutant(9, "arbiter.counts_from", lambda now, reached_at: now, (targets_lost_alone,)),
     Mutant(9, "arbiter.marked", lambda ledger, me: ledger, (forks, one_forgets_what_two_did)),
     Mutant(9, "fork.forked", lambda *_: False, (forks,)),
@@ -129,17 +165,34 @@ MUTANTS = [
     Mutant(14, "strays.has_expired", lambda *_: False, (strays.test_the_report_of_a_dead_node_expires,)),
     Mutant(15, "mirrors.recorded", lambda entry, report, ledger: entry, (mirrors.site_lost,)),
     Mutant(15, "staleness.is_current", lambda *_: True, (mirrors.site_lost,)),
-    Mutant(16, "generations.is_outdated", lambda *_: False,
-           (forced.test_a_majority_with_higher_ballots_and_versions_returns_and_joins,
+    Mutant(
+        16,
+        "generations.is_outdated",
+        lambda *_: False,
+        (
+            forced.test_a_majority_with_higher_ballots_and_versions_returns_and_joins,
             forced.test_the_last_leader_returns_to_a_vote_disk_that_the_survivors_use,
-            forced.test_a_lost_side_that_still_runs_is_reset_when_the_two_sides_meet)),
-    Mutant(16, "generations.supersedes", lambda *_: False,
-           (forced.test_a_majority_with_higher_ballots_and_versions_returns_and_joins,)),
-    Mutant(16, "forcing.newest", lambda survivors: min(((one.ledger, one.node) for one in survivors),
-                                                       key=lambda pair: pair[0].version),
-           (forced.test_the_newest_ledger_of_any_survivor_counts_with_what_operators_have_set,)),
-    Mutant(16, "forcing.listens_until", lambda started_at, _: started_at,
-           (forced.test_a_returning_majority_listens_for_the_survivor_before_it_starts_a_group,)),
+            forced.test_a_lost_side_that_still_runs_is_reset_when_the_two_sides_meet,
+        ),
+    ),
+    Mutant(
+        16,
+        "generations.supersedes",
+        lambda *_: False,
+        (forced.test_a_majority_with_higher_ballots_and_versions_returns_and_joins,),
+    ),
+    Mutant(
+        16,
+        "forcing.newest",
+        lambda survivors: min(((one.ledger, one.node) for one in survivors), key=lambda pair: pair[0].version),
+        (forced.test_the_newest_ledger_of_any_survivor_counts_with_what_operators_have_set,),
+    ),
+    Mutant(
+        16,
+        "forcing.listens_until",
+        lambda started_at, _: started_at,
+        (forced.test_a_returning_majority_listens_for_the_survivor_before_it_starts_a_group,),
+    ),
 ]
 
 

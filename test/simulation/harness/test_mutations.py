@@ -1,4 +1,5 @@
 """The mutation check is of the core as it is, and the page says of each guard what became of it."""
+
 import ast
 from pathlib import Path
 

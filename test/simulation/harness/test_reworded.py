@@ -1,4 +1,5 @@
 """The core decides by causes: with every sentence replaced by nonsense, a simulation takes the same steps."""
+
 import ast
 import os
 import re
@@ -11,8 +12,12 @@ from pathlib import Path
 from simulation.trial import trial
 
 TOP = Path(__file__).parents[3]
-TRIALS = [(1, 40.0, None, 2.0, "ill"), (1, 40.0, None, 2.0, "upkeep"), (1, 40.0, None, 2.0, "placement"),
-          (1, 40.0, None, 2.0, "fences")]
+TRIALS = [
+    (1, 40.0, None, 2.0, "ill"),
+    (1, 40.0, None, 2.0, "upkeep"),
+    (1, 40.0, None, 2.0, "placement"),
+    (1, 40.0, None, 2.0, "fences"),
+]
 #: The wire formats of earlier versions.
 FROZEN = ("legacy.py", "findings.py")
 #: Each cause reads like another one, which misleads whoever parses its sentence.
@@ -23,8 +28,12 @@ TEMPLATES = dict(zip(TEMPLATES, [*list(TEMPLATES.values())[7:], *list(TEMPLATES.
 
 def is_phrase(node):
     """A word with a space after it is no phrase: it begins a key, such as "pool tank"."""
-    return isinstance(node, ast.Constant) and isinstance(node.value, str) and " " in node.value \
+    return (
+        isinstance(node, ast.Constant)
+        and isinstance(node.value, str)
+        and " " in node.value
         and not re.fullmatch(r"\w* ", node.value)
+    )
 
 
 class Nonsense(ast.NodeTransformer):
@@ -55,8 +64,10 @@ def reword(core):
 def test_the_decisions_stay_the_same_when_every_sentence_is_nonsense(tmp_path):
     shutil.copytree(TOP / "lib/sundog", tmp_path / "sundog", ignore=shutil.ignore_patterns("__pycache__", "static"))
     assert reword(tmp_path / "sundog/core") > 500
-    program = ("import sundog; from simulation.trial import trial; print(sundog.__file__)\n"
-               f"for arguments in {TRIALS}: print(trial(*arguments))")
+    program = (
+        "import sundog; from simulation.trial import trial; print(sundog.__file__)\n"
+        f"for arguments in {TRIALS}: print(trial(*arguments))"
+    )
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join([str(tmp_path), str(TOP / "test")])}
     done = subprocess.run([sys.executable, "-c", program], env=environment, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr[-3000:]

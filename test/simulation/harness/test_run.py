@@ -1,4 +1,5 @@
 """The simulation as a tool: what it says when it is told to end."""
+
 from typing import Any
 
 import pytest
@@ -6,8 +7,9 @@ import pytest
 from simulation import run
 
 
-def test_an_interrupted_run_gives_the_summary_of_what_it_has_done(monkeypatch: pytest.MonkeyPatch,
-                                                                   capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_interrupted_run_gives_the_summary_of_what_it_has_done(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     waits: list[Any] = []
     wait = run.wait
 
@@ -16,6 +18,7 @@ def test_an_interrupted_run_gives_the_summary_of_what_it_has_done(monkeypatch: p
         if len(waits) > 1:
             raise KeyboardInterrupt
         return wait(running, **how)
+
     monkeypatch.setattr(run, "wait", interrupted)
     monkeypatch.setattr("sys.argv", ["run", "--storm", "1", "--seeds", "3:20", "--jobs", "1"])
     assert run.main() == 130
@@ -24,9 +27,16 @@ def test_an_interrupted_run_gives_the_summary_of_what_it_has_done(monkeypatch: p
     assert "interrupted after the 1 seeds that are counted here; --seeds 4:20 goes on" in told
 
 
-@pytest.mark.parametrize(("given", "seeds"), [
-    ("--seed 7", [7]), ("--seed 7 --hours 0.5", [7, 8, 9]), ("--seed 0 --hours 0.4", [0, 1]), ("--seeds 4:5", [4, 5]),
-    ("", list(range(6)))])
+@pytest.mark.parametrize(
+    ("given", "seeds"),
+    [
+        ("--seed 7", [7]),
+        ("--seed 7 --hours 0.5", [7, 8, 9]),
+        ("--seed 0 --hours 0.4", [0, 1]),
+        ("--seeds 4:5", [4, 5]),
+        ("", list(range(6))),
+    ],
+)
 def test_which_seeds_are_run(given: str, seeds: list[int]) -> None:
     assert run.seeds_of(run.arguments_of(given.split())) == seeds
 

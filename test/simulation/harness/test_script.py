@@ -1,4 +1,5 @@
 """A failure must be found again from its script, and with fewer faults than chance has thrown at it."""
+
 from collections import deque
 from pathlib import Path
 from random import Random

@@ -27,6 +27,7 @@ def told(monkeypatch: pytest.MonkeyPatch) -> list[Event]:
             events.append(event)
         else:
             happen(machine, event)
+
     monkeypatch.setattr(Machine, "happen", heard)
     return events
 
@@ -54,15 +55,21 @@ def course(world: World, told: list[Event]) -> list[dict[str, str]]:
         if states(world) != seen[-1]:
             seen.append(states(world))
         return bool(told)
+
     world.run(until=step)
     return seen
 
 
 def test_a_restart_takes_down_what_needs_the_resource_and_the_group_is_active_all_the_time(
-        world: World, told: list[Event]) -> None:
+    world: World, told: list[Event]
+) -> None:
     assert course(restart(world, "data"), told) == [
-        {"data": "on", "ip": "stopping"}, {"data": "stopping", "ip": "off"}, {"data": "starting", "ip": "off"},
-        {"data": "on", "ip": "starting"}, UP]
+        {"data": "on", "ip": "stopping"},
+        {"data": "stopping", "ip": "off"},
+        {"data": "starting", "ip": "off"},
+        {"data": "on", "ip": "starting"},
+        UP,
+    ]
     assert told == [Restarted("web", 1, "data", True)]
 
 
@@ -79,7 +86,8 @@ def test_a_restart_whose_start_fails_says_so_and_the_next_one_helps(world: World
 
 
 def test_what_does_not_stop_for_a_restart_stays_and_the_rest_comes_up_beside_it(
-        world: World, told: list[Event]) -> None:
+    world: World, told: list[Event]
+) -> None:
     world.held.add(("n1", "web"))
     restart(world, "data").run(until=lambda: bool(told))
     assert [one.ok for one in told if isinstance(one, Restarted)] == [False] and states(world) == UP
@@ -97,7 +105,8 @@ def test_a_restart_whose_daemon_dies_stops_no_further_until_another_says_more(wo
 
 @pytest.mark.parametrize("seen", [0.0, 1.0], ids=["found when it stops", "found before"])
 def test_a_gentle_stop_that_is_held_up_leaves_all_of_it_running(
-        seen: float, world: World, told: list[Event], monkeypatch: pytest.MonkeyPatch) -> None:
+    seen: float, world: World, told: list[Event], monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(smf, "_SEEN", seen)
     world.held.add(("n1", "web"))
     passed = course(stop(world), told)
@@ -111,8 +120,9 @@ def test_any_other_stop_that_is_held_up_fails(world: World, told: list[Event]) -
     assert told == [Deactivated("web", 1, False, "a resource does not stop")]
 
 
-def test_a_gentle_stop_whose_daemon_dies_leaves_the_lower_layers(world: World, told: list[Event],
-                                                                 monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_gentle_stop_whose_daemon_dies_leaves_the_lower_layers(
+    world: World, told: list[Event], monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(smf, "_SEEN", 0.0)
     world.held.add(("n1", "web"))
     stop(world).kill_daemon("n1", back_in_s=None).run(1)

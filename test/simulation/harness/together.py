@@ -2,6 +2,7 @@
 
 usage: test/pypy -m simulation.harness.together HOURS PATH…
 """
+
 import sys
 from pathlib import Path
 
@@ -12,8 +13,9 @@ from simulation import run
 
 def main(hours: str, *paths: str) -> int:
     # Without test/conftest.py, which needs Hypothesis. Beside the labs a test may have to wait long for a processor.
-    failed = pytest.main(["-q", "-p", "no:cacheprovider", "--timeout", "3000",
-                          "--confcutdir", str(Path(run.__file__).parent), *paths])
+    failed = pytest.main(
+        ["-q", "-p", "no:cacheprovider", "--timeout", "3000", "--confcutdir", str(Path(run.__file__).parent), *paths]
+    )
     broken = run.main(["--hours", hours, "--jobs", "1"])
     return int(failed) or broken
 

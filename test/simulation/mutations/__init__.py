@@ -3,5 +3,11 @@
 from simulation.mutations import cures, groups, parts, rights, two, voting
 from simulation.mutations.mutation import Mutation
 
-MUTATIONS: tuple[Mutation, ...] = (*voting.MUTATIONS, *rights.MUTATIONS, *groups.MUTATIONS, *cures.MUTATIONS,
-                                  *two.MUTATIONS, *parts.MUTATIONS)
+MUTATIONS: tuple[Mutation, ...] = (
+    *voting.MUTATIONS,
+    *rights.MUTATIONS,
+    *groups.MUTATIONS,
+    *cures.MUTATIONS,
+    *two.MUTATIONS,
+    *parts.MUTATIONS,
+)

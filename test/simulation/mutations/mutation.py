@@ -1,4 +1,5 @@
 """A guard of the core, taken out by one small change of its source."""
+
 from dataclasses import dataclass
 from typing import Iterator
 
@@ -9,6 +10,7 @@ class Mutation:
 
     `survives`: why a core without it breaks nothing that the simulator sees; empty: it must be found out.
     """
+
     module: str
     old: str
     new: str

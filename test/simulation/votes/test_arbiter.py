@@ -1,4 +1,5 @@
 """Two nodes whose ping targets break the tie (rule 9): what they do alone, and what comes of two that went on alone."""
+
 import os
 from dataclasses import replace
 
@@ -62,18 +63,21 @@ def test_a_host_that_booted_without_a_network_has_time_to_find_the_other(world: 
 
 def test_who_was_frozen_gives_way_to_no_run_of_the_other_that_is_over() -> None:
     """What n1 said before its power was cut waits for n2; n1 comes back without having led, and hears that n2 has."""
-    faults = (Fault(428.752, "cut off", ["n1", 0.5071, 1.1, 1.048]),
-              Fault(436.403, "cut pair", [["n1", "n2"], 0.5278, 3.0, 0.9398]),
-              Fault(441.034, "freeze", ["n2", 8.0, 1.1108]),
-              Fault(441.28, "cut pair", [["n2", "n1"], 0.801, 0.9, 1.1849]),
-              Fault(449.901, "power cut", ["n1", 0.9933, 8.8047]),
-              Fault(457.297, "cut pair", [["n1", "n2"], 0.1816, 1.5, 0.9747]))
+    faults = (
+        Fault(428.752, "cut off", ["n1", 0.5071, 1.1, 1.048]),
+        Fault(436.403, "cut pair", [["n1", "n2"], 0.5278, 3.0, 0.9398]),
+        Fault(441.034, "freeze", ["n2", 8.0, 1.1108]),
+        Fault(441.28, "cut pair", [["n2", "n1"], 0.801, 0.9, 1.1849]),
+        Fault(449.901, "power cut", ["n1", 0.9933, 8.8047]),
+        Fault(457.297, "cut pair", [["n1", "n2"], 0.1816, 1.5, 0.9747]),
+    )
     assert replay(Script(112, "forks", 2.0, 600.0, faults)).codes["FORK"]
 
 
 @pytest.mark.parametrize("booted", [True, False])
-def test_targets_that_change_sides_let_the_other_in_when_the_leases_by_them_are_over(world: World,
-                                                                                         booted: bool) -> None:
+def test_targets_that_change_sides_let_the_other_in_when_the_leases_by_them_are_over(
+    world: World, booted: bool
+) -> None:
     """n1, still cut off from n2, comes to the targets at the moment in which n2 loses them; also without a boot."""
     world.settle().run(5)
     assert world.pings is not None
@@ -144,7 +148,7 @@ def test_two_owners_after_healing(policy: str) -> None:
     world = World(seed=3).nodes("n1", "n2").arbiter(False, policy).group("web", on="n2")
     world.settle().run(5)
     assert world.pings is not None
-    world.pings.hidden = True           # the address does not answer the other node's probes
+    world.pings.hidden = True  # the address does not answer the other node's probes
     world.cut("n1").run(15)
     assert len(world.active_on("web")) == 2
     world.heal()
@@ -209,7 +213,7 @@ def test_an_arbiter_that_is_to_be_replaced_is_as_safe_as_one_that_stays(leaves: 
     world.cut("n1").run(5)
     unfit(world)
     world.run(until=lambda: world.online("web") == "n1", within_s=10).run(3)
-    world.pings.unreached = {"n1"}                      # they change sides: at no time both reach them
+    world.pings.unreached = {"n1"}  # they change sides: at no time both reach them
     world.run(until=lambda: [machine.key for machine in world.active_on("web")] == ["n2"])
 
 
@@ -244,7 +248,7 @@ def test_nobody_gives_way_to_one_that_gives_way(gives: str, stays: str) -> None:
     world.slowness = 20.0
     one = world.machines[gives]
     if gives == "n1":
-        world.kill_daemon("n1", back_in_s=0.05)         # it is the first named, and gives way as it has not led
+        world.kill_daemon("n1", back_in_s=0.05)  # it is the first named, and gives way as it has not led
     world.run(until=lambda: one.node is not None and bool(one.node._fork.gives_way)).run(0.3)
     world.kill_daemon(stays, back_in_s=0.3).run(1)
     world.slowness = 1.0
@@ -282,7 +286,7 @@ def test_two_that_have_both_given_way_do_not_both_forget() -> None:
     other = world.machines["n2"]
     assert one.node is not None and other.node is not None
     assert one.node.voting.alone.vote == other.node.voting.alone.vote == LED_ALONE
-    late = Heard("link0", "n1", one.boot_id, one.node.boot.incarnation, Heartbeat(10 ** 6, 0.0, 1, "", vote=LED_ALONE))
+    late = Heard("link0", "n1", one.boot_id, one.node.boot.incarnation, Heartbeat(10**6, 0.0, 1, "", vote=LED_ALONE))
     world.kill_daemon("n1", back_in_s=0.1)
     world.wire.heal()
     world.cut("n1", "n2", one_way=True).run(until=lambda: one.node is not None and one.node.voting.alone.gave_way)
@@ -294,13 +298,15 @@ def test_two_that_have_both_given_way_do_not_both_forget() -> None:
 
 def test_what_was_assigned_alone_and_never_started_waits_for_the_leases_of_the_other() -> None:
     """n2 takes g0 by the targets' word and dies in that step; n1 does the same, and runs it when n2 leads again."""
-    faults = (Fault(88.276, "cut pair", [["n2", "n1"], 0.971, 1.5, 1.1547]),
-              Fault(93.271, "cut off", ["n2", 0.0139, 8.0, 0.898]),
-              Fault(98.89, "targets lost", ["n2", 3.0, 0.9469]),
-              Fault(109.788, "freeze in a step", ["n1", 11, 3.0, 0.9289]),
-              Fault(123.985, "cut off", ["n2", 0.2432, 8.0, 1.192]),
-              Fault(125.263, "targets lost", ["n1", 0.5, 1.0626]),
-              Fault(130.975, "cut off", ["n2", 0.945, 8.0, 1.0327]),
-              Fault(136.105, "daemon crash in a step", ["n2", 4, 0.6823]),
-              Fault(136.109, "targets lost", ["n2", 0.4, 0.8754]))
+    faults = (
+        Fault(88.276, "cut pair", [["n2", "n1"], 0.971, 1.5, 1.1547]),
+        Fault(93.271, "cut off", ["n2", 0.0139, 8.0, 0.898]),
+        Fault(98.89, "targets lost", ["n2", 3.0, 0.9469]),
+        Fault(109.788, "freeze in a step", ["n1", 11, 3.0, 0.9289]),
+        Fault(123.985, "cut off", ["n2", 0.2432, 8.0, 1.192]),
+        Fault(125.263, "targets lost", ["n1", 0.5, 1.0626]),
+        Fault(130.975, "cut off", ["n2", 0.945, 8.0, 1.0327]),
+        Fault(136.105, "daemon crash in a step", ["n2", 4, 0.6823]),
+        Fault(136.109, "targets lost", ["n2", 0.4, 0.8754]),
+    )
     replay(Script(581, "pings", 2.0, 150.0, faults))

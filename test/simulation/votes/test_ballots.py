@@ -1,4 +1,5 @@
 """The judge of the ledger must see a fork when there is one, and none where there is none."""
+
 from dataclasses import replace
 
 import pytest
@@ -29,8 +30,9 @@ def accept(ballots: Ballots, holder: str, one: Block, begun: tuple[int, str] = (
     ballots.accept(holder, f"{holder}.1", one, max(begun, one.mbal))
 
 
-def test_a_value_is_chosen_by_a_majority_under_one_ballot(ballots: Ballots,
-                                                          chosen: list[tuple[Ledger, Ledger]]) -> None:
+def test_a_value_is_chosen_by_a_majority_under_one_ballot(
+    ballots: Ballots, chosen: list[tuple[Ledger, Ledger]]
+) -> None:
     accept(ballots, "a", block("n1", 1, ONE))
     assert chosen == []
     accept(ballots, "b", block("n1", 1, ONE))
@@ -90,7 +92,7 @@ def test_a_ballot_binds_when_the_first_other_holder_accepts_it() -> None:
     ballots = Ballots(("a", "b", "c"), lambda before, after: None, binds=bound.append)
     ballots.accept("a", "a.1", Block("x", (2, "x"), (1, "x"), ONE, 1), (2, "x"))
     accept(ballots, "x", block("x", 2, ONE))
-    assert not bound                                            # begun only, and by itself
+    assert not bound  # begun only, and by itself
     accept(ballots, "a", block("x", 2, ONE))
     accept(ballots, "b", block("x", 2, ONE))
     accept(ballots, "b", block("y", 3, ONE))

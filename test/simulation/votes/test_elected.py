@@ -1,4 +1,5 @@
 """What a new leader has yet to hear: who votes, and of a host that has booted again and stops what came up with it."""
+
 import pytest
 
 from simulation.hardware.wire import Frame, Quality

@@ -1,4 +1,5 @@
 """Forced quorum: the survivors go on alone, and whatever returns from before joins them and disturbs nobody."""
+
 from dataclasses import replace
 from typing import Callable
 
@@ -96,7 +97,8 @@ def test_a_majority_with_higher_ballots_and_versions_returns_and_joins() -> None
     ours = world.machines["n3"].stored
     force(world, "n3")
     assert theirs.ledger.version > world.invariants.latest.version and max(
-        block.mbal for block in theirs.blocks.values()) > max(block.mbal for block in ours.blocks.values())
+        block.mbal for block in theirs.blocks.values()
+    ) > max(block.mbal for block in ours.blocks.values())
     elections = world.codes["LEADER-ELECTED"]
     all_return(world)
     assert world.codes["QUORUM-SUPERSEDED"] == 2 and world.codes["LEADER-ELECTED"] == elections

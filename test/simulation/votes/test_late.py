@@ -1,4 +1,5 @@
 """What comes late, or is asked for at the worst moment: it is told from what is so now."""
+
 from typing import Any
 
 import pytest
@@ -23,7 +24,7 @@ def test_what_a_dead_leader_said_comes_late_and_leads_nobody_astray() -> None:
     for _ in range(400):
         followed.append(world.run(0.01) and node and node.leader)
     new = world.leader()
-    assert leader not in followed[followed.index(new):]
+    assert leader not in followed[followed.index(new) :]
     assert world.online("web") == "n5" and world.resets == 0
 
 
@@ -114,12 +115,14 @@ def lose_ledgers(world: World, to: str, monkeypatch: pytest.MonkeyPatch) -> None
     def lossy(sender: Any, receiver: str, body: Any) -> None:
         if receiver != to or not isinstance(body, LedgerIs):
             send(sender, receiver, body)
+
     monkeypatch.setattr(world.wire, "send", lossy)
 
 
 @pytest.mark.usefixtures("first_release")
 def test_a_node_that_knows_of_a_newer_ledger_than_it_has_starts_nothing_by_its_own(
-        monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """Its daemon has forgotten that it stopped web, and that web has gone elsewhere is lost on the way."""
     world = World(seed=1).nodes("n1", "n2", "n3").nodes("n4", votes=0).group("web", on="n1").settle().run(5)
     world.ask("move", "web", "n4")

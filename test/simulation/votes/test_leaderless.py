@@ -1,4 +1,5 @@
 """A cluster while it has no leader: who gets to lead, and how the others learn it."""
+
 import pytest
 
 from simulation.tap import tapped
@@ -18,7 +19,8 @@ def test_a_node_that_missed_the_announcement_is_told_again_by_a_leader_that_it_d
 
 @pytest.mark.parametrize("nodes", [3, 7])
 def test_candidates_let_each_other_through_where_to_store_a_promise_takes_three_times_as_long_as_the_next_one_waits(
-        nodes: int) -> None:
+    nodes: int,
+) -> None:
     for seed in range(4):
         world = World(seed).nodes(*(f"n{number}" for number in range(1, nodes + 1))).group("web", on="n1")
         world.store_s = 0.15

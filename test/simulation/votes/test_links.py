@@ -58,6 +58,7 @@ def test_what_a_follower_sends_in_a_beat_does_not_grow_with_the_cluster() -> Non
         def count_send(sender, to, body, counted=counted, follower=follower, wire_send=wire_send):
             counted[0] += sender is follower
             wire_send(sender, to, body)
+
         world.wire.send = count_send
         world.run(20)
         sent[count] = counted[0]

@@ -1,4 +1,5 @@
 """Nodes are added to the cluster, and taken out of it, while groups run: nobody's group stops for that."""
+
 from dataclasses import replace
 
 import pytest

@@ -1,4 +1,5 @@
 """Two hosts of one name, or of one hostid: the second takes nothing from the first, and learns that it must leave."""
+
 import pytest
 
 from simulation.world import World
@@ -32,7 +33,8 @@ def test_a_copy_of_a_host_that_lives_takes_nothing_from_it(world: World, name: s
 
 @pytest.mark.parametrize("incarnation", [0, 1 << 20])
 def test_another_host_under_a_silent_owners_name_is_no_proof_that_the_owner_is_gone(
-        world: World, incarnation: int) -> None:
+    world: World, incarnation: int
+) -> None:
     world.settle().run(5)
     owner = next(node for node in ("n1", "n2") if node != world.leader())
     group = "web" if owner == "n1" else "db"

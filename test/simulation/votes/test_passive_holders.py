@@ -46,16 +46,19 @@ def test_nodes_that_neither_lead_nor_stand_leave_an_ensemble_alone() -> None:
         asked[machine.name] = asked.get(machine.name, 0) + 1
         exchange(machine, order)
 
-    partition.exchange = counted                        # type: ignore[method-assign]
+    partition.exchange = counted  # type: ignore[method-assign]
     world.run(10)
     assert set(asked) <= {world.leader(), "n1", "n2"}, "only the leader and the two who stand first ask the ensemble"
     assert max(asked.values()) <= 10 / world.cluster.timing.beat_s + 2
 
 
-@pytest.mark.parametrize("seed, cut_s", [*((seed, 0.8 + 0.03 * seed) for seed in range(12)),
-                                         *((seed, 8 + 0.05 * seed) for seed in range(12))])
+@pytest.mark.parametrize(
+    "seed, cut_s",
+    [*((seed, 0.8 + 0.03 * seed) for seed in range(12)), *((seed, 8 + 0.05 * seed) for seed in range(12))],
+)
 def test_who_stood_in_vain_against_a_leader_that_a_disk_still_showed_stands_as_soon_as_that_is_dead(
-        seed: int, cut_s: float) -> None:
+    seed: int, cut_s: float
+) -> None:
     """n2 alone can lead after n3, and has not heard it for a while when it dies; n1 needs a leader in time."""
     world = World(seed).nodes("n1", votes=0).nodes("n2", "n3").disk().group("web", on="n1").settle().run(5)
     world.kill_daemon("n2", back_in_s=3).run(until=lambda: world.leader() == "n3").run(5)

@@ -1,4 +1,5 @@
 """The pulse that a peer shows on a shared partition: loss and return are told once, never for one's own disk."""
+
 import asyncio
 from dataclasses import replace
 from types import SimpleNamespace
@@ -15,7 +16,7 @@ class Watched:
 
     def __init__(self, world: World) -> None:
         self.world = world
-        self.told: list[tuple[str, str, str]] = []      # code, who tells, of whom
+        self.told: list[tuple[str, str, str]] = []  # code, who tells, of whom
         self._pulses: dict[str, Pulses] = {}
 
     def run(self, for_s: float) -> "Watched":
@@ -33,6 +34,7 @@ class Watched:
         def tell(code: str, severity: str, text: str, group: str, node: str) -> None:
             assert "disk:disk1" in text and node in text
             self.told.append((code, key, node))
+
         return tell
 
     def state(self, node: str, peer: str, link: str = "disk:disk1") -> str:
@@ -57,13 +59,21 @@ class Watched:
             if known.leader is None:
                 raise NotPermitted("nobody leads")
             return vars(self.world.answered(machine.request(op)).findings)
+
         daemon: Any = SimpleNamespace(
-            node=known, name=node, cluster=known.cluster, request=request,
+            node=known,
+            name=node,
+            cluster=known.cluster,
+            request=request,
             loop=SimpleNamespace(time=machine.clock.read),
-            members=lambda: [name for name, member in known.ledger.members.items() if member.joined])
+            members=lambda: [name for name, member in known.ledger.members.items() if member.joined],
+        )
         told = asyncio.run(matrix(daemon))["links"]
-        return {f"{one['to']} {one['from']}": (one["state"], one["for_s"] and int(one["for_s"])) for one in told
-                if one["link"] == link}
+        return {
+            f"{one['to']} {one['from']}": (one["state"], one["for_s"] and int(one["for_s"]))
+            for one in told
+            if one["link"] == link
+        }
 
 
 def two(seed: int = 3) -> Watched:

@@ -1,4 +1,5 @@
 """Nodes that are replaced by a reinstalled host, and removals that their coordinator abandons."""
+
 from typing import Callable
 
 import pytest
@@ -14,8 +15,9 @@ def with_disk(seed: int) -> World:
 
 
 def replace_n2(world: World) -> AnswerRequest:
-    return world.answered(world.ask(replacement.REPLACE, node="n2", at="n1",
-                                    digest=str(world.invariants.latest.config_version)))
+    return world.answered(
+        world.ask(replacement.REPLACE, node="n2", at="n1", digest=str(world.invariants.latest.config_version))
+    )
 
 
 @pytest.mark.parametrize("hostid", ["", "new"])

@@ -1,4 +1,5 @@
 """A host that comes back: with something running, from a backup, or when another has been taken for it."""
+
 import pytest
 
 from simulation.scenarios import backup, three
@@ -91,7 +92,8 @@ def test_a_host_that_another_was_taken_for_is_told_to_reboot_and_joins_then() ->
 @pytest.mark.parametrize("policy", ["fence", "block"])
 @pytest.mark.parametrize("fencing, off_s", [("tried", 0.5), ("required", 0.5), ("required", 8.0)])
 def test_what_does_not_stop_there_keeps_no_other_group_from_going_elsewhere(
-        policy: str, fencing: str, off_s: float) -> None:
+    policy: str, fencing: str, off_s: float
+) -> None:
     """Nor where its fence is required: the earlier boot is over when the same host has booted again."""
     world = three().group("web", on="n3").group("db", on="n3").recovery(on_stop_failed=policy, fencing=fencing)
     world.fence("n3").settle().run(5).lead_elsewhere("n3")

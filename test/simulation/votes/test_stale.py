@@ -1,4 +1,5 @@
 """What is of an earlier boot, or of an earlier time, and is told now: nothing is taken from anybody for it."""
+
 import pytest
 
 from simulation.hardware.wire import Frame
@@ -187,8 +188,9 @@ def test_a_late_heartbeat_of_a_boot_that_was_never_admitted_costs_nobody_a_vote(
     world = three().settle().run(5)
     assert world.leader() == "n1"
     world.power_off("n3").run(5)
-    with tapped(world, lambda sender, to, body: beats("n3")(sender, to, body) and body.ballot > NO_BALLOT,
-                lost=True) as kept:                     # those before tell the leader that it is there
+    with tapped(
+        world, lambda sender, to, body: beats("n3")(sender, to, body) and body.ballot > NO_BALLOT, lost=True
+    ) as kept:  # those before tell the leader that it is there
         world.boot("n3").run(until=lambda: bool(kept)).power_off("n3")
     late = kept[0]
     world.boot("n3").run(until=lambda: world.joined("n3")).run(5).cut("n3").run(5)

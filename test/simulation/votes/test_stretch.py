@@ -1,4 +1,5 @@
 """Time-outs change, and coordinators end, while groups run: nobody is reset for it, and nothing runs twice."""
+
 from dataclasses import replace
 
 import pytest
@@ -82,7 +83,7 @@ def test_a_host_that_was_off_while_the_timeout_changed_gets_the_new_one():
 
 def test_a_node_that_carries_on_alone_gives_itself_no_longer_lease():
     world = site("pings").power_off("n2")
-    stretch(world.machines["n1"], 5)                    # before it has noticed
+    stretch(world.machines["n1"], 5)  # before it has noticed
     world.run(3 * L)
     assert world.machines["n1"].leased_by == Timing(L)
     assert "alone" in world.answered(stretch(world.machines["n1"], 3)).text

@@ -1,4 +1,5 @@
 """The death of a leader alone costs nobody a group but the leader, whoever had not heard it before."""
+
 import pytest
 
 from simulation.successions import succession

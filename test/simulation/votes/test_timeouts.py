@@ -1,4 +1,5 @@
 """Nodes with another `timing.timeout` than the rest: they hear each other no more, and no group has two owners."""
+
 import pytest
 
 from simulation.world import World
@@ -114,6 +115,7 @@ def test_who_has_promised_its_vote_to_another_timeout_does_not_go_on_alone_with_
     def known(key: str) -> float:
         newest = paxos.newest(world.machines[key].stored.blocks.values())
         return 0.0 if newest is None else newest.timeout_s
+
     world.restarted(SHORT_S, "n1", "n2").run(until=lambda: {known("n1"), known("n2")} == {SHORT_S, LONG_S})
     world.restarted(LONG_S, "n1" if known("n1") == LONG_S else "n2")
     for _ in range(100):

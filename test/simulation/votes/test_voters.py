@@ -1,4 +1,5 @@
 """Who votes, changed while groups run; and holders that have lost what they kept: no vote until they are taken in."""
+
 from dataclasses import replace
 
 import pytest
@@ -65,7 +66,7 @@ REPLACED = (("disk1",), ("disk1", "disk2"), ("disk2",))
 def replaced(seed: int, stage: int) -> World:
     """Two nodes, and a disk that is being replaced: the new one is added, then the old one removed."""
     world = World(seed).nodes("n1", "n2").disk("disk1").group("web", on="n1").settle().run(5)
-    for disks in REPLACED[1:stage + 1]:
+    for disks in REPLACED[1 : stage + 1]:
         change(world, ("n1", "n2"), disks)
         world.run(1)
     assert world.resets == 0 and world.stopped("n1", "web") == float("-inf")
@@ -83,7 +84,8 @@ def survives(world: World, dead: str) -> None:
 @pytest.mark.parametrize("stage", range(len(REPLACED)), ids=["old", "both", "new"])
 @pytest.mark.parametrize("dead", ["n1", "n2"])
 def test_a_disk_is_replaced_while_groups_run_and_either_node_survives_the_other_at_each_stage(
-        stage: int, dead: str) -> None:
+    stage: int, dead: str
+) -> None:
     world = replaced(1, stage)
     if stage == 2:
         world.partitions["disk1"].failing = 1.0
@@ -195,7 +197,7 @@ def test_a_disk_labelled_anew_is_taken_in_again() -> None:
 def test_a_holder_that_has_forgotten_the_first_ledger_gives_no_majority_to_one_that_never_had_it() -> None:
     world = World(1).nodes("n1", "n2", "n3").group("web", on="n2").settle()
     world.power_off("n1").power_off("n2").power_off("n3").machines["n3"].lose_vote_file()
-    world.machines["n1"].stored = Stored(life="n1.anew")            # the host was installed anew
+    world.machines["n1"].stored = Stored(life="n1.anew")  # the host was installed anew
     world.invariants.forgot(world.machines["n1"])
     world.boot("n1").boot("n3").run(30)
     assert world.leader() is None and not world.active_on("web")

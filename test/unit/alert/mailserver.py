@@ -1,4 +1,5 @@
 """A mail server on loopback that keeps what it gets: SMTP with STARTTLS, TLS and AUTH PLAIN, as far as a test asks."""
+
 import base64
 import socket
 import threading
@@ -10,8 +11,15 @@ from typing import Any
 class MailServer:
     """`login`: user and password that it wants; `context`: of TLS; `refuses`: recipients that it does not know."""
 
-    def __init__(self, login: str = "", context: Any = None, refuses: tuple[str, ...] = (),
-                 taken: str = "250 taken", bye: str = "221 bye", no: str = "550 nobody of that name") -> None:
+    def __init__(
+        self,
+        login: str = "",
+        context: Any = None,
+        refuses: tuple[str, ...] = (),
+        taken: str = "250 taken",
+        bye: str = "221 bye",
+        no: str = "550 nobody of that name",
+    ) -> None:
         self.login = login
         self.context = context
         self.refuses = refuses
@@ -26,12 +34,13 @@ class MailServer:
 
     def __call__(self, line: socket.socket) -> None:
         """One client."""
-        said, to, sure = line.makefile("rwb"), [], not self.login      # type: ignore[var-annotated]
+        said, to, sure = line.makefile("rwb"), [], not self.login  # type: ignore[var-annotated]
         encrypted = False
 
         def answer(*lines: str) -> None:
             said.write("".join(f"{one}\r\n" for one in lines).encode())
             said.flush()
+
         answer("220 mail.example.com")
         while True:
             words = said.readline().decode().strip().split(" ", 2)
@@ -72,7 +81,7 @@ class MailServer:
 
     def _keep(self, text: bytes, to: list[str]) -> None:
         with self.came:
-            self.mails.append(message_from_bytes(text, policy=policy.default))      # type: ignore[arg-type]
+            self.mails.append(message_from_bytes(text, policy=policy.default))  # type: ignore[arg-type]
             self.to.append(to)
             self.raw.append(text)
             self.came.notify_all()

@@ -1,4 +1,5 @@
 """The alertd of one or more nodes in this process, on the test's clocks, with a stand-in for each coordinator."""
+
 import json
 import os
 
@@ -44,8 +45,13 @@ class Node:
 
     def restart(self):
         site = self.site
-        self.teller = Teller(str(self.folder), lambda: site.cluster, self, lambda: BEGAN + site.now + site.clock_error,
-                             lambda: site.now - self.booted_at)
+        self.teller = Teller(
+            str(self.folder),
+            lambda: site.cluster,
+            self,
+            lambda: BEGAN + site.now + site.clock_error,
+            lambda: site.now - self.booted_at,
+        )
 
     def reboot(self):
         self.booted_at = self.site.now
@@ -59,10 +65,15 @@ class Node:
             return {"status": self.site.status(self.name)}
         if op == "alert-report":
             return self.report.receive(json.loads(report)) or {}
-        asked = [self.site.nodes[name] for name in nodes if name in self.site.up & self.site.nodes.keys()] \
-            if nodes else [self]
-        return {"receipts": {one.name: receipts.read(str(one.folder / "alerts")) for one in asked},
-                "reports": {one.name: one.report.for_peer(keys) for one in asked if not one.is_older}}
+        asked = (
+            [self.site.nodes[name] for name in nodes if name in self.site.up & self.site.nodes.keys()]
+            if nodes
+            else [self]
+        )
+        return {
+            "receipts": {one.name: receipts.read(str(one.folder / "alerts")) for one in asked},
+            "reports": {one.name: one.report.for_peer(keys) for one in asked if not one.is_older},
+        }
 
     def look(self):
         self.site.looking = self.name
@@ -112,8 +123,12 @@ class Site:
 
     def status(self, node):
         problems = [problem.as_json(BEGAN + since, self.now - since) for problem, since in self.problems.items()]
-        return {"node": node, "leader": self.leader, "problems": problems,
-                "nodes": {name: {"state": "up" if name in self.up else "down"} for name in ("n1", "n2", "n3")}}
+        return {
+            "node": node,
+            "leader": self.leader,
+            "problems": problems,
+            "nodes": {name: {"state": "up" if name in self.up else "down"} for name in ("n1", "n2", "n3")},
+        }
 
     def begin(self, code, name, node=None, group=None, planned=False):
         problem = Problem(code, name, node, f"{name} has {code}", "repair it", group, planned)

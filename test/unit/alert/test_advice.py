@@ -1,4 +1,5 @@
 """What an incident advises can be typed as it stands, and is told in the reader's language."""
+
 import json
 import re
 
@@ -11,8 +12,10 @@ from sundog.language import translated
 from unit.alert.test_incident import BEGAN, db, entry, lost
 
 BY_MONITOR = "sql: monitor page: refused"
-ASK = ("ask the monitor again: 'sundog monitor test db.page --node n3'; "
-       "see its earlier answers: 'sundog monitor answers db.page'")
+ASK = (
+    "ask the monitor again: 'sundog monitor test db.page --node n3'; "
+    "see its earlier answers: 'sundog monitor answers db.page'"
+)
 LOG = """on n3, read the log that this names: 'svcs -L "svc:/system/sundog/resource/*:db[,.]%s"'"""
 
 
@@ -28,10 +31,17 @@ def todo(lines):
     return words.todo(story.incidents(lines, BEGAN + 10)[0])
 
 
-@pytest.mark.parametrize(("lines", "advice"), [
-    (moved(f"ill on n3: {BY_MONITOR}"), ASK), (moved("failed on n3: sql: exit 1"), LOG % "sql"),
-    (moved("failed on n3: it took too long"), LOG % "*"), (ill("monitor page: refused"), ASK),
-    (ill("no process"), LOG % "sql"), (ill("monitor page: refused") + moved(f"ill on n3: {BY_MONITOR}"), ASK)])
+@pytest.mark.parametrize(
+    ("lines", "advice"),
+    [
+        (moved(f"ill on n3: {BY_MONITOR}"), ASK),
+        (moved("failed on n3: sql: exit 1"), LOG % "sql"),
+        (moved("failed on n3: it took too long"), LOG % "*"),
+        (ill("monitor page: refused"), ASK),
+        (ill("no process"), LOG % "sql"),
+        (ill("monitor page: refused") + moved(f"ill on n3: {BY_MONITOR}"), ASK),
+    ],
+)
 def test_the_advice_names_the_monitor_or_the_instance(lines, advice):
     assert todo(lines) == [advice]
 
@@ -41,12 +51,21 @@ def test_a_group_that_stays_ill_by_a_monitor_names_it_too():
     assert todo([entry(0, "GROUP-ILL", "n3", f"group db is {why}", group="db")])[1:] == [ASK]
 
 
-@pytest.mark.parametrize("lines", [
-    moved(f"ill on n3: {BY_MONITOR}"), moved("failed on n3: sql: exit 1"), [lost(0)],
-    [db(0, "OFFLINE", "n3", "no node can run it: x", was="n3")], [entry(0, "NO-LEADER", "n3", "x")],
-    [entry(0, "HOST-MONITOR-BAD", "n3", "disk: full")],
-    *([db(0, code, "n3", "x", was="n3")] for code in ("OFFLINE", "SUSPENDED-DOWN", "WAITS-FOR-FENCE", "BLOCKED",
-                                                       "GROUP-ILL", "RESTARTING"))])
+@pytest.mark.parametrize(
+    "lines",
+    [
+        moved(f"ill on n3: {BY_MONITOR}"),
+        moved("failed on n3: sql: exit 1"),
+        [lost(0)],
+        [db(0, "OFFLINE", "n3", "no node can run it: x", was="n3")],
+        [entry(0, "NO-LEADER", "n3", "x")],
+        [entry(0, "HOST-MONITOR-BAD", "n3", "disk: full")],
+        *(
+            [db(0, code, "n3", "x", was="n3")]
+            for code in ("OFFLINE", "SUSPENDED-DOWN", "WAITS-FOR-FENCE", "BLOCKED", "GROUP-ILL", "RESTARTING")
+        ),
+    ],
+)
 def test_every_advice_is_a_sentence_of_the_catalogue(lines):
     """The console translates each as a whole."""
     assert todo(lines)

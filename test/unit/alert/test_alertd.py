@@ -1,4 +1,5 @@
 """What one alertd sends of incidents, and when, also where a receiver, the disk or the clock fails."""
+
 import json
 import threading
 
@@ -63,7 +64,7 @@ def test_what_was_asked_for_or_is_long_past_is_not_sent(tmp_path, monkeypatch):
     site.now = 3000
     site["n2"].restart()
     site.until(3100)
-    site.clock_error = -3000            # The old incident now looks recent.
+    site.clock_error = -3000  # The old incident now looks recent.
     site.happens({**BACK, "code": "CONFIG"})
     site.until(3200)
     assert not site.sent
@@ -84,9 +85,17 @@ def test_a_mail_server_that_is_away_gets_the_latest_of_each_incident_in_order(tm
     with server(mails, port=port):
         site.until(300, step=20)
     assert [mail["Subject"].partition("] ")[2] for mail in mails.mails] == [
-        "db runs on n2; n1 is lost", "web serves again on n2"]
-    assert site["n2"].channel() == {"alert": "ops", "waiting": 0, "held": 0, "oldest_s": 0, "failing": False,
-                                    "error": ""}
+        "db runs on n2; n1 is lost",
+        "web serves again on n2",
+    ]
+    assert site["n2"].channel() == {
+        "alert": "ops",
+        "waiting": 0,
+        "held": 0,
+        "oldest_s": 0,
+        "failing": False,
+        "error": "",
+    }
 
 
 @pytest.mark.parametrize("clock_error", [0, -HOURS, HOURS])
@@ -129,7 +138,7 @@ def test_an_incident_is_sent_though_the_clock_jumps_before_alertd_sees_it(site):
 
 @pytest.mark.parametrize(("age_s", "is_old"), [(5, False), (OLD_S, True)])
 def test_the_age_of_an_incident_from_a_node_with_a_wrong_clock_is_that_of_the_clusters_clock(age_s, is_old):
-    incident, = incidents([{**one, "clock": ["c", 100.0]} for one in (fails(0), serves(1))], BEGAN)
+    (incident,) = incidents([{**one, "clock": ["c", 100.0]} for one in (fails(0), serves(1))], BEGAN)
     assert Present(Reading("c", 100.0 + age_s), (BEGAN if is_old else BEGAN + HOURS,)).is_old(incident) == is_old
 
 
@@ -140,8 +149,9 @@ def test_a_move_to_another_node_is_no_repetition(site):
     assert [one.facts["groups"][0]["node"] for _, one in site.sent] == ["n3", "n1", "n3"]
 
 
-@pytest.mark.parametrize(("keys", "count"), [("when: [down]", 0), ("when: [degraded, unknown]", 0),
-                                             ("when: [host-lost], groups: [db]", 1)])
+@pytest.mark.parametrize(
+    ("keys", "count"), [("when: [down]", 0), ("when: [degraded, unknown]", 0), ("when: [host-lost], groups: [db]", 1)]
+)
 def test_an_alert_gets_what_it_is_for(tmp_path, monkeypatch, keys, count):
     site = Site(tmp_path, monkeypatch, alerts=f"alerts: {{ops: {{type: syslog, {keys}}}}}")
     site.happens(*FALLS, SERVES)
@@ -149,15 +159,22 @@ def test_an_alert_gets_what_it_is_for(tmp_path, monkeypatch, keys, count):
     assert len(site.sent) == count
 
 
-@pytest.mark.parametrize(("when", "headlines"), [
-    ("", ["monitor swap on n2 is bad: 99 % used", "monitor swap on n2 is good again, after: 99 % used"]),
-    (", when: [warning]", ["data of db on n2 warns: full on Thursday"])])
+@pytest.mark.parametrize(
+    ("when", "headlines"),
+    [
+        ("", ["monitor swap on n2 is bad: 99 % used", "monitor swap on n2 is good again, after: 99 % used"]),
+        (", when: [warning]", ["data of db on n2 warns: full on Thursday"]),
+    ],
+)
 def test_a_monitor_of_the_host_is_sent_and_warnings_to_those_who_ask(tmp_path, monkeypatch, when, headlines):
     def line(at, code, text, group=""):
         return {**lost(at, "n2"), "code": code, "text": text, "group": group, "own": 1}
+
     site = Site(tmp_path, monkeypatch, alerts=f"alerts: {{ops: {{type: syslog{when}}}}}")
-    site.happens(line(0, "HOST-MONITOR-BAD", "monitor swap: 99 % used"),
-                 line(0, "RESOURCE-WARNING", "data: full on Thursday", "db"))
+    site.happens(
+        line(0, "HOST-MONITOR-BAD", "monitor swap: 99 % used"),
+        line(0, "RESOURCE-WARNING", "data: full on Thursday", "db"),
+    )
     site.until(100)
     site.happens(line(100, "HOST-MONITOR-GOOD", "monitor swap: 9 % used"))
     site.until(110)
@@ -183,6 +200,7 @@ def test_a_receiver_that_asks_for_a_pause_gets_it_from_all_nodes_and_across_a_re
     def busy(*_):
         if len(site.attempts) == 1:
             raise RetryLater("status 429", after_s=120)
+
     site = Site(tmp_path, monkeypatch, ("n2", "n3"))
     site.refuse = busy
     restart_quickly(site, 10)
@@ -197,6 +215,7 @@ def test_a_message_that_is_not_taken_holds_up_no_other_and_shows_as_failing(site
     def picky(node, kind, message):
         if "db" in message.groups:
             raise error("status 400")
+
     site.refuse = picky
     restart_quickly(site, 10)
     site.until(200)
@@ -237,6 +256,7 @@ def test_what_waits_is_sent_without_a_coordinator(site):
 def test_on_a_full_disk_a_message_goes_out_once_although_alertd_restarts(site, monkeypatch):
     def full(*_):
         raise OSError(28, "No space left on device")
+
     monkeypatch.setattr(files, "write_whole", full)
     restart_quickly(site, 10)
     site["n2"].restart()
@@ -248,14 +268,17 @@ def test_text_from_outside_is_cleaned(tmp_path, monkeypatch, capfd):
     def not_found(*_):
         if len(site.attempts) == 1:
             raise SundogError("404: \x1b[2Jno page /hooks/T0P-s3cret")
-    site = Site(tmp_path, monkeypatch, alerts="alerts: {ops: {type: webhook, url: 'http://127.0.0.1/hooks/T0P-s3cret'}}")
+
+    site = Site(
+        tmp_path, monkeypatch, alerts="alerts: {ops: {type: webhook, url: 'http://127.0.0.1/hooks/T0P-s3cret'}}"
+    )
     site.refuse = not_found
     site.happens(db(0, "STOPPING", "n2", "ill on n2: \x1b]0;title\x07it \u202ehangs", "n2"), serves(1))
     site.until(8)
     assert site["n2"].channel()["error"] == "404: no page ***"
     assert capfd.readouterr().err == "sundog alerts: ops: 404: no page ***\n"
     site.until(20)
-    (_, message), = site.sent
+    ((_, message),) = site.sent
     assert "it  hangs" in message.text and "title" not in json.dumps(message) and "202e" not in json.dumps(message)
 
 

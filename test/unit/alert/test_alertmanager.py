@@ -1,4 +1,5 @@
 """Incidents go through alertd to a real Alertmanager, which notifies a webhook of its own."""
+
 import json
 import subprocess
 import time
@@ -44,8 +45,13 @@ class Alertmanager:
         return [alert["labels"]["severity"] for alert in self.firing()]
 
     def wait_for_notification(self, status, severity):
-        until(lambda: any((alert["status"], alert["labels"]["severity"]) == (status, severity)
-                          for notification in self.hook.posted for alert in notification["alerts"]))
+        until(
+            lambda: any(
+                (alert["status"], alert["labels"]["severity"]) == (status, severity)
+                for notification in self.hook.posted
+                for alert in notification["alerts"]
+            )
+        )
 
 
 def until(condition):
@@ -61,9 +67,16 @@ def alertmanager(tmp_path_factory):
     one = Alertmanager()
     with server(one.hook) as port:
         (folder / "config").write_text(CONFIG.format(port))
-        with subprocess.Popen(["/usr/bin/prometheus-alertmanager", f"--config.file={folder}/config",
-                               f"--storage.path={folder}", f"--web.listen-address=127.0.0.1:{one.port}",
-                               "--cluster.listen-address="], env={}) as process:
+        with subprocess.Popen(
+            [
+                "/usr/bin/prometheus-alertmanager",
+                f"--config.file={folder}/config",
+                f"--storage.path={folder}",
+                f"--web.listen-address=127.0.0.1:{one.port}",
+                "--cluster.listen-address=",
+            ],
+            env={},
+        ) as process:
             try:
                 until(lambda: process.poll() is not None or one.get("/-/ready"))
                 assert process.poll() is None
@@ -73,8 +86,11 @@ def alertmanager(tmp_path_factory):
 
 
 def test_alertmanager_accepts_and_resolves_an_incident(alertmanager, tmp_path):
-    site = Site(tmp_path, alerts=f"alerts: {{am: {{type: webhook, url: '{alertmanager.url}', format: alertmanager, "
-                                 "when: [down, host-lost]}}")
+    site = Site(
+        tmp_path,
+        alerts=f"alerts: {{am: {{type: webhook, url: '{alertmanager.url}', format: alertmanager, "
+        "when: [down, host-lost]}}",
+    )
 
     def advance(until_s, *entries):
         site.happens(*entries)
@@ -84,7 +100,10 @@ def test_alertmanager_accepts_and_resolves_an_incident(alertmanager, tmp_path):
     advance(105, *FALLS)
     [down] = alertmanager.firing()
     assert [down["labels"][name] for name in ("alertname", "cluster", "severity")] == [
-        "SundogIncident", "shop", "critical"]
+        "SundogIncident",
+        "shop",
+        "critical",
+    ]
     assert down["annotations"]["summary"].startswith("CRITICAL: [shop] db ") and down["annotations"]["groups"] == "db"
     assert down["endsAt"] > time.strftime("%Y-%m-%d", time.gmtime(time.time() + 28 * 86400))
     alertmanager.wait_for_notification("firing", "critical")
@@ -99,12 +118,16 @@ def test_alertmanager_accepts_and_resolves_an_incident(alertmanager, tmp_path):
     assert not alertmanager.firing()
     alertmanager.wait_for_notification("resolved", "warning")
     assert {alert["labels"]["severity"] for one in alertmanager.hook.posted for alert in one["alerts"]} == {
-        "critical", "warning"}
+        "critical",
+        "warning",
+    }
 
 
 def test_a_ping_is_a_watchdog_alert_that_expires_soon(alertmanager, tmp_path):
-    site = Site(tmp_path, alerts=f"alerts: {{am: {{type: webhook, url: '{alertmanager.url}', format: alertmanager, "
-                                 "ping: 10m}}")
+    site = Site(
+        tmp_path,
+        alerts=f"alerts: {{am: {{type: webhook, url: '{alertmanager.url}', format: alertmanager, ping: 10m}}}}",
+    )
     site.until(1300, step=650)
     [ping] = alertmanager.firing()
     assert (ping["labels"]["alertname"], ping["labels"]["severity"]) == ("SundogWatchdog", "none")

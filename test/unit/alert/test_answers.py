@@ -1,4 +1,5 @@
 """No answer of a receiver holds a sender for ever, fills its memory, or brings a secret into an error."""
+
 import base64
 import html
 import json
@@ -18,16 +19,24 @@ from unit.talkers import page, says, server
 
 SECRET = "Xy7/kq+Zr9w"
 ENCODINGS = {
-    "plain": str, "upper": str.upper, "url": lambda text: quote(text, safe=""), "html": html.escape,
+    "plain": str,
+    "upper": str.upper,
+    "url": lambda text: quote(text, safe=""),
+    "html": html.escape,
     "url twice": lambda text: quote("".join(f"%{byte:02x}" for byte in text.encode())),
     "entities": lambda text: "".join(f"&#{ord(letter)};" for letter in text),
     "json": lambda text: "".join(f"\\u{ord(letter):04x}" for letter in text),
-    "base64": lambda text: base64.b64encode(b"x" + text.encode()).decode(), "hex": lambda text: text.encode().hex(),
-    "spaced": " ".join, "coloured": "\x1b[1m".join, "cut": lambda text: text[:-2]}
+    "base64": lambda text: base64.b64encode(b"x" + text.encode()).decode(),
+    "hex": lambda text: text.encode().hex(),
+    "spaced": " ".join,
+    "coloured": "\x1b[1m".join,
+    "cut": lambda text: text[:-2],
+}
 
 
 def replies(answer):
     """Reads a whole request, so that closing does not reset the connection."""
+
     def act(line):
         with line.makefile("rb") as heard:
             length = 0
@@ -35,6 +44,7 @@ def replies(answer):
                 length = int(header.split()[1]) if header.startswith(b"Content-Length") else length
             heard.read(length)
         line.sendall(answer)
+
     return act
 
 
@@ -44,6 +54,7 @@ def endless(start, piece, pause_s=0.0):
         while True:
             line.sendall(piece)
             time.sleep(pause_s)
+
     return act
 
 
@@ -58,9 +69,13 @@ def test_the_answer_to_a_request_with_a_secret_is_never_quoted(tmp_path, place):
     file = secret(tmp_path, SECRET)
     with server(replies(page(b"ECHO no_service", "404 ECHO", "Location: /ECHO"))) as port:
         url = f"http://127.0.0.1:{port}/"
-        keys = {"path": {"url": url + SECRET}, "query": {"url": f"{url}?sig={SECRET}"}, "token": {"token_file": file},
-                "routing key": {"format": "pagerduty", "token_file": file},
-                "proxy password": {"proxy": url, "proxy_user": "ann", "proxy_password_file": file}}[place]
+        keys = {
+            "path": {"url": url + SECRET},
+            "query": {"url": f"{url}?sig={SECRET}"},
+            "token": {"token_file": file},
+            "routing key": {"format": "pagerduty", "token_file": file},
+            "proxy password": {"proxy": url, "proxy_user": "ann", "proxy_password_file": file},
+        }[place]
         error = str(failure("webhook", **{"url": url, **keys}))
     assert error.endswith("127.0.0.1 answers status 404 (Not Found); it says: no_service; check the url")
     assert "ECHO" not in error
@@ -86,15 +101,29 @@ def test_a_redirect_is_neither_followed_nor_quoted(status):
 def test_a_password_that_a_mail_server_repeats_is_not_quoted(tmp_path, encoding):
     refusal = f"535 not known: {ENCODINGS[encoding](SECRET)}\r\n".encode()
     with server(says(b"220 mx\r\n", b"250-mx\r\n250 AUTH PLAIN\r\n", refusal)) as port:
-        error = failure("mail", to="a@example.com", server="127.0.0.1", port=str(port), tls="none", user="ann",
-                        password_file=secret(tmp_path, SECRET))
+        error = failure(
+            "mail",
+            to="a@example.com",
+            server="127.0.0.1",
+            port=str(port),
+            tls="none",
+            user="ann",
+            password_file=secret(tmp_path, SECRET),
+        )
     assert "does not take user ann" in error.what and error.remedy.startswith("its answer is not shown")
 
 
 def test_a_login_challenge_that_is_no_base64_is_an_error(tmp_path):
     with server(says(b"220 mx\r\n", b"250-mx\r\n250 AUTH LOGIN\r\n", b"334 abcde\r\n")) as port:
-        error = failure("mail", to="a@example.com", server="127.0.0.1", port=str(port), tls="none", user="ann",
-                        password_file=secret(tmp_path))
+        error = failure(
+            "mail",
+            to="a@example.com",
+            server="127.0.0.1",
+            port=str(port),
+            tls="none",
+            user="ann",
+            password_file=secret(tmp_path),
+        )
     assert "does not speak SMTP" in error.what
 
 
@@ -133,22 +162,28 @@ def test_no_escape_sequence_reaches_syslog_or_a_command(tmp_path, monkeypatch):
 
 def receivers(port):
     url = f"http://127.0.0.1:{port}/"
-    return {"webhook": ("webhook", {"url": url}),
-            "https": ("webhook", {"url": f"https://127.0.0.1:{port}/", "certificate": "any"}),
-            "proxy": ("webhook", {"url": "https://127.0.0.1:1/", "proxy": url}),
-            "tower": ("patlite", {"server": "127.0.0.1", "port": str(port), "protocol": "http"}),
-            "mail": ("mail", {"server": "127.0.0.1", "port": str(port), "to": "a@b"})}
+    return {
+        "webhook": ("webhook", {"url": url}),
+        "https": ("webhook", {"url": f"https://127.0.0.1:{port}/", "certificate": "any"}),
+        "proxy": ("webhook", {"url": "https://127.0.0.1:1/", "proxy": url}),
+        "tower": ("patlite", {"server": "127.0.0.1", "port": str(port), "protocol": "http"}),
+        "mail": ("mail", {"server": "127.0.0.1", "port": str(port), "to": "a@b"}),
+    }
 
 
-@pytest.mark.parametrize(("receiver", "start", "said"), [
-    ("webhook", b"HTTP/1.1 200 OK\r\nX: ", "has not answered within 0.5 s"),
-    ("https", b"\x16\x03\x03\x3f\x00", "has not answered within 0.5 s"),
-    ("proxy", b"HTTP/1.1 200 OK\r\nX: ", "proxy 127.0.0.1 has not answered within 0.5 s"),
-    ("tower", b"HTTP/1.1 200 OK\r\nX: ", "has not answered within 0.5 s"),
-    ("mail", b"220 ", "has not answered within 0.5 s"),
-    # On a loaded machine even the head may be late.
-    ("webhook", b"HTTP/1.1 500 No\r\n\r\n", "status 500|has not answered"),
-    ("tower", b"HTTP/1.1 200 OK\r\n\r\n", "refuses the command|has not answered")])
+@pytest.mark.parametrize(
+    ("receiver", "start", "said"),
+    [
+        ("webhook", b"HTTP/1.1 200 OK\r\nX: ", "has not answered within 0.5 s"),
+        ("https", b"\x16\x03\x03\x3f\x00", "has not answered within 0.5 s"),
+        ("proxy", b"HTTP/1.1 200 OK\r\nX: ", "proxy 127.0.0.1 has not answered within 0.5 s"),
+        ("tower", b"HTTP/1.1 200 OK\r\nX: ", "has not answered within 0.5 s"),
+        ("mail", b"220 ", "has not answered within 0.5 s"),
+        # On a loaded machine even the head may be late.
+        ("webhook", b"HTTP/1.1 500 No\r\n\r\n", "status 500|has not answered"),
+        ("tower", b"HTTP/1.1 200 OK\r\n\r\n", "refuses the command|has not answered"),
+    ],
+)
 def test_an_answer_that_comes_a_byte_at_a_time_is_cut_off(monkeypatch, receiver, start, said):
     monkeypatch.setattr(alert, "ANSWER_S", 0.5)
     with server(endless(start, b"x", 0.05)) as port, pytest.raises(SundogError, match=said):
@@ -156,14 +191,18 @@ def test_an_answer_that_comes_a_byte_at_a_time_is_cut_off(monkeypatch, receiver,
         tell(type_name, **params)
 
 
-@pytest.mark.parametrize(("receiver", "start", "piece", "said"), [
-    ("webhook", b"", b"HTTP/1.1 100 Continue\r\n\r\n", "larger than 64 KiB"),
-    ("https", b"", b"HTTP/1.1 103 Early Hints\r\n\r\n", "larger than 64 KiB"),
-    ("proxy", b"HTTP/1.1 200 OK\r\nX: ", b"x", "larger than 64 KiB"),
-    ("mail", b"", b"220-hello\r\n", "larger than 64 KiB"),
-    ("webhook", b"HTTP/1.1 500 No\r\nContent-Length: 1073741824\r\n\r\n", b"x", "status 500"),
-    ("webhook", b"HTTP/1.1 500 No\r\nTransfer-Encoding: chunked\r\n\r\n-1\r\n", b"x", "status 500"),
-    ("tower", b"HTTP/1.1 200 OK\r\n\r\n", b"x", "refuses the command")])
+@pytest.mark.parametrize(
+    ("receiver", "start", "piece", "said"),
+    [
+        ("webhook", b"", b"HTTP/1.1 100 Continue\r\n\r\n", "larger than 64 KiB"),
+        ("https", b"", b"HTTP/1.1 103 Early Hints\r\n\r\n", "larger than 64 KiB"),
+        ("proxy", b"HTTP/1.1 200 OK\r\nX: ", b"x", "larger than 64 KiB"),
+        ("mail", b"", b"220-hello\r\n", "larger than 64 KiB"),
+        ("webhook", b"HTTP/1.1 500 No\r\nContent-Length: 1073741824\r\n\r\n", b"x", "status 500"),
+        ("webhook", b"HTTP/1.1 500 No\r\nTransfer-Encoding: chunked\r\n\r\n-1\r\n", b"x", "status 500"),
+        ("tower", b"HTTP/1.1 200 OK\r\n\r\n", b"x", "refuses the command"),
+    ],
+)
 def test_an_endless_answer_is_cut_off(receiver, start, piece, said):
     context = certificate().context if receiver == "https" else None
     with server(endless(start, piece * 1000), context) as port:
@@ -172,9 +211,19 @@ def test_an_endless_answer_is_cut_off(receiver, start, piece, said):
     assert said in error and len(error) < 400
 
 
-@pytest.mark.parametrize(("value", "pause_s"), [
-    ("120", 120), ("9" * 400, 3600), (formatdate(1e9 + 90, usegmt=True), 90), (formatdate(1e9 - 90, usegmt=True), 0),
-    ("soon", None), ("-5", None), ("Mon, 99 Jan 99999 00:00:00 GMT", None)], ids=lambda value: str(value)[:20])
+@pytest.mark.parametrize(
+    ("value", "pause_s"),
+    [
+        ("120", 120),
+        ("9" * 400, 3600),
+        (formatdate(1e9 + 90, usegmt=True), 90),
+        (formatdate(1e9 - 90, usegmt=True), 0),
+        ("soon", None),
+        ("-5", None),
+        ("Mon, 99 Jan 99999 00:00:00 GMT", None),
+    ],
+    ids=lambda value: str(value)[:20],
+)
 def test_retry_after_is_passed_on(value, pause_s):
     answer = page(b"", "429 Slow down", f"Retry-After: {value}", f"Date: {formatdate(1e9, usegmt=True)}")
     with server(replies(answer)) as port:

@@ -1,4 +1,5 @@
 """Another node sends what the leader does not, and nothing goes out twice when the leader is back."""
+
 import json
 import threading
 
@@ -38,6 +39,7 @@ def test_another_node_sends_while_the_leaders_alertd_hangs(site, returns, return
     def come_back():
         site["n2"].is_hung = False
         {"continues": lambda: None, "restarts": site["n2"].restart, "reboots": site["n2"].reboot}[returns]()
+
     site["n2"].is_hung = True
     site.happens(fails(2))
     site.until(66)
@@ -139,6 +141,7 @@ def test_of_two_nodes_that_claim_at_the_same_moment_one_sends(site, monkeypatch)
             interleaved.append(site["n3"].look())
             site.looking = "n1"
         return answer
+
     monkeypatch.setattr(site["n1"], "ask", ask_after_n3)
     site["n1"].look()
     site.until(400)
@@ -188,9 +191,19 @@ def test_the_next_node_keeps_the_rate_limit(site):
 @pytest.mark.parametrize(("waiting", "senders"), [([], []), (["ops"], ["n1"])])
 def test_a_leader_of_an_earlier_version_gets_time_to_send(site, waiting, senders):
     site["n2"].is_hung = site["n2"].is_older = True
-    incident, = incidents([*FALLS, SERVES], BEGAN + 20)
-    (site["n2"].folder / "alerts/receipts").write_text(json.dumps({incident.id: {
-        "news": json.dumps(words.news(incident)), "at": BEGAN + 12, "alerts": ["ops"], "waiting": waiting}}))
+    (incident,) = incidents([*FALLS, SERVES], BEGAN + 20)
+    (site["n2"].folder / "alerts/receipts").write_text(
+        json.dumps(
+            {
+                incident.id: {
+                    "news": json.dumps(words.news(incident)),
+                    "at": BEGAN + 12,
+                    "alerts": ["ops"],
+                    "waiting": waiting,
+                }
+            }
+        )
+    )
     site.happens(*FALLS, SERVES)
     site.until(BLIND_TURN_S)
     assert not site.sent
@@ -200,8 +213,9 @@ def test_a_leader_of_an_earlier_version_gets_time_to_send(site, waiting, senders
 
 def test_a_node_of_an_earlier_version_is_shown_as_sent_only_what_is_delivered(site):
     def receipt():
-        one, = receipts.read(str(site["n2"].folder / "alerts")).values()
+        (one,) = receipts.read(str(site["n2"].folder / "alerts")).values()
         return one["alerts"], one["waiting"]
+
     site.refuse = away
     site.happens(*FALLS, SERVES)
     site.until(20)
@@ -213,8 +227,12 @@ def test_a_node_of_an_earlier_version_is_shown_as_sent_only_what_is_delivered(si
 
 @pytest.fixture
 def pinged(tmp_path, monkeypatch):
-    return Site(tmp_path, monkeypatch, ("n2", "n3"),
-                "alerts: {ops: {type: syslog}, alive: {type: command, run: /bin/true, ping: 1m}}")
+    return Site(
+        tmp_path,
+        monkeypatch,
+        ("n2", "n3"),
+        "alerts: {ops: {type: syslog}, alive: {type: command, run: /bin/true, ping: 1m}}",
+    )
 
 
 def pings(site, until):
@@ -240,6 +258,7 @@ def test_the_pings_stop_while_no_node_can_deliver_an_alert(pinged):
     def only_pings(node, kind, message):
         if not message.is_ping:
             raise SundogError("status 404")
+
     pinged.refuse = only_pings
     pinged.happens(fails(0), serves(1))
     pinged.until(30)

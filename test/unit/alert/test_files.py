@@ -1,4 +1,5 @@
 """alertd's files on a full disk."""
+
 import errno
 import os
 
@@ -8,6 +9,7 @@ from sundog.alertd.files import read_object, write_object
 def test_a_write_that_fails_keeps_the_old_file_and_leaves_no_other(tmp_path, monkeypatch):
     def full(descriptor):
         raise OSError(errno.ENOSPC, "No space left on device")
+
     path = str(tmp_path / "deliveries")
     assert write_object(path, {"mail": 1})
     monkeypatch.setattr(os, "fsync", full)

@@ -1,4 +1,5 @@
 """The request bodies of chat and paging services, against the limits and markup that their makers document."""
+
 import json
 
 import pytest
@@ -18,11 +19,13 @@ def post(tmp_path):
     """Sends a message, and returns the bodies of its requests."""
     hook = Hook("202 Accepted")
     with server(hook) as port:
+
         def post(name, message):
             hook.posted.clear()
             keys = {"format": name} if name else {}
             tell("webhook", message, url=f"http://127.0.0.1:{port}/x", token_file=secret(tmp_path, "R0UTE"), **keys)
             return list(hook.posted)
+
         post.heads = hook.heads
         yield post
 
@@ -31,7 +34,9 @@ def test_slack_gets_plain_text_that_mentions_nobody(post):
     [body] = post("slack", DOWN)
     assert body["text"] == "CRITICAL: [shop] db is down: no host can run it"
     assert [(block["type"], block["text"]["text"]) for block in body["blocks"]] == [
-        ("header", body["text"]), ("section", "db is down\n\nCause: …")]
+        ("header", body["text"]),
+        ("section", "db is down\n\nCause: …"),
+    ]
     [body] = post("slack", MARKED_UP)
     assert body["mrkdwn"] is False and {block["text"]["type"] for block in body["blocks"]} == {"plain_text"}
     for text in (body["text"], body["blocks"][1]["text"]["text"]):

@@ -1,4 +1,5 @@
 """Incidents of recorded chronicles, and of what has no recording: one story each, with its cause and its times."""
+
 import json
 from pathlib import Path
 from typing import Any
@@ -26,8 +27,16 @@ def recorded(name: str) -> list[Incident]:
 
 
 def entry(after_s: float, code: str, node: str, text: str, **more: Any) -> dict[str, Any]:
-    return {"time": instant(BEGAN + after_s), "code": code, "severity": "notice", "group": "", "node": node,
-            "text": text, "ledger": int(after_s) + 100, **more}
+    return {
+        "time": instant(BEGAN + after_s),
+        "code": code,
+        "severity": "notice",
+        "group": "",
+        "node": node,
+        "text": text,
+        "ledger": int(after_s) + 100,
+        **more,
+    }
 
 
 def lost(after_s: float, node: str = "n1") -> dict[str, Any]:
@@ -43,7 +52,7 @@ def test_a_host_that_is_lost_and_its_group_that_goes_elsewhere_are_one_incident(
     assert (moved.asked, moved.cause, words.headline(moved)) == (True, "an operator moves it to n2", "web runs on n2")
     assert (taken.asked, words.headline(taken)) == (False, "web runs on n1; n2 is back")
     assert taken.cause == "n2 is down, or cut off from the others"
-    group, = taken.groups
+    (group,) = taken.groups
     assert (group.was, group.node, group.state) == ("n2", "n1", "serves") and 1 <= (group.away_s or 0) < 3
     assert words.kinds(taken) == {"moved", "well"} and not words.todo(taken)
     assert (offline.asked, words.headline(offline)) == (True, "web is off, as was asked")
@@ -61,6 +70,7 @@ def test_a_group_that_no_host_can_run_and_a_cluster_without_a_leader_are_told_wh
     def until(code: str) -> Incident:
         end = next(place for place, line in enumerate(lines) if line["code"] == code) + 1
         return incidents(lines[:end], seconds(lines[end - 1]["time"]) + 10)[0]
+
     nowhere = until("OFFLINE")
     assert words.headline(nowhere) == "web is down: no host can run it; n1 is lost" and not nowhere.ended
     assert words.kinds(nowhere) == {"down", "no-host", "host-lost"}
@@ -69,40 +79,50 @@ def test_a_group_that_no_host_can_run_and_a_cluster_without_a_leader_are_told_wh
     two = nowhere._replace(groups=(*nowhere.groups, nowhere.groups[0]._replace(group="db")))
     assert words.headline(two) == "web, db are down: no host can run them; n1 is lost"
     assert words.headline(until("NO-LEADER")) == "n2 hears no leader; n1 is lost"
-    whole, = recorded("nowhere")
+    (whole,) = recorded("nowhere")
     assert words.headline(whole) == "web runs on n3; n1 is lost" and whole.ended and whole.id == nowhere.id
 
 
 def test_a_group_that_waits_for_a_fence_device_says_what_an_operator_has_to_do() -> None:
     story = [lost(0), db(0, "WAITS-FOR-FENCE", "n1", "waits for fencing of n1: ipmi is silent", "n1")]
-    one, = incidents(story, BEGAN + 30)
+    (one,) = incidents(story, BEGAN + 30)
     assert words.headline(one) == "db is down until n1 is known to be off; n1 is lost"
     assert "see that n1 is off, then say so: 'sundog fence confirm n1'" in words.todo(one)
     story += [db(40, "TAKEOVER", "n2", "an operator confirms that n1 is off"), db(41, "GROUP-ONLINE", "n2", "")]
-    one, = incidents(story, BEGAN + 9999)
+    (one,) = incidents(story, BEGAN + 9999)
     assert one.groups[0].away_s == 43 and one.ended == instant(BEGAN + 41)
 
 
-@pytest.mark.parametrize("last, headline", [
-    (("GROUP-ONLINE", "n1", "an operator asked for it"), "db serves again on n1"),
-    (("OFFLINE", "n1", "it is not in the configuration"), "db is off, as was asked")])
+@pytest.mark.parametrize(
+    "last, headline",
+    [
+        (("GROUP-ONLINE", "n1", "an operator asked for it"), "db serves again on n1"),
+        (("OFFLINE", "n1", "it is not in the configuration"), "db is off, as was asked"),
+    ],
+)
 def test_a_restart_lasts_until_the_group_is_back_or_removed(last: tuple[str, str, str], headline: str) -> None:
     why = "an operator restarts it"
     story = [db(0, "STOPPING", "n1", why, "n1"), db(1, "OFFLINE", "n1", why), db(9, *last)]
-    one, = incidents(story, BEGAN + 60)
+    (one,) = incidents(story, BEGAN + 60)
     assert (one.asked, words.headline(one), one.groups[0].away_s) == (True, headline, 9)
 
 
 def test_a_host_that_ends_in_an_orderly_way_is_no_trouble() -> None:
     ends = "the coordinator of n1 ends"
-    story = [db(0, "MOVE", "n1", ends, "n1"), db(1, "ASSIGNED", "n2", ends), db(2, "GROUP-ONLINE", "n2", ends), lost(8),
-             entry(20, "NODE-DOWN", "n3", "n3 has left the cluster: its coordinator was ended")]
+    story = [
+        db(0, "MOVE", "n1", ends, "n1"),
+        db(1, "ASSIGNED", "n2", ends),
+        db(2, "GROUP-ONLINE", "n2", ends),
+        lost(8),
+        entry(20, "NODE-DOWN", "n3", "n3 has left the cluster: its coordinator was ended"),
+    ]
     assert [one.asked for one in incidents(story, BEGAN + 30)] == [True, True, True]
 
 
 def test_trouble_soon_after_trouble_belongs_to_it_and_later_trouble_does_not() -> None:
     def falls(at: float) -> list[dict[str, Any]]:
         return [db(at, "STOPPING", "n1", "ill on n1: db: it hangs", "n1"), db(at + 5, "GROUP-ONLINE", "n1", "")]
+
     soon, later = incidents([*falls(0), *falls(30), *falls(200)], BEGAN + 300)
     assert (soon.groups[0].away_s, later.groups[0].away_s, soon.id, later.id) == (10, 5, "100", "300")
     assert words.headline(later) == "resource db of db failed on n1; db serves again on n1"
@@ -112,9 +132,9 @@ def test_trouble_soon_after_trouble_belongs_to_it_and_later_trouble_does_not() -
 
 def test_an_ill_group_that_stays_is_open_until_it_is_well() -> None:
     ill = db(0, "GROUP-ILL", "n1", "db: it does not answer; stays: it has no other node", "n1")
-    one, = incidents([ill], BEGAN + 5)
+    (one,) = incidents([ill], BEGAN + 5)
     assert words.headline(one) == "db is ill on n1" and "mend what the text names" in words.todo(one)[0]
-    one, = incidents([ill, db(9, "GROUP-WELL", "n1", "")], BEGAN + 20)
+    (one,) = incidents([ill, db(9, "GROUP-WELL", "n1", "")], BEGAN + 20)
     assert one.ended and one.groups[0].away_s == 9
 
 
@@ -123,15 +143,15 @@ def test_a_restart_where_it_ran_is_an_incident_of_that_host_alone_until_it_does_
     ill = {**db(0, "RESOURCE-ILL", "n1", "refused"), **own}
     restarts = {**db(1, "RESTARTING", "n1", "refused"), **own}
     well = {**db(6, "RESOURCE-WELL", "n1", ""), **own}
-    one, = incidents([ill, restarts, well], BEGAN + 20)
+    (one,) = incidents([ill, restarts, well], BEGAN + 20)
     assert (one.own, one.id, one.cause, words.headline(one)) == (True, "100-n1", "refused", "db serves again on n1")
     assert one.ended and one.groups[0].away_s == 6
     moves = [db(20, "MOVE", "n1", "ill on n1: db: refused", "n1"), db(25, "GROUP-ONLINE", "n2", "")]
-    one, = incidents([ill, restarts, *moves], BEGAN + 30)
+    (one,) = incidents([ill, restarts, *moves], BEGAN + 30)
     assert (one.own, one.id, one.cause) == (False, "120", "refused")
     assert words.headline(one) == "db failed on n1; db runs on n2"
     adopted = {**entry(40, "ADOPTED", "n1", "n1 adopts what runs: db (online)"), **own}
-    assert incidents([ill, adopted], BEGAN + 50)[0].ended       # it is ill again if the monitor says so again
+    assert incidents([ill, adopted], BEGAN + 50)[0].ended  # it is ill again if the monitor says so again
 
 
 def test_the_first_start_of_a_group_is_no_incident() -> None:
@@ -142,15 +162,18 @@ def test_the_first_start_of_a_group_is_no_incident() -> None:
 
 
 def test_a_failover_soon_after_a_first_start_that_had_to_wait_is_an_incident() -> None:
-    first = [db(0, "OFFLINE", "", "no node can run it: n1: failed here once"),
-             db(3, "ASSIGNED", "n1", "n1 can run it now"),
-             db(4, "GROUP-ONLINE", "n1", "")]
+    first = [
+        db(0, "OFFLINE", "", "no node can run it: n1: failed here once"),
+        db(3, "ASSIGNED", "n1", "n1 can run it now"),
+        db(4, "GROUP-ONLINE", "n1", ""),
+    ]
     moved = [db(9, "MOVE", "n2", "ill on n1: it does not answer", "n1"), db(12, "GROUP-ONLINE", "n2", "")]
     (found,) = incidents([*first, *moved], BEGAN + 99)
     assert (found.groups[0].was, found.groups[0].node) == ("n1", "n2")
 
 
 # ---- the chronicle itself
+
 
 def ledger(version: int, joined: bool = True, **groups: GroupEntry) -> Ledger:
     return Ledger(version, members={"n1": Member("boot1", 1, "1", joined)}, groups=groups)
@@ -170,8 +193,12 @@ def test_each_host_writes_what_changes_in_the_ledger(tmp_path: Path) -> None:
     with open(tmp_path / FILE, "a") as file:
         file.write('[1]\n{"time": "2026-1')
     said = [(one["code"], one["ledger"], one.get("was"), one.get("silent_s")) for one in entries(str(tmp_path))]
-    assert said == [("NODE-DOWN", 5, None, 2.5), ("WAITS-FOR-FENCE", 5, "n1", None), ("JOINED", 6, None, None),
-                    ("GROUP-ONLINE", 6, None, None)]
+    assert said == [
+        ("NODE-DOWN", 5, None, 2.5),
+        ("WAITS-FOR-FENCE", 5, "n1", None),
+        ("JOINED", 6, None, None),
+        ("GROUP-ONLINE", 6, None, None),
+    ]
 
 
 def test_what_has_changed_while_a_host_was_away_is_marked_so(tmp_path: Path) -> None:
@@ -189,7 +216,7 @@ def test_what_only_the_owner_knows_is_copied_from_its_journal(tmp_path: Path) ->
     follow(told, ledger(6), ledger(7))
     journal.add("FENCED", "notice", "n1 is off", "", "n1")
     heard = journal.add("RESTARTING", "notice", "db of group db is restarted on n2: refused", "db", "n2")
-    copied, = entries(str(tmp_path))
+    (copied,) = entries(str(tmp_path))
     assert [copied[name] for name in ("code", "text", "at")] == [heard[name] for name in ("code", "text", "at")]
     assert [copied[name] for name in ("ledger", "was", "own", "by")] == [7, "n2", 1, "n2"]
 
@@ -201,10 +228,12 @@ def test_a_host_that_hears_no_leader_says_so_after_a_while_and_once(tmp_path: Pa
         told.look(at, leader, 7, lambda: "2 of 3 votes must agree")
     assert [(line[0], line[2]) for line in said] == [
         ("NO-LEADER", f"n2 has heard no leader for {chronicle.LEADERLESS_S:g} s: 2 of 3 votes must agree"),
-        ("LEADER-BACK", "n1 leads the cluster")]
+        ("LEADER-BACK", "n1 leads the cluster"),
+    ]
 
 
 # ---- the command
+
 
 def test_incidents_can_be_read_while_no_coordinator_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tmp_path / FILE).write_bytes((DATA / "moved.jsonl").read_bytes())
@@ -227,5 +256,5 @@ def test_a_host_without_a_chronicle_has_no_coordinator_yet(tmp_path: Path) -> No
 
 def test_a_suspended_group_that_is_down_with_its_host_is_away_until_it_is_resumed() -> None:
     down = db(3, "SUSPENDED-DOWN", "n1", "no node can run it: it is suspended: patching (ann)", "n1")
-    one, = incidents([lost(2), down], BEGAN + 10)
+    (one,) = incidents([lost(2), down], BEGAN + 10)
     assert (one.ended, one.groups[0].state, one.groups[0].away_s) == ("", "nowhere", 10.0)

@@ -1,4 +1,5 @@
 """What mail servers and readers require of a mail."""
+
 import os
 import re
 import threading
@@ -39,8 +40,11 @@ def test_any_incident_id_gives_a_valid_message_id():
     assert re.search(rb"\r\nMessage-ID: <[\w.-]+@sundog>\r\n", raw)
 
 
-@pytest.mark.parametrize("headline", ["データベースが停止しました。" * 8, "db is down; " * 12 + "n1 is lost",
-                                      "=?utf-8?q?=1B=5B2J?="], ids=["japanese", "long", "encoded word"])
+@pytest.mark.parametrize(
+    "headline",
+    ["データベースが停止しました。" * 8, "db is down; " * 12 + "n1 is lost", "=?utf-8?q?=1B=5B2J?="],
+    ids=["japanese", "long", "encoded word"],
+)
 def test_a_subject_is_folded_and_reads_as_it_was_written(headline):
     mails = deliver(MailServer(), DOWN._replace(headline=headline))
     head = mails.raw[0].partition(b"\r\n\r\n")[0].decode("ascii")
@@ -67,6 +71,7 @@ def test_a_server_has_longer_to_confirm_a_mail_than_for_other_replies(monkeypatc
         reply = getreply()
         client.reply_s = 0.1 if reply[0] == 354 else alert.ANSWER_S
         return reply
+
     monkeypatch.setattr(mail, "_connect", connect_and_hurry)
     mails.before_confirmation = lambda: time.sleep(0.4)
     assert len(deliver(mails, DOWN).mails) == 1 and mail.CONFIRMATION_S == 600
@@ -84,9 +89,14 @@ def test_a_mail_that_is_never_confirmed_holds_up_no_other(monkeypatch):
         over.set()
 
 
-@pytest.mark.parametrize(("host", "keys", "greeting"), [
-    ("n1", {}, "[127.0.0.1]"), ("n1.example.com", {}, "n1.example.com"),
-    ("n1", {"helo": "shop.example.com"}, "shop.example.com")])
+@pytest.mark.parametrize(
+    ("host", "keys", "greeting"),
+    [
+        ("n1", {}, "[127.0.0.1]"),
+        ("n1.example.com", {}, "n1.example.com"),
+        ("n1", {"helo": "shop.example.com"}, "shop.example.com"),
+    ],
+)
 def test_the_greeting_is_a_full_name_or_an_address(monkeypatch, host, keys, greeting):
     real = os.uname()
     monkeypatch.setattr(os, "uname", lambda: os.uname_result((real[0], host, *real[2:])))
@@ -102,10 +112,13 @@ def test_a_user_that_is_an_address_is_the_sender(tmp_path):
 
 def test_a_server_that_takes_no_passwords_gets_the_advice_to_use_a_relay(tmp_path):
     refusal = b"535 5.7.139 basic authentication is disabled\r\n"
-    with server(says(b"220 mx\r\n", b"250-mx\r\n250 AUTH LOGIN\r\n", refusal)) as port, \
-            pytest.raises(SundogError, match="is disabled; .* use a relay"):
-        tell("mail", to="a@b", server="127.0.0.1", port=str(port), tls="none", user="ann",
-             password_file=secret(tmp_path))
+    with (
+        server(says(b"220 mx\r\n", b"250-mx\r\n250 AUTH LOGIN\r\n", refusal)) as port,
+        pytest.raises(SundogError, match="is disabled; .* use a relay"),
+    ):
+        tell(
+            "mail", to="a@b", server="127.0.0.1", port=str(port), tls="none", user="ann", password_file=secret(tmp_path)
+        )
 
 
 def test_a_host_without_a_mail_server_can_use_its_sendmail_command(tmp_path):

@@ -1,4 +1,5 @@
 """The bytes that a signal tower gets, at a listener."""
+
 import itertools
 import socket
 
@@ -62,14 +63,22 @@ def test_a_test_lights_all_lamps_and_then_shows_the_state(tmp_path, monkeypatch)
     with server(tower) as port:
         (tmp_path / "new").write_text(TWO + LIGHT.format(port))
         testing.send_tests(str(tmp_path / "new"), "", str(tmp_path), str(tmp_path / "control"))
-    assert tower.heard == ["58 58 53 00 00 06 01 01 01 09 09 09", AMBER]         # No coordinator answers.
+    assert tower.heard == ["58 58 53 00 00 06 01 01 01 09 09 09", AMBER]  # No coordinator answers.
 
 
 def test_a_shared_tower_keeps_its_other_lamps_and_a_refusal_is_told():
     tower = Tower(b"\x15")
     with server(tower) as port, pytest.raises(SundogError, match="refuses the command; is its model la6"):
-        tell("patlite", server="127.0.0.1", port=str(port), model="la6", down="blue", degraded="none", well="white",
-             buzzer="down")
+        tell(
+            "patlite",
+            server="127.0.0.1",
+            port=str(port),
+            model="la6",
+            down="blue",
+            degraded="none",
+            well="white",
+            buzzer="down",
+        )
     assert tower.heard == ["41 42 53 00 00 06 09 09 09 02 00 01"]
 
 
@@ -80,6 +89,7 @@ def test_by_http_the_page_says_whether_it_was_done():
     def tower(line):
         heard.append(line.recv(4096))
         line.sendall(page(pages.pop()))
+
     with server(tower) as port:
         tell("patlite", server="127.0.0.1", port=str(port), protocol="http")
         with pytest.raises(SundogError, match="refuses.*Error"):
@@ -87,8 +97,10 @@ def test_by_http_the_page_says_whether_it_was_done():
     assert heard[0].startswith(b"GET /api/control?alert=200999 HTTP/1.1")
 
 
-@pytest.mark.parametrize(("falls", "lost", "shown"), [
-    (False, ["n2"], [GREEN, AMBER, GREEN]), (False, ["n2", "n3"], [GREEN, AMBER]), (True, ["n2", "n3"], [RED])])
+@pytest.mark.parametrize(
+    ("falls", "lost", "shown"),
+    [(False, ["n2"], [GREEN, AMBER, GREEN]), (False, ["n2", "n3"], [GREEN, AMBER]), (True, ["n2", "n3"], [RED])],
+)
 def test_the_light_does_not_stay_green_without_a_coordinator(tmp_path, falls, lost, shown):
     tower = Tower()
     with server(tower) as port:
@@ -99,6 +111,6 @@ def test_the_light_does_not_stay_green_without_a_coordinator(tmp_path, falls, lo
         for node in lost:
             site[node].is_cut_off = True
         site.until(20)
-        assert len(tower.heard) == 1            # A coordinator may be restarting.
+        assert len(tower.heard) == 1  # A coordinator may be restarting.
         site.until(200, step=5)
     assert [lamps for lamps, _ in itertools.groupby(tower.heard)] == shown

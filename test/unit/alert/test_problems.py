@@ -1,4 +1,5 @@
 """Which problems of the health model are sent, and when their end is."""
+
 import pytest
 
 from sundog.alertd.problems import MOST_OF_A_CODE
@@ -50,9 +51,15 @@ def test_a_problem_that_ended_while_its_sender_was_lost_is_closed_and_can_open_a
     assert site.told() == [("n2", "degraded"), ("n3", "well"), ("n3", "degraded")]
 
 
-@pytest.mark.parametrize(("keys", "count"), [
-    ("when: [down, well, warning, moved, host-lost, no-host]", 0), ("when: [degraded]", 2), ("when: [unknown]", 2),
-    ("groups: [db]", 2)])
+@pytest.mark.parametrize(
+    ("keys", "count"),
+    [
+        ("when: [down, well, warning, moved, host-lost, no-host]", 0),
+        ("when: [degraded]", 2),
+        ("when: [unknown]", 2),
+        ("groups: [db]", 2),
+    ],
+)
 def test_when_and_groups_choose_among_problems(tmp_path, monkeypatch, keys, count):
     site = Site(tmp_path, monkeypatch, alerts=f"alerts: {{ops: {{type: syslog, {keys}}}}}")
     site.begin("vote-lost", "witness")
@@ -136,8 +143,9 @@ def test_hundreds_of_one_problem_are_summed_up(site):
     assert len(site.sent) == MOST_OF_A_CODE + 1 and site.sent[-1][1].headline.startswith("490 more")
     site.problems.clear()
     site.until(120, step=5)
-    assert sorted(one.key for _, one in site.sent if one.resolved) \
-        == sorted(one.key for _, one in site.sent if not one.resolved)
+    assert sorted(one.key for _, one in site.sent if one.resolved) == sorted(
+        one.key for _, one in site.sent if not one.resolved
+    )
 
 
 def test_a_failing_alert_is_reported_by_the_others(tmp_path, monkeypatch):

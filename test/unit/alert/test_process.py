@@ -1,4 +1,5 @@
 """The process alertd: how monitord keeps it running, and what the coordinator and `alert test` make of its reports."""
+
 import os
 import select
 import signal
@@ -26,8 +27,9 @@ class Monitord:
         self.alerts = Alerts(str(self.config), (), self.start)
 
     def start(self, argv, stdin, out, err):
-        self.pids.append(os.posix_spawn("/bin/sh", ["sh", "-c", self.script], {},
-                                        file_actions=[(os.POSIX_SPAWN_DUP2, out, 1)]))
+        self.pids.append(
+            os.posix_spawn("/bin/sh", ["sh", "-c", self.script], {}, file_actions=[(os.POSIX_SPAWN_DUP2, out, 1)])
+        )
         return self.pids[-1]
 
     def looks(self, times):
@@ -87,6 +89,7 @@ def test_it_runs_until_no_alert_is_configured(tmp_path, monkeypatch):
 def test_it_ends_with_an_error_if_another_runs(tmp_path, monkeypatch):
     def held(*_):
         raise ConfigProblem("another alertd runs", "")
+
     monkeypatch.setattr(main, "OnlyOne", held)
     with pytest.raises(SystemExit, match="1"):
         go_on(str(tmp_path))
@@ -100,6 +103,7 @@ def test_the_coordinator_counts_a_missing_or_old_report_as_silence():
     def state_after(seconds):
         now[0] += seconds
         return latest.summary()["state"]
+
     assert state_after(1000) == "unused"
     alerts.append("ops")
     assert (state_after(0), state_after(FIRST_REPORT_S)) == ("starting", "silent")
@@ -109,9 +113,16 @@ def test_the_coordinator_counts_a_missing_or_old_report_as_silence():
     assert state_after(0) == "failing"
 
 
-@pytest.mark.parametrize(("senders", "is_ok", "warnings"), [
-    ({"n1": "ok", "n2": "ok"}, True, 0), ({"n1": "silent", "n2": "ok"}, True, 1), (None, True, 1),
-    ({"n1": "silent", "n2": "failing"}, False, 0), ({"n1": "unused"}, True, 0)])
+@pytest.mark.parametrize(
+    ("senders", "is_ok", "warnings"),
+    [
+        ({"n1": "ok", "n2": "ok"}, True, 0),
+        ({"n1": "silent", "n2": "ok"}, True, 1),
+        (None, True, 1),
+        ({"n1": "silent", "n2": "failing"}, False, 0),
+        ({"n1": "unused"}, True, 0),
+    ],
+)
 def test_a_test_fails_if_no_alertd_would_send(senders, is_ok, warnings):
     answer = with_senders([{"ok": True, "error": ""}], senders)
     assert (answer["alerts"][0]["ok"], len(answer["warnings"])) == (is_ok, warnings)

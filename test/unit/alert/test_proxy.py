@@ -1,4 +1,5 @@
 """Webhooks through Tinyproxy."""
+
 import socket
 import subprocess
 import time
@@ -18,8 +19,10 @@ pytestmark = pytest.mark.slow
 def proxy(tmp_path_factory):
     folder = tmp_path_factory.mktemp("tinyproxy")
     port = free_port()
-    (folder / "config").write_text(f"Listen 127.0.0.1\nPort {port}\nBasicAuth ann s3cret\nLogLevel Connect\n"
-                                   f'MaxClients 10\nTimeout 120\nLogFile "{folder}/log"\n')
+    (folder / "config").write_text(
+        f"Listen 127.0.0.1\nPort {port}\nBasicAuth ann s3cret\nLogLevel Connect\n"
+        f'MaxClients 10\nTimeout 120\nLogFile "{folder}/log"\n'
+    )
     with subprocess.Popen(["/usr/bin/tinyproxy", "-d", "-c", folder / "config"]) as process:
         try:
             deadline = time.monotonic() + 60
@@ -36,8 +39,9 @@ def is_listening(port):
         return line.connect_ex(("127.0.0.1", port)) == 0
 
 
-@pytest.mark.parametrize(("scheme", "logged"), [("http", "POST http://127.0.0.1:{}/hooks/x9?a=b "),
-                                                ("https", "CONNECT 127.0.0.1:{} ")])
+@pytest.mark.parametrize(
+    ("scheme", "logged"), [("http", "POST http://127.0.0.1:{}/hooks/x9?a=b "), ("https", "CONNECT 127.0.0.1:{} ")]
+)
 def test_a_webhook_arrives_through_a_proxy_without_the_proxys_password(proxy, tmp_path, scheme, logged):
     (keys, log) = proxy
     hook = Hook()

@@ -1,4 +1,5 @@
 """The files of the queue: their limits, damage, and those of the last release."""
+
 import json
 import os
 
@@ -12,9 +13,16 @@ from unit.alert.tellers import FALLS, SERVES, Site, away, fails, serves
 from unit.alert.test_incident import BEGAN
 from unit.alert.test_types import DOWN
 
-DAMAGE = [b"", b"\xff\x00", b"[]", b"[" * 100000, b'{"alert": 1}', b'{"ops": {"1": [1]}, "1": null, "steady": NaN}',
-          b'{"alert": "ops", "at": 1, "error": "", "message": ["shop", "1", 0, ["down"], "error", "h", "t", null]}',
-          b'{"alert": [], "at": 1, "error": "", "message": ["", "1", 0, [], "x", 1, 1, {"groups": [], "nodes": []}]}']
+DAMAGE = [
+    b"",
+    b"\xff\x00",
+    b"[]",
+    b"[" * 100000,
+    b'{"alert": 1}',
+    b'{"ops": {"1": [1]}, "1": null, "steady": NaN}',
+    b'{"alert": "ops", "at": 1, "error": "", "message": ["shop", "1", 0, ["down"], "error", "h", "t", null]}',
+    b'{"alert": [], "at": 1, "error": "", "message": ["", "1", 0, [], "x", 1, 1, {"groups": [], "nodes": []}]}',
+]
 
 
 def test_a_repetition_is_counted_as_held_back(tmp_path, monkeypatch):
@@ -24,7 +32,7 @@ def test_a_repetition_is_counted_as_held_back(tmp_path, monkeypatch):
         site.happens(fails(at), serves(at + 1))
         site.until(at + 10)
     monkeypatch.setattr(queue.SteadyClock, "now", lambda _: 300.0)
-    row, = summary(str(site["n2"].folder / "alerts"), site.cluster.alerts)
+    (row,) = summary(str(site["n2"].folder / "alerts"), site.cluster.alerts)
     assert (row["waiting"], row["held"], row["trouble"], row["keys"]) == (1, 1, "", ["300"])
 
 
@@ -45,8 +53,17 @@ def test_damaged_files_stop_nothing(tmp_path, monkeypatch, capfd, damage):
     site.happens(fails(0), serves(1))
     site.until(10)
     folder = site["n2"].folder / "alerts"
-    for name in ("00000007-ops.json", "12345678x.json", "clock", "deliveries", "incidents", "notes", "problems",
-                 "receipts", "sent-ops"):
+    for name in (
+        "00000007-ops.json",
+        "12345678x.json",
+        "clock",
+        "deliveries",
+        "incidents",
+        "notes",
+        "problems",
+        "receipts",
+        "sent-ops",
+    ):
         (folder / name).write_bytes(damage)
     assert summary(str(folder), site.cluster.alerts)[0]["waiting"] == 1
     site.refuse = lambda *_: None
@@ -61,18 +78,33 @@ def test_the_files_of_the_last_release_are_taken_over(tmp_path, monkeypatch, by,
     """A message in the queue is sent, and so is one that still waited on another node. One that was sent is not."""
     site = Site(tmp_path, monkeypatch)
     site.happens(*FALLS, SERVES)
-    incident, = incidents([*FALLS, SERVES], BEGAN)
+    (incident,) = incidents([*FALLS, SERVES], BEGAN)
     folder = site["n2"].folder / "alerts"
     folder.mkdir()
     stored = {
         "notes": {incident.id: [json.dumps(words.news(incident)), BEGAN + 12, by, 0, waiting, BEGAN]},
         "sent-ops": {"web: well": [BEGAN + 9 * 3600, 4]},
-        "00000003-ops.json": {"alert": "ops", "at": BEGAN + 9 * 3600, "error": "no mail server", "message": [
-            "shop", "7", 0, ["well"], "notice", "web serves again on n2", "",
-            {"groups": [{"group": "web"}], "nodes": []}]}}
+        "00000003-ops.json": {
+            "alert": "ops",
+            "at": BEGAN + 9 * 3600,
+            "error": "no mail server",
+            "message": [
+                "shop",
+                "7",
+                0,
+                ["well"],
+                "notice",
+                "web serves again on n2",
+                "",
+                {"groups": [{"group": "web"}], "nodes": []},
+            ],
+        },
+    }
     for name, content in stored.items():
         (folder / name).write_text(json.dumps(content))
     site["n2"].restart()
     site.until(100)
     assert [one.headline for _, one in site.sent] == [
-        "web serves again on n2 (and 4 times more since it was told last)", *["db runs on n2; n1 is lost"] * expected]
+        "web serves again on n2 (and 4 times more since it was told last)",
+        *["db runs on n2; n1 is lost"] * expected,
+    ]

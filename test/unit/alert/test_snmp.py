@@ -1,4 +1,5 @@
 """Traps and informs to Net-SNMP's snmptrapd, which has Sundog's MIB."""
+
 import os
 import subprocess
 import sys
@@ -22,9 +23,9 @@ PASSWORD = "long-enough"
 CONFIG = f"""authCommunity log {PASSWORD}
 createUser inform SHA-256 {PASSWORD} AES
 createUser plain SHA {PASSWORD}
-createUser -e 0x{snmp.engine_id('shop').hex()} trap SHA-512 {PASSWORD} AES
-createUser -e 0x{snmp.node_engine_id('shop', 'n1').hex()} own SHA-256 {PASSWORD} AES
-createUser -e 0x{snmp.node_engine_id('shop', 'n2' * 20).hex()} own SHA-256 {PASSWORD} AES
+createUser -e 0x{snmp.engine_id("shop").hex()} trap SHA-512 {PASSWORD} AES
+createUser -e 0x{snmp.node_engine_id("shop", "n1").hex()} own SHA-256 {PASSWORD} AES
+createUser -e 0x{snmp.node_engine_id("shop", "n2" * 20).hex()} own SHA-256 {PASSWORD} AES
 authUser log own priv
 authUser log inform priv
 authUser log trap priv
@@ -58,9 +59,25 @@ def receiver(tmp_path_factory):
     folder = tmp_path_factory.mktemp("snmptrapd")
     one = Receiver(folder)
     (folder / "config").write_text(CONFIG)
-    with subprocess.Popen(["/usr/sbin/snmptrapd", "-f", "-n", "-X", "-C", "-c", folder / "config", "-Lf", one.log,
-                           "-M", MIBS, "-m", "SUNDOG-MIB", f"udp:127.0.0.1:{one.port}"],
-                          env={"SNMP_PERSISTENT_DIR": str(folder)}) as process:
+    with subprocess.Popen(
+        [
+            "/usr/sbin/snmptrapd",
+            "-f",
+            "-n",
+            "-X",
+            "-C",
+            "-c",
+            folder / "config",
+            "-Lf",
+            one.log,
+            "-M",
+            MIBS,
+            "-m",
+            "SUNDOG-MIB",
+            f"udp:127.0.0.1:{one.port}",
+        ],
+        env={"SNMP_PERSISTENT_DIR": str(folder)},
+    ) as process:
         try:
             one.line("NET-SNMP version")
             yield one
@@ -68,14 +85,29 @@ def receiver(tmp_path_factory):
             process.kill()
 
 
-@pytest.mark.parametrize(("kinds", "name"), [
-    (("down", "no-host"), "NoHost"), (("down",), "Down"), (("moved", "host-lost"), "HostLost"), (("moved",), "Moved"),
-    (("well",), "Well"), (("warning",), "Warning"), ((), "Test"), (("degraded",), "Degraded"),
-    (("unknown",), "Unknown"), (("ping",), "Ping")])
+@pytest.mark.parametrize(
+    ("kinds", "name"),
+    [
+        (("down", "no-host"), "NoHost"),
+        (("down",), "Down"),
+        (("moved", "host-lost"), "HostLost"),
+        (("moved",), "Moved"),
+        (("well",), "Well"),
+        (("warning",), "Warning"),
+        ((), "Test"),
+        (("degraded",), "Degraded"),
+        (("unknown",), "Unknown"),
+        (("ping",), "Ping"),
+    ],
+)
 def test_snmptrapd_names_a_trap_by_the_mib(receiver, kinds, name):
     line = receiver.hears(DOWN._replace(kinds=kinds), mib="sundog", kind="trap", community_file=receiver.password)
-    for part in (f"OID: SUNDOG-MIB::sundog{name}\t", "sundogGroups.0 = STRING: db\t", "Severity.0 = INTEGER: error(3)",
-                 "sundogHeadline.0 = STRING: db is down: no host can run it"):
+    for part in (
+        f"OID: SUNDOG-MIB::sundog{name}\t",
+        "sundogGroups.0 = STRING: db\t",
+        "Severity.0 = INTEGER: error(3)",
+        "sundogHeadline.0 = STRING: db is down: no host can run it",
+    ):
         assert part in line
     assert "Wrong Type" not in line
 
@@ -108,8 +140,9 @@ def test_encryption_works_wherever_cryptography_keeps_the_cipher_mode(receiver, 
     from cryptography.hazmat.decrepit.ciphers.modes import CFB
     from cryptography.hazmat.primitives import ciphers
     from pysnmp.proto.secmod.rfc3826.priv import aes
+
     files = {"password_file": receiver.password, "privacy_file": receiver.password}
-    monkeypatch.setattr(aes, "PysnmpCryptoError", True)         # as after an import from the wrong place
+    monkeypatch.setattr(aes, "PysnmpCryptoError", True)  # as after an import from the wrong place
     with warnings.catch_warnings():
         warnings.filterwarnings("error", message=".*CFB")
         monkeypatch.setattr(ciphers, "modes", SimpleNamespace())
@@ -135,8 +168,14 @@ def test_wrong_secrets_are_reported(receiver, tmp_path, monkeypatch):
         receiver.hears(user="plain", password_file=secret(tmp_path, "short"))
 
 
-@pytest.mark.parametrize(("keys", "said"), [("user: a", "needs password_file"), ("privacy_file: /a", "needs user"),
-                                            ("user: a, community_file: /a", "community_file for v2c")])
+@pytest.mark.parametrize(
+    ("keys", "said"),
+    [
+        ("user: a", "needs password_file"),
+        ("privacy_file: /a", "needs user"),
+        ("user: a, community_file: /a", "community_file for v2c"),
+    ],
+)
 def test_keys_of_both_versions_are_not_mixed(keys, said):
     with pytest.raises((SundogError, AssertionError), match=said):
         cluster(TWO + f"alerts: {{nms: {{type: snmp, server: 127.0.0.1, {keys}}}}}\n")

@@ -1,4 +1,5 @@
 """What is found ill during planned work makes no incident, unless it outlasts the work."""
+
 import time
 from dataclasses import replace
 from pathlib import Path
@@ -19,8 +20,9 @@ class Owner:
 
     def __init__(self, folder: Path, *suspended: str) -> None:
         self.folder = str(folder)
-        self.ledger = Ledger(groups={"web": GroupEntry("online", "n2", 1)},
-                             upkeep=dict.fromkeys(suspended, Upkeep("patches", "root", 0)))
+        self.ledger = Ledger(
+            groups={"web": GroupEntry("online", "n2", 1)}, upkeep=dict.fromkeys(suspended, Upkeep("patches", "root", 0))
+        )
         self.chronicle = Chronicle("n2", self.folder, print, lambda *_: None, lambda: self.ledger)
 
     def says(self, code: str, text: str) -> None:
@@ -31,13 +33,19 @@ class Owner:
 
     def learns(self, *resumed: str, state: str = "online") -> None:
         before = self.ledger
-        self.ledger = replace(before, groups={"web": GroupEntry(state, "n2", 1)},
-                              upkeep={name: one for name, one in before.upkeep.items() if name not in resumed})
+        self.ledger = replace(
+            before,
+            groups={"web": GroupEntry(state, "n2", 1)},
+            upkeep={name: one for name, one in before.upkeep.items() if name not in resumed},
+        )
         self.chronicle.follow(before, self.ledger, True, {}, lambda node: 0.0)
 
     def ill(self) -> list[str]:
-        return [words.headline(one) for one in incidents(entries(self.folder), time.time(), warnings=True)
-                if one.finding or any(line["code"] == "RESOURCE-ILL" for line in one.entries)]
+        return [
+            words.headline(one)
+            for one in incidents(entries(self.folder), time.time(), warnings=True)
+            if one.finding or any(line["code"] == "RESOURCE-ILL" for line in one.entries)
+        ]
 
 
 @pytest.mark.parametrize("suspended", [CLUSTER, key("web"), key("web.zone"), key("web.page")])
@@ -73,5 +81,7 @@ def test_the_suspension_of_something_else_hides_nothing(tmp_path: Path) -> None:
     owner = Owner(tmp_path, key("db"), key("web.ip"), key(node="n2"))
     owner.finds_ill()
     owner.says("STARTED-AGAIN", "zone: SMF starts it again")
-    assert owner.ill() == ["resource zone of web failed on n2; web is ill on n2",
-                           "zone of web on n2 warns: SMF starts it again"]
+    assert owner.ill() == [
+        "resource zone of web failed on n2; web is ill on n2",
+        "zone of web on n2 warns: SMF starts it again",
+    ]

@@ -1,4 +1,5 @@
 """What the journal says reaches syslog, and a syslog that hangs holds up nobody."""
+
 import os
 import queue
 import subprocess
@@ -56,11 +57,18 @@ def entry(text: str, severity: str = "notice") -> dict[str, Any]:
     return {"code": "MOVE", "severity": severity, "text": text}
 
 
-@pytest.mark.parametrize(("severity", "priority"), [
-    ("info", syslog.LOG_INFO), ("notice", syslog.LOG_NOTICE), ("warning", syslog.LOG_WARNING),
-    ("error", syslog.LOG_ERR)])
-def test_an_entry_is_a_line_with_its_code_and_its_priority(tmp_path: Any, syslogd: Syslogd, severity: str,
-                                                          priority: int) -> None:
+@pytest.mark.parametrize(
+    ("severity", "priority"),
+    [
+        ("info", syslog.LOG_INFO),
+        ("notice", syslog.LOG_NOTICE),
+        ("warning", syslog.LOG_WARNING),
+        ("error", syslog.LOG_ERR),
+    ],
+)
+def test_an_entry_is_a_line_with_its_code_and_its_priority(
+    tmp_path: Any, syslogd: Syslogd, severity: str, priority: int
+) -> None:
     Journal(str(tmp_path / "journal"), print).add("FENCE-UNREACHABLE", "warning", "of an earlier run")
     journal = Journal(str(tmp_path / "journal"), print)
     journal.follow(Syslog(syslogd).take)
@@ -90,13 +98,15 @@ def test_a_program_ends_though_syslog_hangs() -> None:
     subprocess.run([sys.executable, "-c", HANGS], env={**os.environ, "PYTHONPATH": lib}, check=True, timeout=20)
 
 
-def test_what_happens_while_there_is_no_thread_is_sent_when_there_is_one(syslogd: Syslogd,
-                                                                        monkeypatch: pytest.MonkeyPatch) -> None:
+def test_what_happens_while_there_is_no_thread_is_sent_when_there_is_one(
+    syslogd: Syslogd, monkeypatch: pytest.MonkeyPatch
+) -> None:
     refusals: list[str] = []
 
     def refuse(thread: threading.Thread) -> None:
         refusals.append(thread.name)
         raise RuntimeError("can't start new thread")
+
     with monkeypatch.context() as full:
         full.setattr(threading.Thread, "start", refuse)
         told = Syslog(syslogd)

@@ -1,4 +1,5 @@
 """Alerts and monitors accept the same certificates under every Python."""
+
 import ssl
 
 import pytest
@@ -7,8 +8,9 @@ from sundog.alert.parts import tls
 from sundog.monitor.parts import talk
 
 
-@pytest.mark.parametrize("make", [lambda: tls.context("trusted"), lambda: talk._context.__wrapped__(True)],
-                         ids=["alert", "monitor"])
+@pytest.mark.parametrize(
+    "make", [lambda: tls.context("trusted"), lambda: talk._context.__wrapped__(True)], ids=["alert", "monitor"]
+)
 def test_the_strict_default_of_python_3_13_is_off_and_names_are_still_checked(make, monkeypatch):
     strict = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     strict.verify_flags |= ssl.VERIFY_X509_STRICT

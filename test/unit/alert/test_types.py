@@ -1,4 +1,5 @@
 """Each type of alert before a small server, or a command, that takes the message, or does not."""
+
 import json
 import socket
 import ssl
@@ -19,8 +20,16 @@ from unit.alert.mailserver import MailServer
 from unit.ports import free_port
 from unit.talkers import page, says, server
 
-DOWN = Message("shop", "417", 0, ("down", "no-host"), "error", "db is down: no host can run it",
-               "db is down\n\nCause: …\n", {"id": "417", "groups": [{"group": "db"}], "nodes": []})
+DOWN = Message(
+    "shop",
+    "417",
+    0,
+    ("down", "no-host"),
+    "error",
+    "db is down: no host can run it",
+    "db is down\n\nCause: …\n",
+    {"id": "417", "groups": [{"group": "db"}], "nodes": []},
+)
 
 
 def tell(type_name: str, message: Message = DOWN, **params: str) -> None:
@@ -52,8 +61,14 @@ def test_a_mail_server_that_wants_a_login_gets_it_by_tls_only(tmp_path: Path) ->
     for how in ("starttls", "direct"):
         mails = MailServer("sundog:s3cret", own.context)
         with server(mails, own.context if how == "direct" else None) as port:
-            where = {"server": "127.0.0.1", "port": str(port), "to": "a@example.com", "user": "sundog", "tls": how,
-                     "password_file": secret(tmp_path)}
+            where = {
+                "server": "127.0.0.1",
+                "port": str(port),
+                "to": "a@example.com",
+                "user": "sundog",
+                "tls": how,
+                "password_file": secret(tmp_path),
+            }
             with pytest.raises(SundogError, match="the certificate of 127.0.0.1 is not trusted"):
                 tell("mail", **where)
             tell("mail", certificate="any", **where)
@@ -64,8 +79,14 @@ def test_a_mail_server_that_wants_a_login_gets_it_by_tls_only(tmp_path: Path) ->
         assert len(mails.mails) == 1
     plain = MailServer("sundog:s3cret")
     with server(plain) as port, pytest.raises(SundogError, match="STARTTLS"):
-        tell("mail", server="127.0.0.1", port=str(port), to="a@example.com", user="sundog",
-             password_file=secret(tmp_path))
+        tell(
+            "mail",
+            server="127.0.0.1",
+            port=str(port),
+            to="a@example.com",
+            user="sundog",
+            password_file=secret(tmp_path),
+        )
 
 
 def test_a_recipient_that_is_not_known_is_named_and_the_others_have_their_mail() -> None:
@@ -95,7 +116,7 @@ class Hook:
     """Answers as it is told, and keeps what was posted."""
 
     def __init__(self, status: str = "200 OK") -> None:
-        self.status, self.heads, self.posted = status, [], []      # type: ignore[var-annotated]
+        self.status, self.heads, self.posted = status, [], []  # type: ignore[var-annotated]
 
     def __call__(self, line: socket.socket) -> None:
         with line.makefile("rb") as heard:
@@ -114,6 +135,7 @@ def test_a_webhook_at_an_ipv6_address_has_the_usual_port(monkeypatch: pytest.Mon
     def refuse(address: Any, *_: Any) -> None:
         called.append(address)
         raise ConnectionRefusedError
+
     monkeypatch.setattr(socket, "create_connection", refuse)
     for scheme in ("http", "https"):
         with pytest.raises(SundogError):
@@ -122,10 +144,17 @@ def test_a_webhook_at_an_ipv6_address_has_the_usual_port(monkeypatch: pytest.Mon
 
 
 def test_the_servers_own_certificate_is_trusted_without_its_issuers(tmp_path: Path) -> None:
-    for name, more in (("ca", ""), ("own", "-CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1 "
-                                           "-addext basicConstraints=CA:FALSE")):
-        subprocess.run(f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} -keyout {name}.key "
-                       f"-out {name}.pem {more}".split(), cwd=tmp_path, check=True, capture_output=True)
+    for name, more in (
+        ("ca", ""),
+        ("own", "-CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE"),
+    ):
+        subprocess.run(
+            f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} -keyout {name}.key "
+            f"-out {name}.pem {more}".split(),
+            cwd=tmp_path,
+            check=True,
+            capture_output=True,
+        )
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     hook = Hook()
     context.load_cert_chain(tmp_path / "own.pem", tmp_path / "own.key")
@@ -154,8 +183,9 @@ def test_a_webhook_gets_the_incident_as_json_and_no_redirect_is_followed(tmp_pat
 
 
 def test_a_command_is_told_by_its_environment_and_its_input(tmp_path: Path) -> None:
-    tell("command", run=f'/bin/echo "$SUNDOG_INCIDENT $SUNDOG_KINDS $SUNDOG_HEADLINE" > {tmp_path}/a; '
-                        f"cat > {tmp_path}/b")
+    tell(
+        "command", run=f'/bin/echo "$SUNDOG_INCIDENT $SUNDOG_KINDS $SUNDOG_HEADLINE" > {tmp_path}/a; cat > {tmp_path}/b'
+    )
     assert (tmp_path / "a").read_text() == "417 down no-host db is down: no host can run it\n"
     told: dict[str, Any] = json.loads((tmp_path / "b").read_text())
     assert told["incident"]["groups"] == [{"group": "db"}]
@@ -189,8 +219,15 @@ def test_a_secret_that_cannot_be_sent_is_not_quoted(tmp_path: Path) -> None:
         tell("webhook", url=f"http://127.0.0.1:{port}/", token_file=file)
     assert "20ac" not in str(no.value)
     with server(MailServer("sundog:x")) as port, pytest.raises(SundogError, match="is not ASCII") as no:
-        tell("mail", server="127.0.0.1", port=str(port), to="a@example.com", tls="none", user="sundog",
-             password_file=file)
+        tell(
+            "mail",
+            server="127.0.0.1",
+            port=str(port),
+            to="a@example.com",
+            tls="none",
+            user="sundog",
+            password_file=file,
+        )
     assert "20ac" not in str(no.value)
 
 
@@ -210,12 +247,13 @@ def test_a_webhook_that_has_taken_a_message_may_say_what_it_likes() -> None:
     def act(line: socket.socket) -> None:
         line.recv(65536)
         line.sendall(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nnonsense")
+
     with server(act) as port:
         tell("webhook", url=f"http://127.0.0.1:{port}/")
 
 
 def test_a_relay_with_broken_tls_gets_the_mail_unless_tls_was_asked_for() -> None:
-    mails = MailServer(context=ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER))         # without a certificate
+    mails = MailServer(context=ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER))  # without a certificate
     with server(mails) as port:
         where = {"server": "127.0.0.1", "port": str(port), "to": "a@example.com"}
         tell("mail", **where)

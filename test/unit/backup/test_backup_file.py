@@ -1,4 +1,5 @@
 """The backup file: what goes into it, that it opens only whole and with its passphrase, and what it may hold."""
+
 import hashlib
 import json
 import os
@@ -45,8 +46,16 @@ def few_rounds(monkeypatch):
 
 @pytest.fixture
 def gathered(tmp_path, monkeypatch):
-    for name, data in {"key": written(KEY), "bmc": b"hunter2\n", "start": b"true\n", "stop": b"#!/bin/sh\n",
-                       "tell": b"#!/bin/sh\n", "data": b"rows", "log": b"lines", "program": b"\x7fELF"}.items():
+    for name, data in {
+        "key": written(KEY),
+        "bmc": b"hunter2\n",
+        "start": b"true\n",
+        "stop": b"#!/bin/sh\n",
+        "tell": b"#!/bin/sh\n",
+        "data": b"rows",
+        "log": b"lines",
+        "program": b"\x7fELF",
+    }.items():
         (tmp_path / name).touch(0o600)
         (tmp_path / name).write_bytes(data)
     monkeypatch.setattr(create.zoneneeds, "own", lambda _, places: [one for one in places if one[:6] != "/tank/"])
@@ -66,7 +75,12 @@ def sealed(held):
 
 def test_a_backup_holds_named_scripts_and_passwords_and_says_what_it_lacks(gathered, tmp_path):
     assert {os.path.basename(one.path): one.kind for one in gathered.host_files} == {
-        "key": "key", "bmc": "credential", "start": "script", "stop": "script", "tell": "script"}
+        "key": "key",
+        "bmc": "credential",
+        "start": "script",
+        "stop": "script",
+        "tell": "script",
+    }
     assert set(gathered.omitted) == {f"{tmp_path}/absent", f"{tmp_path}/program", "/tank/probe"}
     backup = reopen(tmp_path, sealed(gathered), "pa\u0308sse")
     assert (backup.contents, backup.key) == (gathered, KEY)
@@ -82,27 +96,35 @@ def test_another_library_opens_the_file_by_its_documented_format():
     key = hashlib.sha256(password).digest()
     cipher = Cipher(algorithms.AES(key), modes.CBC(hashlib.sha256(key + password).digest()[:16]))
     plain = cipher.decryptor().update(raw[60:-64])
-    assert plain[:-plain[-1]].decode() == text == envelope.unseal(raw, "secret", "x")
+    assert plain[: -plain[-1]].decode() == text == envelope.unseal(raw, "secret", "x")
 
 
 def flipped(raw, at):
-    return raw[:at] + bytes([raw[at] ^ 1]) + raw[at + 1:]
+    return raw[:at] + bytes([raw[at] ^ 1]) + raw[at + 1 :]
 
 
 def with_checksum(raw):
     return raw[:-32] + hashlib.sha256(raw[:-32]).digest()
 
 
-@pytest.mark.parametrize("spoil, reason", [
-    (lambda raw: b"", "not a Sundog backup"), (lambda raw: b"cluster: shop\n" * 20, "not a Sundog backup"),
-    (lambda raw: raw[:5], "truncated"), (lambda raw: raw[:len(raw) // 2], "truncated"),
-    (lambda raw: raw[:-1], "truncated"), (lambda raw: raw + b"\n", "damaged"),
-    (lambda raw: flipped(raw, 25), "damaged"), (lambda raw: flipped(raw, 200), "damaged"),
-    (lambda raw: with_checksum(flipped(raw, 200)), "authentication fails"),
-    (lambda raw: with_checksum(raw[:16] + b"\xff" + raw[17:]), "damaged"),
-    (lambda raw: raw[:15] + b"\x02" + raw[16:], "backup format 2"),
-    (lambda raw: raw + bytes(20_000), "larger than"),
-    (lambda raw: envelope.seal('{"cluster": 1}', "pässe"), "malformed")])
+@pytest.mark.parametrize(
+    "spoil, reason",
+    [
+        (lambda raw: b"", "not a Sundog backup"),
+        (lambda raw: b"cluster: shop\n" * 20, "not a Sundog backup"),
+        (lambda raw: raw[:5], "truncated"),
+        (lambda raw: raw[: len(raw) // 2], "truncated"),
+        (lambda raw: raw[:-1], "truncated"),
+        (lambda raw: raw + b"\n", "damaged"),
+        (lambda raw: flipped(raw, 25), "damaged"),
+        (lambda raw: flipped(raw, 200), "damaged"),
+        (lambda raw: with_checksum(flipped(raw, 200)), "authentication fails"),
+        (lambda raw: with_checksum(raw[:16] + b"\xff" + raw[17:]), "damaged"),
+        (lambda raw: raw[:15] + b"\x02" + raw[16:], "backup format 2"),
+        (lambda raw: raw + bytes(20_000), "larger than"),
+        (lambda raw: envelope.seal('{"cluster": 1}', "pässe"), "malformed"),
+    ],
+)
 def test_a_bad_file_is_refused_with_the_reason(gathered, tmp_path, monkeypatch, spoil, reason):
     monkeypatch.setattr(envelope, "MAX_BYTES", 20_000)
     with pytest.raises(BadBackup, match=reason):
@@ -121,9 +143,17 @@ def test_an_entry_that_the_configuration_does_not_allow_is_refused(gathered, tmp
         reopen(tmp_path, sealed(replace(gathered, host_files=(*gathered.host_files, stray))))
 
 
-@pytest.mark.parametrize("change", [
-    {"files": {"../x": ""}}, {"files": {"unnamed": ""}}, {"pools": {"../x": "1"}}, {"host_files": ()},
-    {"rights": (UserRights("ann", ("solaris.*",), ()),)}, {"rights": (UserRights("ann", (), ("All",)),)}])
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"files": {"../x": ""}},
+        {"files": {"unnamed": ""}},
+        {"pools": {"../x": "1"}},
+        {"host_files": ()},
+        {"rights": (UserRights("ann", ("solaris.*",), ()),)},
+        {"rights": (UserRights("ann", (), ("All",)),)},
+    ],
+)
 def test_other_strange_contents_are_refused(gathered, tmp_path, change):
     with pytest.raises(BadBackup):
         reopen(tmp_path, sealed(replace(gathered, **change)))
@@ -161,6 +191,7 @@ def test_a_backup_replaces_only_a_backup_and_only_whole(tmp_path, monkeypatch):
 
     def full(_):
         raise OSError(28, "No space left on device")
+
     monkeypatch.setattr(os, "fsync", full)
     with pytest.raises(SundogError, match="No space"):
         create.write_file(str(file), b"newer")

@@ -1,4 +1,5 @@
 """A restore clears the old ledger from vote disks and witnesses, and never one that is in use."""
+
 import contextlib
 
 import pytest

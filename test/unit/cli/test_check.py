@@ -1,4 +1,5 @@
 """`sundog check` and `sundog apply`: nothing with an error is applied, and files arrive whole."""
+
 import json
 import os
 import threading
@@ -54,7 +55,7 @@ def few_types(monkeypatch: pytest.MonkeyPatch) -> None:
     """The command reads with the resource types of this test."""
     for module in (check, changes):
         monkeypatch.setattr(module, "examine_file", lambda file, _: examine_file(file, TYPES))
-    monkeypatch.setattr(table, "looked_at", lambda host, types: [])     # the host that tests run on is no Solaris
+    monkeypatch.setattr(table, "looked_at", lambda host, types: [])  # the host that tests run on is no Solaris
 
 
 @pytest.fixture
@@ -88,12 +89,14 @@ def test_a_good_file_is_good_and_its_risks_are_said(file: Path, capsys: pytest.C
     assert sundog(file, "check", str(file)) == 0
     out, _ = said(capsys)
     assert f"{file}:6:1: risk: link public is the only one" in out
-    assert out.endswith(f"{file}: cluster shop is good: 3 nodes, 1 link, 1 group; 3 votes (n1, n2, n3): 1 of them "
-                        "may fail; 1 risk\n")
+    assert out.endswith(
+        f"{file}: cluster shop is good: 3 nodes, 1 link, 1 group; 3 votes (n1, n2, n3): 1 of them may fail; 1 risk\n"
+    )
 
 
 def test_what_the_votes_protect_from_is_said_without_being_asked(
-        file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    file: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert sundog(file, "check", str(file)) == 0
     out = said(capsys)[0].splitlines()
     assert "protects from: the loss of any one of them" in out
@@ -167,7 +170,8 @@ networks: {{service: 10.0.0.0/24}}
 
 
 def test_check_here_names_the_links_that_this_host_cannot_use(
-        file: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+    file: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     top = file.parent
     (top / "key").write_text("AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n")
     (top / "key").chmod(0o600)
@@ -183,23 +187,32 @@ def test_check_here_names_the_links_that_this_host_cannot_use(
         "addresses of this host",
         f"link com1: {top}/a is not there; 'ls -lL /dev/cua /dev/term' shows the ports and whose they are; run this as "
         "root",
-        f"link disk1: {top}/disk1 is not there; check the disk's path with 'format', and run this as root"]
+        f"link disk1: {top}/disk1 is not there; check the disk's path with 'format', and run this as root",
+    ]
     for name in ("a", "disk1", "disk2"):
         (top / name).touch()
-    file.write_text(LINKED.format(top=top).replace(", 192.0.2.1, '2001:db8::1'", "").replace(
-        "  public: {type: lan, network: 192.0.2.0/24}\n", "").replace(
-        "  six:    {type: lan, network: '2001:db8::/64'}\n", "").replace(", 192.0.2.2, '2001:db8::2'", ""))
+    file.write_text(
+        LINKED.format(top=top)
+        .replace(", 192.0.2.1, '2001:db8::1'", "")
+        .replace("  public: {type: lan, network: 192.0.2.0/24}\n", "")
+        .replace("  six:    {type: lan, network: '2001:db8::/64'}\n", "")
+        .replace(", 192.0.2.2, '2001:db8::2'", "")
+    )
     assert sundog(file, "check", str(file), "--here", "--json") == 0, said(capsys)
 
 
 def test_check_here_without_a_configuration_looks_at_the_host_alone(
-        file: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+    file: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     monkeypatch.setattr(check, "IN_FORCE", str(file.parent / "none.yaml"))
     looked: list[object] = []
     row = table.SYSTEM._replace(name="clock", made_for="a good one", remedy="mend it")
     slow = table.Found(row, table.DIFFERS, "it is slow")
-    monkeypatch.setattr(table, "looked_at", lambda host, types: looked.append(types) or [
-        slow, slow._replace(row=row._replace(must=False, name="rights"))])
+    monkeypatch.setattr(
+        table,
+        "looked_at",
+        lambda host, types: looked.append(types) or [slow, slow._replace(row=row._replace(must=False, name="rights"))],
+    )
     assert sundog(file, "check", "--here") == 2
     out = said(capsys)[0]
     assert "this host: clock: it is slow; Sundog was made for a good one; mend it\n" in out
@@ -213,17 +226,23 @@ def test_check_here_without_a_configuration_looks_at_the_host_alone(
 
 
 def test_apply_sends_the_text_and_the_files_that_it_names(
-        file: Path, coordinator: Coordinator, capsys: pytest.CaptureFixture[str]) -> None:
+    file: Path, coordinator: Coordinator, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert sundog(file, "apply", str(file)) == 0
     assert said(capsys)[0] == "configuration 4 is in effect\n"
-    assert coordinator.asked[-1] == {"op": "apply", "source": GOOD, "files": {"zones/web1.cfg": "create -b\n"},
-                                     "base_version": 3, "stop": False}
+    assert coordinator.asked[-1] == {
+        "op": "apply",
+        "source": GOOD,
+        "files": {"zones/web1.cfg": "create -b\n"},
+        "base_version": 3,
+        "stop": False,
+    }
     assert coordinator.by == asker()
 
 
 def test_an_old_copy_throws_no_host_out_before_it_is_said_that_this_is_meant(
-        file: Path, coordinator: Coordinator, capsys: pytest.CaptureFixture[str],
-        monkeypatch: pytest.MonkeyPatch) -> None:
+    file: Path, coordinator: Coordinator, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("sys.stdin.isatty", lambda: True, raising=False)
     asked: list[str] = []
     monkeypatch.setattr(apply.click, "confirm", lambda question, err: asked.append(question))
@@ -237,16 +256,35 @@ def test_an_old_copy_throws_no_host_out_before_it_is_said_that_this_is_meant(
 
 
 @pytest.mark.parametrize("command", ["apply", "rollback"])
-@pytest.mark.parametrize(("gone", "interrupts", "terminal"), [
-    (["n4"], True, False), (["n4"], True, True), (["n4"], False, False), ([], True, False)])
+@pytest.mark.parametrize(
+    ("gone", "interrupts", "terminal"),
+    [(["n4"], True, False), (["n4"], True, True), (["n4"], False, False), ([], True, False)],
+)
 def test_a_script_takes_no_host_out_and_moves_no_group_without_yes(
-        file: Path, coordinator: Coordinator, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch,
-        command: str, gone: list[str], interrupts: bool, terminal: bool) -> None:
+    file: Path,
+    coordinator: Coordinator,
+    capsys: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
+    command: str,
+    gone: list[str],
+    interrupts: bool,
+    terminal: bool,
+) -> None:
     groups = [{"group": "web", "action": "move"}] * interrupts + [{"group": "db", "action": "keep"}]
     coordinator.answers = {
-        "diff": {"diff": {"version": 3, "refusal": None, "hosts": {}, "nodes_removed": gone, "interrupts": interrupts,
-                          "groups": groups}},
-        "versions": {"version": 3}, "rollback": {"text": "", "version": 4}}
+        "diff": {
+            "diff": {
+                "version": 3,
+                "refusal": None,
+                "hosts": {},
+                "nodes_removed": gone,
+                "interrupts": interrupts,
+                "groups": groups,
+            }
+        },
+        "versions": {"version": 3},
+        "rollback": {"text": "", "version": 4},
+    }
     monkeypatch.setattr("sys.stdin.isatty", lambda: terminal, raising=False)
     words = [command, *[str(file)] * (command == "apply"), "--json"]
     assert sundog(file, *words) == 1
@@ -258,7 +296,8 @@ def test_a_script_takes_no_host_out_and_moves_no_group_without_yes(
 
 
 def test_apply_of_a_file_with_an_error_asks_nobody_and_installs_nothing(
-        file: Path, coordinator: Coordinator, capsys: pytest.CaptureFixture[str]) -> None:
+    file: Path, coordinator: Coordinator, capsys: pytest.CaptureFixture[str]
+) -> None:
     file.write_text(GOOD.replace("[n1, n2]", "[n1, n4]"))
     assert sundog(file, "apply", str(file), "--into", str(file.parent / "etc")) == 2
     out, err = said(capsys)
@@ -283,11 +322,16 @@ def test_apply_without_a_coordinator_installs_the_files_here(file: Path, capsys:
     key.chmod(0o600)
     file.write_text(f"key_file: {key}\n{GOOD}")
     assert sundog(file, "apply", str(file), "--into", str(etc)) == 0
-    assert f"installed {etc}/cluster.yaml; no coordinator runs here, so it takes effect when that starts: " \
+    assert (
+        f"installed {etc}/cluster.yaml; no coordinator runs here, so it takes effect when that starts: "
         "svcadm enable -r sundog" in said(capsys)[0]
+    )
     assert load(str(etc / "cluster.yaml"), TYPES) == load(str(file), TYPES)
     assert sorted(str(path.relative_to(etc)) for path in etc.rglob("*") if path.is_file()) == [
-        "cluster.yaml", "files/zones/web1.cfg", "zones/web1.cfg"]
+        "cluster.yaml",
+        "files/zones/web1.cfg",
+        "zones/web1.cfg",
+    ]
 
 
 def test_the_first_apply_names_absent_passwords_and_keys(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -299,13 +343,14 @@ def test_the_first_apply_names_absent_passwords_and_keys(file: Path, capsys: pyt
     assert "warning: monitor box: password file" in out and "warning: alert ops: password file" in out
 
 
-def test_apply_on_a_host_without_a_key_says_so_and_what_to_do(
-        file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_apply_on_a_host_without_a_key_says_so_and_what_to_do(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file.write_text(f"key_file: {file.parent}/key\n{GOOD}")
     assert sundog(file, "apply", str(file), "--into", str(file.parent / "etc")) == 0
     out = said(capsys)[0]
-    assert out.startswith(f"this host lacks the cluster's key: key file {file.parent}/key: No such file or directory; "
-                          "copy it from a host that has it, or make one with: (umask 077; ")
+    assert out.startswith(
+        f"this host lacks the cluster's key: key file {file.parent}/key: No such file or directory; "
+        "copy it from a host that has it, or make one with: (umask 077; "
+    )
     assert "installed" not in out
     assert sundog(file, "apply", str(file), "--into", str(file.parent / "etc"), "--json") == 0
     assert "lacks the cluster's key" in json.loads(said(capsys)[0])["host"][0]

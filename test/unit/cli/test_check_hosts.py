@@ -1,4 +1,5 @@
 """`sundog check FILE` says so when the hosts could not check the file."""
+
 import json
 from types import SimpleNamespace
 
@@ -19,17 +20,22 @@ CHECKED = {"checked": True, "errors": [], "warnings": []}
 SILENT = {"checked": False, "errors": [], "warnings": ["not checked: it does not answer"]}
 
 
-@pytest.mark.parametrize("answer, said", [
-    (Refused("there is no leader"), "there is no leader"),
-    (NoDaemon("the coordinator did not answer"), "the coordinator did not answer"),
-    ({"n1": CHECKED, "n2": SILENT}, "n2: warning: not checked: it does not answer"),
-    ({"n1": CHECKED}, ""),
-    (NoDaemon("no coordinator runs", absent=True), "")])
+@pytest.mark.parametrize(
+    "answer, said",
+    [
+        (Refused("there is no leader"), "there is no leader"),
+        (NoDaemon("the coordinator did not answer"), "the coordinator did not answer"),
+        ({"n1": CHECKED, "n2": SILENT}, "n2: warning: not checked: it does not answer"),
+        ({"n1": CHECKED}, ""),
+        (NoDaemon("no coordinator runs", absent=True), ""),
+    ],
+)
 def test_a_check_that_the_hosts_have_not_made_is_named(tmp_path, monkeypatch, answer, said):
     def ask(*_, **__):
         if isinstance(answer, Exception):
             raise answer
         return {"diff": {"hosts": answer}}
+
     monkeypatch.setattr(Session, "control", SimpleNamespace(status=lambda: {"cluster": "shop"}))
     monkeypatch.setattr(Session, "ask", ask)
     file = tmp_path / "cluster.yaml"

@@ -1,4 +1,5 @@
 """`sundog cluster stop` and `start` against a coordinator that listens on a real socket."""
+
 import json
 from typing import Any
 
@@ -10,8 +11,9 @@ from unit.coordinator import GIVEN_UP, Coordinator, group, status
 TWO = {"web": group(), "db": group(owner="n2"), "old": group(state="offline", wanted="offline")}
 
 
-def becomes(coordinator: Coordinator, **groups: dict[str, Any]) -> None:                    # noqa: F811
+def becomes(coordinator: Coordinator, **groups: dict[str, Any]) -> None:  # noqa: F811
     """Each group changes by itself."""
+
     def follow(request: dict[str, Any]) -> None:
         with coordinator.changed:
             for name, changes in groups.items():
@@ -19,11 +21,11 @@ def becomes(coordinator: Coordinator, **groups: dict[str, Any]) -> None:        
                 coordinator.status = status(**{**now, name: {**now[name], **changes}})
                 coordinator.changes.append(coordinator.status)
             coordinator.changed.notify_all()
+
     coordinator.on_request = follow
 
 
-def test_stop_says_which_groups_stop_where_and_waits_for_them(
-        coordinator: Coordinator, sundog: Sundog) -> None:                                  # noqa: F811
+def test_stop_says_which_groups_stop_where_and_waits_for_them(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
     coordinator.status = status(**TWO)
     off = {"state": "offline", "wanted": "stopped"}
     becomes(coordinator, web=off, db=off)
@@ -35,11 +37,13 @@ def test_stop_says_which_groups_stop_where_and_waits_for_them(
     assert {"op": "request", "request": "stop-cluster", "group": "", "node": ""} in coordinator.asked
 
 
-def test_a_group_that_somebody_uses_is_named_and_the_others_stop(
-        coordinator: Coordinator, sundog: Sundog) -> None:                                  # noqa: F811
+def test_a_group_that_somebody_uses_is_named_and_the_others_stop(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
     coordinator.status = status(**TWO)
-    becomes(coordinator, web={"why": GIVEN_UP + "process 312 (sh) of ann sits in /tank"},
-            db={"state": "offline", "wanted": "stopped"})
+    becomes(
+        coordinator,
+        web={"why": GIVEN_UP + "process 312 (sh) of ann sits in /tank"},
+        db={"state": "offline", "wanted": "stopped"},
+    )
     code, out, _ = sundog("cluster", "stop", "--json")
     answer = json.loads(out)
     assert code == 1 and "process 312 (sh) of ann" in answer["error"] and "stop --anyway" in answer["remedy"]
@@ -47,7 +51,8 @@ def test_a_group_that_somebody_uses_is_named_and_the_others_stop(
 
 
 def test_start_brings_back_what_was_stopped_and_names_the_hosts_that_are_away(
-        coordinator: Coordinator, sundog: Sundog) -> None:                                  # noqa: F811
+    coordinator: Coordinator, sundog: Sundog  # noqa: F811
+) -> None:  # noqa: F811
     coordinator.status = status(**{**TWO, "web": group(state="offline", wanted="stopped")})
     becomes(coordinator, web={"state": "online", "wanted": "online", "epoch": 5})
     code, out, _ = sundog("cluster", "start")
@@ -56,8 +61,13 @@ def test_start_brings_back_what_was_stopped_and_names_the_hosts_that_are_away(
 
 
 @pytest.mark.parametrize("answer, done", [("n", False), ("y", True)])
-def test_at_a_terminal_it_asks(coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch,  # noqa: F811
-                               answer: str, done: bool) -> None:
+def test_at_a_terminal_it_asks(
+    coordinator: Coordinator,  # noqa: F811
+    sundog: Sundog,  # noqa: F811
+    monkeypatch: pytest.MonkeyPatch,  # noqa: F811
+    answer: str,
+    done: bool,
+) -> None:
     coordinator.status = status(web=group(state="offline", wanted="stopped"))
     monkeypatch.setattr("sys.stdin.isatty", lambda: True, raising=False)
     monkeypatch.setattr("click.confirm", lambda text, err: answer == "y")

@@ -1,4 +1,5 @@
 """`sundog collect`: what is in the archive, and that no secret is."""
+
 import base64
 import json
 import os
@@ -15,30 +16,45 @@ from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
 from unit.two_nodes import TWO
 
 
-@pytest.mark.parametrize(("text", "told"), [
-    ("start: /opt/db --password hunter2 --port 1", "start: /opt/db --password (removed) --port 1"),
-    ("PGPASSWORD=hunter2 psql", "PGPASSWORD=(removed) psql"),
-    ("password: 'two words'\nuser: ann", "password: (removed)\nuser: ann"),
-    ("http://ann:hunter2@10.0.0.9/x", "http://ann:(removed)@10.0.0.9/x"),
-    (r'{"text":"said {\"token\": \"hunter2\"}"}', r'{"text":"said {\"token\": (removed)}"}'),
-    ("Authorization: Basic YW5uOng=", "Authorization: (removed)"), ("community=public, x", "community=(removed), x"),
-    (r"start=/opt/db\ --password\ hunter2\ --port\ 1", r"start=/opt/db\ --password\ (removed) --port\ 1"),
-    (r"--token\ \'two\ words\'\ x", r"--token\ (removed)\ x"),
-    (r"-H\ \"Authorization:\ Bearer\ abc\"", r"-H\ \"Authorization:\ (removed)\""),
-    ("sqlplus -s ann/hunter2 @/x/y", "sqlplus -s ann/(removed) @/x/y"), ("secret_key: abc", "secret_key: (removed)"),
-    ("mysqladmin -u ann -phunter2 ping", "mysqladmin -u ann -p(removed) ping"),
-    ("ipmitool -U ann -P hunter2 mc", "ipmitool -U ann -P (removed) mc"),
-    ("curl -u ann:hunter2 http://x/", "curl -u ann:(removed) http://x/"),
-    (r"curl\ -u\ ann:hunter2\ http://x/", r"curl\ -u\ ann:(removed)\ http://x/"),
-    ("-----BEGIN RSA PRIVATE KEY-----\nabc\n-----END RSA PRIVATE KEY-----\nnext", "(removed)\nnext")])
+@pytest.mark.parametrize(
+    ("text", "told"),
+    [
+        ("start: /opt/db --password hunter2 --port 1", "start: /opt/db --password (removed) --port 1"),
+        ("PGPASSWORD=hunter2 psql", "PGPASSWORD=(removed) psql"),
+        ("password: 'two words'\nuser: ann", "password: (removed)\nuser: ann"),
+        ("http://ann:hunter2@10.0.0.9/x", "http://ann:(removed)@10.0.0.9/x"),
+        (r'{"text":"said {\"token\": \"hunter2\"}"}', r'{"text":"said {\"token\": (removed)}"}'),
+        ("Authorization: Basic YW5uOng=", "Authorization: (removed)"),
+        ("community=public, x", "community=(removed), x"),
+        (r"start=/opt/db\ --password\ hunter2\ --port\ 1", r"start=/opt/db\ --password\ (removed) --port\ 1"),
+        (r"--token\ \'two\ words\'\ x", r"--token\ (removed)\ x"),
+        (r"-H\ \"Authorization:\ Bearer\ abc\"", r"-H\ \"Authorization:\ (removed)\""),
+        ("sqlplus -s ann/hunter2 @/x/y", "sqlplus -s ann/(removed) @/x/y"),
+        ("secret_key: abc", "secret_key: (removed)"),
+        ("mysqladmin -u ann -phunter2 ping", "mysqladmin -u ann -p(removed) ping"),
+        ("ipmitool -U ann -P hunter2 mc", "ipmitool -U ann -P (removed) mc"),
+        ("curl -u ann:hunter2 http://x/", "curl -u ann:(removed) http://x/"),
+        (r"curl\ -u\ ann:hunter2\ http://x/", r"curl\ -u\ ann:(removed)\ http://x/"),
+        ("-----BEGIN RSA PRIVATE KEY-----\nabc\n-----END RSA PRIVATE KEY-----\nnext", "(removed)\nnext"),
+    ],
+)
 def test_a_secret_is_known_by_what_stands_before_it(text, told):
     assert hidden.without(text) == told
 
 
-@pytest.mark.parametrize("text", [
-    "password_file: /etc/sundog/bmc", "secrets: {token: /etc/sundog/token}", "PASSWORD=$PW",
-    "the password is wrong: try again",
-    "http://10.0.0.9:80/x", "--password-file /etc/x", "sqlplus / as sysdba", "mysqld --port 1"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "password_file: /etc/sundog/bmc",
+        "secrets: {token: /etc/sundog/token}",
+        "PASSWORD=$PW",
+        "the password is wrong: try again",
+        "http://10.0.0.9:80/x",
+        "--password-file /etc/x",
+        "sqlplus / as sysdba",
+        "mysqld --port 1",
+    ],
+)
 def test_what_is_none_stays(text):
     assert hidden.without(text) == text
 
@@ -66,20 +82,27 @@ def files(path):
         return {one.name.partition("/")[2]: archive.extractfile(one).read().decode() for one in archive.getmembers()}
 
 
-def test_one_archive_has_what_a_helper_asks_first_and_no_secret(host, coordinator, sundog):    # noqa: F811
+def test_one_archive_has_what_a_helper_asks_first_and_no_secret(host, coordinator, sundog):  # noqa: F811
     code, out, _ = sundog("collect", "--json")
     told = json.loads(out)
     assert code == 0 and told["ok"] and oct(os.stat(told["file"]).st_mode)[-3:] == "600"
     found = files(told["file"])
-    assert set(found) > {"about.txt", "cluster.yaml", "journal", "status.txt", "status.json", "services.txt",
-                         "check.txt"}
+    assert set(found) > {
+        "about.txt",
+        "cluster.yaml",
+        "journal",
+        "status.txt",
+        "status.json",
+        "services.txt",
+        "check.txt",
+    }
     assert "leader n1" in found["status.txt"] and "was asked with (removed) and (removed)" in found["journal"]
     log = found["log/system-sundog-coordinator:default.log"]
     assert log.endswith("the end\n") and len(log) == 256 << 10
     assert "hunter2" not in "".join(found.values()) and "key" not in found
 
 
-def test_it_works_without_a_coordinator_and_says_what_is_missing(host, sundog):    # noqa: F811
+def test_it_works_without_a_coordinator_and_says_what_is_missing(host, sundog):  # noqa: F811
     code, out, _ = sundog("collect", "--output", "x.tar.gz", "--anonymous")
     assert code == 0 and "status.txt is not to be had: no coordinator runs on this host" in out
     found = files("x.tar.gz")
@@ -108,7 +131,7 @@ def test_webhooks_and_files_of_several_lines_keep_their_secrets(host):
     assert json.loads(clean(json.dumps([*keys, 'hun"ter2']))) == [hidden.REMOVED] * 3
 
 
-def test_an_anonymous_archive_names_no_group_or_is_not_made(host, sundog):    # noqa: F811
+def test_an_anonymous_archive_names_no_group_or_is_not_made(host, sundog):  # noqa: F811
     (host / "LOGS/system-sundog-group:web.log").write_text("")
     sundog("collect", "--output", "x.tar.gz", "--anonymous")
     assert "log/system-sundog-group:group-1.log" in files("x.tar.gz")
@@ -119,7 +142,9 @@ def test_an_anonymous_archive_names_no_group_or_is_not_made(host, sundog):    # 
 
 def test_an_anonymous_archive_names_no_pool_zone_or_mail_address(host):
     (host / "ETC/web1.cfg").write_text("create -b\nset zonepath=/tank/web1\nset autoboot=false\n")
-    (host / "ETC/cluster.yaml").write_text(TWO + """\
+    (host / "ETC/cluster.yaml").write_text(
+        TWO
+        + """\
 quorum: {holders: {w1: {type: witness, address: 10.9.0.9}}}
 groups:
   web:
@@ -131,9 +156,12 @@ monitors:
   room: {type: pool, pool: backup}
 alerts:
   ops: {type: mail, to: [ann@firm.example, bob@relay], server: smtp.firm.example}
-""")
-    had = {"pools.txt": "NAME     SIZE  ALLOC\nrpool   19.5G  2G\nscratch  9.5G  1G\n",
-           "zones.txt": "  ID NAME    STATUS  PATH\n   0 global  running /\n   - lonely  installed /zones/lonely\n"}
+"""
+    )
+    had = {
+        "pools.txt": "NAME     SIZE  ALLOC\nrpool   19.5G  2G\nscratch  9.5G  1G\n",
+        "zones.txt": "  ID NAME    STATUS  PATH\n   0 global  running /\n   - lonely  installed /zones/lonely\n",
+    }
     clean = collect.cleaner(True, "n1", had)
     told = clean("".join([(host / "ETC/cluster.yaml").read_text(), *had.values(), "tank/web1 is full"]))
     assert not [one for one in ("tank", "web1", "backup", "ann", "bob", "firm", "scratch", "lonely") if one in told]
@@ -166,28 +194,34 @@ alerts:
 ENTRIES = [
     ("ASKED", "zqann as root asks: give zqbob solaris.sundog.read"),
     ("ASKED", "zqeve from 10.6.0.1 (oidc, Zqeve Zqlee) asks: move zqgroup n2"),
-    ("DENIED", "zqmal may not ask for 'apply'"), ("NOTE", "zqann: call zqcustomer about 山田商事"),
-    ("MAINTENANCE", "node n1 is drained: zqticket, \"zqquoted\" (zqann)"),
+    ("DENIED", "zqmal may not ask for 'apply'"),
+    ("NOTE", "zqann: call zqcustomer about 山田商事"),
+    ("MAINTENANCE", 'node n1 is drained: zqticket, "zqquoted" (zqann)'),
     ("BACKUP-WRITTEN", "zqann has written a backup to /zqbackups/today"),
     ("RESOURCE-ILL", "nobody listens at zqformer:5432:\nZQFORMER is gone"),
-    ("RESOURCE-ILL", "not trusted: CN=zqsubject, O=Zqfirm Ltd\n-----BEGIN CERTIFICATE-----\nzqpem\n"
-                     "-----END CERTIFICATE-----")]
+    (
+        "RESOURCE-ILL",
+        "not trusted: CN=zqsubject, O=Zqfirm Ltd\n-----BEGIN CERTIFICATE-----\nzqpem\n-----END CERTIFICATE-----",
+    ),
+]
 
 
-def collected(host, sundog, config, entries):    # noqa: F811
+def collected(host, sundog, config, entries):  # noqa: F811
     (host / "ETC/cluster.yaml").write_text(TWO + config)
-    lines = "".join(json.dumps({"time": "2026-12-21T14:03:12.000Z", "code": code, "text": text}) + "\n"
-                    for code, text in entries)
+    lines = "".join(
+        json.dumps({"time": "2026-12-21T14:03:12.000Z", "code": code, "text": text}) + "\n" for code, text in entries
+    )
     for name in ("journal", "chronicle.1"):
         (host / "VAR" / name).write_text(lines)
     (host / "LOGS/system-sundog-resource-exec:zqgroup,zqresource.log").write_text(
-        "".join(f"{code} {text}\n" for code, text in entries))
+        "".join(f"{code} {text}\n" for code, text in entries)
+    )
     code, _, err = sundog("collect", "--output", "x.tar.gz", "--anonymous")
     assert code == 0, err
     return files("x.tar.gz")
 
 
-def test_an_anonymous_archive_has_no_marker_from_any_place(host, sundog):    # noqa: F811
+def test_an_anonymous_archive_has_no_marker_from_any_place(host, sundog):  # noqa: F811
     found = collected(host, sundog, MARKED, ENTRIES)
     everything = "\n".join([*found, *found.values()]).lower()
     assert not re.findall(r"\S*(?:zq|customer|山田|u5c71|10\.[6-9]\.0|fd00)\S*", everything)
@@ -198,24 +232,30 @@ def test_an_anonymous_archive_has_no_marker_from_any_place(host, sundog):    # n
     assert yaml.safe_load(found["cluster.yaml"])["fence"]["host-2"][0]["type"] == "ipmi"
 
 
-def test_names_and_notes_of_common_words_are_replaced_too(host, sundog):    # noqa: F811
+def test_names_and_notes_of_common_words_are_replaced_too(host, sundog):  # noqa: F811
     config = """\
 fence: {n1: [{type: ipmi, address: 10.8.0.1, user: guard, password_file: /etc/sundog/a}], n2: [{type: manual}]}
 alerts: {chat: {type: webhook, url: "https://tower/x"}}
 """
-    entries = [("ASKED", "mark as root asks: give grant solaris.sundog.read"), ("DENIED", "page may not ask for 'x'"),
-               ("NOTE", "mark: the big order is lost"), ("MOVE", "an operator drained n1: new owner; stays: no"),
-               ("STRETCHED", "group web is stretched 2 times: a secret plan (will from 10.6.0.1 (oidc, Long White))"),
-               ("FENCE-FAILED", "tower and old.tower-two.com do not take user guard, nor O=Red Light"),
-               ("MAINTENANCE", "node n2 is drained: online (root)"), ("GROUP-ONLINE", "it is online"),
-               ("NOTE", "root: order with token: abc"), ("RESOURCE-ILL", "/home/big and /home/root are full")]
+    entries = [
+        ("ASKED", "mark as root asks: give grant solaris.sundog.read"),
+        ("DENIED", "page may not ask for 'x'"),
+        ("NOTE", "mark: the big order is lost"),
+        ("MOVE", "an operator drained n1: new owner; stays: no"),
+        ("STRETCHED", "group web is stretched 2 times: a secret plan (will from 10.6.0.1 (oidc, Long White))"),
+        ("FENCE-FAILED", "tower and old.tower-two.com do not take user guard, nor O=Red Light"),
+        ("MAINTENANCE", "node n2 is drained: online (root)"),
+        ("GROUP-ONLINE", "it is online"),
+        ("NOTE", "root: order with token: abc"),
+        ("RESOURCE-ILL", "/home/big and /home/root are full"),
+    ]
     found = collected(host, sundog, config, entries)
     logs = "\n".join(text for part, text in found.items() if part.startswith(("journal", "log/", "cluster.")))
     assert not re.findall(r".*\b(?:mark|grant|page|order|owner|plan|will|White|tower|guard|Light)\b.*", logs)
     assert "it is online" in found["journal"]
 
 
-def test_an_anonymous_archive_keeps_sundogs_own_words(host, coordinator, sundog):    # noqa: F811
+def test_an_anonymous_archive_keeps_sundogs_own_words(host, coordinator, sundog):  # noqa: F811
     (host / "VAR/chronicle").write_text((Path(__file__).parents[2] / "data/chronicles/moved.jsonl").read_text())
     assert sundog("collect", "--output", "x.tar.gz", "--anonymous")[0] == 0
     found = files("x.tar.gz")

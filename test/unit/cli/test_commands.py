@@ -1,4 +1,5 @@
 """The operator's command against a coordinator that listens on a real socket: words, JSON, exit statuses."""
+
 import json
 import signal
 import subprocess
@@ -30,10 +31,12 @@ def coordinator(tmp_path: Path) -> Iterator[Coordinator]:
 @pytest.fixture
 def sundog(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Sundog:
     """Run the command: (exit status, standard output, standard error)."""
+
     def call(*args: str) -> tuple[int, str, str]:
         code = run(["--control", str(tmp_path / "control"), *args])
         said = capsys.readouterr()
         return code, said.out, said.err
+
     return call
 
 
@@ -48,14 +51,20 @@ def test_status_shows_nodes_groups_and_who_leads(coordinator: Coordinator, sundo
 
 
 def test_status_tells_what_is_ill_what_nobody_looks_at_and_what_is_under_way(
-        coordinator: Coordinator, sundog: Sundog) -> None:
-    watch = {"db": {"state": "bad", "said": "pg_isready: no answer", "for_s": 4.0}, "log": {"state": "off", "said": ""},
-             "data": {"state": "good", "said": "", "warning": "pool tank is more than 95 % full"}}
+    coordinator: Coordinator, sundog: Sundog
+) -> None:
+    watch = {
+        "db": {"state": "bad", "said": "pg_isready: no answer", "for_s": 4.0},
+        "log": {"state": "off", "said": ""},
+        "data": {"state": "good", "said": "", "warning": "pool tank is more than 95 % full"},
+    }
     up = dict.fromkeys(("data", "db", "log"), "online")
     coordinator.status = status(
         web=group(resources=up, watch=watch, since_s=130.2, why_since="2001-02-03T12:00:00Z"),
         shop=group(state="stopping", since_s=12.0, doing="stopping", waits_for="zone web1 shuts down"),
-        mail=group(doing="restarting", waits_for="db stops", since_s=900.0), ftp=group(state="starting", since_s=3.1))
+        mail=group(doing="restarting", waits_for="db stops", since_s=900.0),
+        ftp=group(state="starting", since_s=3.1),
+    )
     coordinator.status["waits"] = "not heard yet: n3"
     lines = [" ".join(line.split()) for line in sundog("status")[1].splitlines()]
     assert lines[1] == "not heard yet: n3"
@@ -69,9 +78,14 @@ def test_status_tells_what_is_ill_what_nobody_looks_at_and_what_is_under_way(
 
 
 def test_status_tells_what_failed_and_what_was_dropped(coordinator: Coordinator, sundog: Sundog) -> None:
-    coordinator.status = status(web=group(
-        state="offline", owner="n1", resources={"data": "online", "ip": "maintenance"},
-        failures=[{"node": "n1", "count": 2, "reason": "ip: address in use"}]))
+    coordinator.status = status(
+        web=group(
+            state="offline",
+            owner="n1",
+            resources={"data": "online", "ip": "maintenance"},
+            failures=[{"node": "n1", "count": 2, "reason": "ip: address in use"}],
+        )
+    )
     coordinator.status["counters"]["dropped"]["key"] = 7
     _, out, _ = sundog("status")
     assert "1/2 (ip maintenance)" in out
@@ -90,9 +104,12 @@ def running(coordinator: Coordinator, *args: str) -> Iterator[Callable[[], Any]]
     """The command in a process of its own: what reads its next line of JSON. Control-C must end it well."""
     process = subprocess.Popen(
         [sys.executable, "-m", "sundog.cli.main", "--control", coordinator.path, *args, "--json"],
-        stdout=subprocess.PIPE, text=True, env={"PYTHONPATH": str(Path(__file__).parents[3] / "lib")},
+        stdout=subprocess.PIPE,
+        text=True,
+        env={"PYTHONPATH": str(Path(__file__).parents[3] / "lib")},
         # A shell that runs the tests in the background has them ignore control-C.
-        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
+        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
+    )
     assert process.stdout is not None
     reader = process.stdout
     try:
@@ -126,9 +143,14 @@ def test_node_list_shows_the_nodes(coordinator: Coordinator, sundog: Sundog) -> 
 
 
 def test_explain_gives_every_candidate_its_verdict(coordinator: Coordinator, sundog: Sundog) -> None:
-    coordinator.explained = {"group": "web", "owner": "n1", "state": "online", "why": "n2 was switched off",
-                             "seen_by": "n1", "candidates": [{"node": "n2", "verdict": "down since 12:03:10"},
-                                                              {"node": "n1", "verdict": "chosen"}]}
+    coordinator.explained = {
+        "group": "web",
+        "owner": "n1",
+        "state": "online",
+        "why": "n2 was switched off",
+        "seen_by": "n1",
+        "candidates": [{"node": "n2", "verdict": "down since 12:03:10"}, {"node": "n1", "verdict": "chosen"}],
+    }
     _, out, _ = sundog("explain", "web")
     assert out.splitlines()[0] == "web is online on n1: n2 was switched off"
     assert "n2    down since 12:03:10" in out
@@ -147,9 +169,11 @@ def test_log_shows_the_last_entries(coordinator: Coordinator, sundog: Sundog) ->
 
 def leads_to(coordinator: Coordinator, *changes: dict[str, Any]) -> None:
     """A request is accepted, and these changes follow."""
+
     def follow(request: dict[str, Any]) -> None:
         for change in changes:
             coordinator.becomes(**change)
+
     coordinator.on_request = follow
 
 
@@ -157,8 +181,13 @@ STOPPED = {"state": "offline", "owner": "n1", "why": "moving to n2"}
 
 
 def test_a_move_is_waited_for_until_the_group_is_online_there(coordinator: Coordinator, sundog: Sundog) -> None:
-    leads_to(coordinator, {"state": "stopping"}, STOPPED, {"state": "starting", "owner": "n2", "epoch": 5},
-             {"state": "online"})
+    leads_to(
+        coordinator,
+        {"state": "stopping"},
+        STOPPED,
+        {"state": "starting", "owner": "n2", "epoch": 5},
+        {"state": "online"},
+    )
     code, out, err = sundog("group", "move", "web", "--node", "n2")
     assert (code, err) == (0, "")
     assert out.startswith("web is online on n2, after ")
@@ -166,8 +195,14 @@ def test_a_move_is_waited_for_until_the_group_is_online_there(coordinator: Coord
 
 
 def test_a_move_that_ends_on_another_node_has_failed(coordinator: Coordinator, sundog: Sundog) -> None:
-    leads_to(coordinator, STOPPED, {"state": "starting", "owner": "n2", "epoch": 5}, {"state": "offline"},
-             {"state": "starting", "owner": "n1", "epoch": 6}, {"state": "online", "why": "failed on n2"})
+    leads_to(
+        coordinator,
+        STOPPED,
+        {"state": "starting", "owner": "n2", "epoch": 5},
+        {"state": "offline"},
+        {"state": "starting", "owner": "n1", "epoch": 6},
+        {"state": "online", "why": "failed on n2"},
+    )
     code, _, err = sundog("group", "move", "web", "--node", "n2")
     assert code == 1
     assert err.startswith("sundog: web came online on n1 instead: failed on n2; see 'sundog explain web'")
@@ -194,11 +229,18 @@ def test_online_of_what_is_online_is_done_at_once(coordinator: Coordinator, sund
 
 
 def test_a_group_that_no_node_can_take_is_not_waited_for(
-        coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch) -> None:
+    coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("sundog.cli.group.QUIET_S", 0.02)
     coordinator.status = status(web=group(state="offline", wanted="offline"))
-    coordinator.explained = {"group": "web", "owner": None, "state": "offline", "why": "", "seen_by": "n1",
-                             "candidates": [{"node": "n1", "verdict": "down since 12:03:10"}]}
+    coordinator.explained = {
+        "group": "web",
+        "owner": None,
+        "state": "offline",
+        "why": "",
+        "seen_by": "n1",
+        "candidates": [{"node": "n1", "verdict": "down since 12:03:10"}],
+    }
     leads_to(coordinator, {"wanted": "online"})
     code, _, err = sundog("group", "online", "web", "--timeout", "1h")
     assert code == 1
@@ -219,12 +261,16 @@ HELD = GIVEN_UP + ANN
 @pytest.mark.parametrize("before", ["chosen: first in order", HELD], ids=["the first time", "once more"])
 @pytest.mark.parametrize("seen", [True, False], ids=["seen", "unseen"])
 def test_a_move_that_somebody_holds_up_names_him_and_the_way_out(
-        coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch, before: str, seen: bool) -> None:
+    coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch, before: str, seen: bool
+) -> None:
     monkeypatch.setattr("sundog.cli.group.QUIET_S", 0.02)
     monkeypatch.setattr("sundog.cli.group.KNOWN_AFTER_S", 0.1)
     coordinator.status = status(web=group(why=before, since="12:00"))
-    leads_to(coordinator, *[{"state": "stopping", "why": "an operator moves it to n2"}] * seen,
-             {"state": "online", "why": HELD, "since": "12:01" if seen else "12:00"})
+    leads_to(
+        coordinator,
+        *[{"state": "stopping", "why": "an operator moves it to n2"}] * seen,
+        {"state": "online", "why": HELD, "since": "12:01" if seen else "12:00"},
+    )
     code, out, _ = sundog("group", "move", "web", "--node", "n2", "--json")
     answer = json.loads(out)
     assert (code, answer["error"]) == (1, f"web stays online on n1: {ANN}")
@@ -232,11 +278,15 @@ def test_a_move_that_somebody_holds_up_names_him_and_the_way_out(
 
 
 def test_anyway_is_a_request_of_its_own_which_an_older_leader_does_not_need(
-        coordinator: Coordinator, sundog: Sundog) -> None:
+    coordinator: Coordinator, sundog: Sundog
+) -> None:
     assert sundog("group", "offline", "web", "--anyway", "--no-wait")[0] == 0
     assert coordinator.asked[-1]["request"] == "offline-anyway"
-    coordinator.on_request = lambda request: {"ok": False, "error": "move-anyway is no request", "remedy": ""} \
-        if request["request"] == "move-anyway" else None
+    coordinator.on_request = lambda request: (
+        {"ok": False, "error": "move-anyway is no request", "remedy": ""}
+        if request["request"] == "move-anyway"
+        else None
+    )
     assert sundog("group", "move", "web", "--anyway", "--no-wait")[:2] == (0, "move accepted\n")
 
 
@@ -254,8 +304,12 @@ def test_a_refusal_is_said_with_its_remedy(coordinator: Coordinator, sundog: Sun
     assert sundog("group", "move", "web", "--node", "n9") == (1, "", "sundog: web has no node n9; nodes are n1, n2\n")
     code, out, _ = sundog("group", "clear", "web", "--json")
     assert code == 1
-    assert json.loads(out) == {"ok": False, "error": "web has no node n9", "remedy": "nodes are n1, n2",
-                               "code": "refused"}
+    assert json.loads(out) == {
+        "ok": False,
+        "error": "web has no node n9",
+        "remedy": "nodes are n1, n2",
+        "code": "refused",
+    }
 
 
 def test_an_unknown_group_is_refused_before_anything_is_asked(coordinator: Coordinator, sundog: Sundog) -> None:
@@ -265,8 +319,19 @@ def test_an_unknown_group_is_refused_before_anything_is_asked(coordinator: Coord
     assert [asked["op"] for asked in coordinator.asked if asked["op"] == "request"] == []
 
 
-@pytest.mark.parametrize("args", [("status",), ("status", "--watch"), ("node", "list"), ("explain", "web"), ("log",),
-                                  ("group", "online", "web"), ("group", "clear", "web")], ids=" ".join)
+@pytest.mark.parametrize(
+    "args",
+    [
+        ("status",),
+        ("status", "--watch"),
+        ("node", "list"),
+        ("explain", "web"),
+        ("log",),
+        ("group", "online", "web"),
+        ("group", "clear", "web"),
+    ],
+    ids=" ".join,
+)
 def test_without_a_coordinator_every_question_ends_with_3(sundog: Sundog, args: tuple[str, ...]) -> None:
     code, out, err = sundog(*args)
     assert (code, out) == (3, "")
@@ -274,8 +339,7 @@ def test_without_a_coordinator_every_question_ends_with_3(sundog: Sundog, args: 
     assert "svcadm enable -r sundog" in err
 
 
-def test_a_host_in_no_cluster_is_told_how_to_get_into_one(
-        tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_host_in_no_cluster_is_told_how_to_get_into_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """To enable the services would only bring them into maintenance."""
     for there, said in ((False, "'sundog init' begins one"), (True, "svcadm enable -r sundog")):
         monkeypatch.setattr(client, "CLUSTER", str(tmp_path if there else tmp_path / "none"))
@@ -290,24 +354,37 @@ def test_a_coordinator_that_goes_away_during_a_wait_is_3(coordinator: Coordinato
         with coordinator.changed:
             coordinator.gone = True
             coordinator.changed.notify_all()
+
     coordinator.on_request = dies
     assert sundog("group", "move", "web")[0] == 3
 
 
-@pytest.mark.parametrize("args", [("stat",), ("group", "move"), ("log", "-n", "x"), ("status", "--bad"),
-                                  ("group", "move", "web", "--timeout", "5")], ids=" ".join)
+@pytest.mark.parametrize(
+    "args",
+    [("stat",), ("group", "move"), ("log", "-n", "x"), ("status", "--bad"), ("group", "move", "web", "--timeout", "5")],
+    ids=" ".join,
+)
 def test_wrong_usage_ends_with_2(sundog: Sundog, args: tuple[str, ...]) -> None:
     assert sundog(*args)[0] == 2
 
 
-@pytest.mark.parametrize(("args", "error", "remedy"), [
-    (("quorum", "add", "x"), "name what is to vote: --disk DEVICE or --witness ADDRESS", "sundog quorum add --help"),
-    (("group", "move", "web", "--timeout", "5"), "Invalid value for '--timeout'", "sundog group move --help"),
-    (("group", "move"), "Missing argument 'GROUP...'", "sundog group move --help"),
-    (("status", "--bad"), "No such option", "sundog status --help"),
-    (("stat",), "No such command 'stat'", "sundog --help")])
+@pytest.mark.parametrize(
+    ("args", "error", "remedy"),
+    [
+        (
+            ("quorum", "add", "x"),
+            "name what is to vote: --disk DEVICE or --witness ADDRESS",
+            "sundog quorum add --help",
+        ),
+        (("group", "move", "web", "--timeout", "5"), "Invalid value for '--timeout'", "sundog group move --help"),
+        (("group", "move"), "Missing argument 'GROUP...'", "sundog group move --help"),
+        (("status", "--bad"), "No such option", "sundog status --help"),
+        (("stat",), "No such command 'stat'", "sundog --help"),
+    ],
+)
 def test_wrong_usage_is_said_as_json_where_that_is_asked_for(
-        sundog: Sundog, args: tuple[str, ...], error: str, remedy: str) -> None:
+    sundog: Sundog, args: tuple[str, ...], error: str, remedy: str
+) -> None:
     code, out, err = sundog(*args, "--json")
     assert (code, err) == (2, "")
     answer = json.loads(out)
@@ -315,15 +392,23 @@ def test_wrong_usage_is_said_as_json_where_that_is_asked_for(
     assert answer["error"].startswith(error)
 
 
-@pytest.mark.parametrize("words", [
-    *((name,) for name in SUBCOMMANDS),
-    *(("node", name) for name in ("list", "add", "remove", "replace")), ("link", "list"),
-    *(("fence", name) for name in ("off", "confirm", "list", "test")),
-    *(("group", name) for name in ("list", "online", "offline", "move", "clear", "accept")),
-    ("resource", "list"), ("resource", "restart"),
-    ("cluster", "stop"), ("cluster", "start"),
-    *(("quorum", name) for name in ("status", "add", "remove", "init-disk")),
-    *(("key", name) for name in ("change", "witness"))], ids=" ".join)
+@pytest.mark.parametrize(
+    "words",
+    [
+        *((name,) for name in SUBCOMMANDS),
+        *(("node", name) for name in ("list", "add", "remove", "replace")),
+        ("link", "list"),
+        *(("fence", name) for name in ("off", "confirm", "list", "test")),
+        *(("group", name) for name in ("list", "online", "offline", "move", "clear", "accept")),
+        ("resource", "list"),
+        ("resource", "restart"),
+        ("cluster", "stop"),
+        ("cluster", "start"),
+        *(("quorum", name) for name in ("status", "add", "remove", "init-disk")),
+        *(("key", name) for name in ("change", "witness")),
+    ],
+    ids=" ".join,
+)
 def test_every_command_has_help_with_an_example_and_exit_statuses(sundog: Sundog, words: tuple[str, ...]) -> None:
     code, out, _ = sundog(*words, "--help")
     assert code == 0
@@ -332,26 +417,70 @@ def test_every_command_has_help_with_an_example_and_exit_statuses(sundog: Sundog
     assert "--json" in out
 
 
-@pytest.mark.parametrize("words", ["status", "explain web", "group move web --no-wait", "node list", "log",
-                                   "node resume n1", "monitor list", "quorum status"])
+@pytest.mark.parametrize(
+    "words",
+    [
+        "status",
+        "explain web",
+        "group move web --no-wait",
+        "node list",
+        "log",
+        "node resume n1",
+        "monitor list",
+        "quorum status",
+    ],
+)
 def test_a_command_that_only_asks_the_coordinator_imports_little(coordinator: Coordinator, words: str) -> None:
     coordinator.answers["monitors"] = {"monitors": []}
     coordinator.answers["journal"] = {"entries": [], "hosts": [], "missing": {}}
-    coordinator.quorum = {"holders": {}, "majority": [], "leader": "n1", "changing": False, "waits": "",
-                          "this_node": {"distrust": ""}}
-    program = ("import sys, click; before = set(sys.modules); from sundog.cli.main import run; "
-               "code = run(sys.argv[1:]); print(*set(sys.modules) - before); sys.exit(code)")
-    done = subprocess.run([sys.executable, "-c", program, "--control", coordinator.path, *words.split()], check=True,
-                          capture_output=True, text=True, env={"PYTHONPATH": str(Path(__file__).parents[3] / "lib")})
+    coordinator.quorum = {
+        "holders": {},
+        "majority": [],
+        "leader": "n1",
+        "changing": False,
+        "waits": "",
+        "this_node": {"distrust": ""},
+    }
+    program = (
+        "import sys, click; before = set(sys.modules); from sundog.cli.main import run; "
+        "code = run(sys.argv[1:]); print(*set(sys.modules) - before); sys.exit(code)"
+    )
+    done = subprocess.run(
+        [sys.executable, "-c", program, "--control", coordinator.path, *words.split()],
+        check=True,
+        capture_output=True,
+        text=True,
+        env={"PYTHONPATH": str(Path(__file__).parents[3] / "lib")},
+    )
     assert not set(done.stdout.splitlines()[-1].split()) & {
-        "yaml", "rich", "asyncio", "ipaddress", "socket", "shutil", "textwrap", "difflib", "pathlib",
-        "sundog.config.model", "sundog.core", "sundog.codes", "sundog.monitord"}
+        "yaml",
+        "rich",
+        "asyncio",
+        "ipaddress",
+        "socket",
+        "shutil",
+        "textwrap",
+        "difflib",
+        "pathlib",
+        "sundog.config.model",
+        "sundog.core",
+        "sundog.codes",
+        "sundog.monitord",
+    }
 
 
 def test_what_a_command_of_the_host_printed_does_not_command_the_terminal(
-        coordinator: Coordinator, sundog: Sundog) -> None:
-    coordinator.explained = {"group": "web", "owner": "n1", "state": "online", "why": "\x1b[2J\x07gone",
-                             "seen_by": "n1", "waits": "\x1b]0;title\x07", "candidates": []}
+    coordinator: Coordinator, sundog: Sundog
+) -> None:
+    coordinator.explained = {
+        "group": "web",
+        "owner": "n1",
+        "state": "online",
+        "why": "\x1b[2J\x07gone",
+        "seen_by": "n1",
+        "waits": "\x1b]0;title\x07",
+        "candidates": [],
+    }
     assert "gone" in sundog("explain", "web")[1] and "\x1b" not in sundog("explain", "web")[1]
     coordinator.on_request = lambda request: {"ok": False, "error": "it said: \x1b[2J\nnext"}
     assert sundog("group", "offline", "web", "--no-wait")[2] == "sundog: it said: \nnext\n"

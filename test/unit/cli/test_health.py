@@ -1,4 +1,5 @@
 """`sundog health` as a Nagios plugin, and the problems in `sundog status`."""
+
 import json
 import re
 import socket
@@ -20,16 +21,24 @@ PERFORMANCE_DATUM = r"\w+=\d+;;;0(;\d+)?"
 
 def having(*problems, **groups):
     found = worst_first(problems)
-    return {**status(**(groups or {"web": group(serving=DOWN not in found)})), "health": verdict(found),
-            "problems": [one.as_json(1_700_000_000, 300.0) for one in found], "reports": {}}
+    return {
+        **status(**(groups or {"web": group(serving=DOWN not in found)})),
+        "health": verdict(found),
+        "problems": [one.as_json(1_700_000_000, 300.0) for one in found],
+        "reports": {},
+    }
 
 
-@pytest.mark.parametrize(("problems", "exit_status", "start"), [
-    ((), 0, "SUNDOG OK - cluster shop is ok: 1 of 1 groups serving"),
-    ((VOTE,), 1, "SUNDOG WARNING - cluster shop is degraded"),
-    ((BLIND,), 1, "SUNDOG WARNING - cluster shop is degraded"),
-    ((STOPPED, VOTE), 1, "SUNDOG WARNING - cluster shop is stopped"),
-    ((BLIND, VOTE, DOWN), 2, "SUNDOG CRITICAL - cluster shop is critical: 0 of 1 groups serving")])
+@pytest.mark.parametrize(
+    ("problems", "exit_status", "start"),
+    [
+        ((), 0, "SUNDOG OK - cluster shop is ok: 1 of 1 groups serving"),
+        ((VOTE,), 1, "SUNDOG WARNING - cluster shop is degraded"),
+        ((BLIND,), 1, "SUNDOG WARNING - cluster shop is degraded"),
+        ((STOPPED, VOTE), 1, "SUNDOG WARNING - cluster shop is stopped"),
+        ((BLIND, VOTE, DOWN), 2, "SUNDOG CRITICAL - cluster shop is critical: 0 of 1 groups serving"),
+    ],
+)
 def test_the_exit_status_and_first_line_are_a_plugins(coordinator, sundog, problems, exit_status, start):  # noqa: F811
     coordinator.status = having(*problems)
     code, out, err = sundog("health")
@@ -85,8 +94,15 @@ def test_many_problems_with_one_code_share_a_line(coordinator, sundog):  # noqa:
 def test_status_shows_the_coordinators_problems_and_finds_none_itself(coordinator, sundog):  # noqa: F811
     coordinator.status = having(BLIND, VOTE, web=group(serving=None), db=group(serving=True))
     lines = sundog("status")[1].splitlines()
-    assert lines[1:8] == ["health: degraded", "", "WRONG", f"  {VOTE.message} (5 min); {VOTE.remedy}", "", "UNKNOWN",
-                          f"  {BLIND.message} (5 min); {BLIND.remedy}"]
+    assert lines[1:8] == [
+        "health: degraded",
+        "",
+        "WRONG",
+        f"  {VOTE.message} (5 min); {VOTE.remedy}",
+        "",
+        "UNKNOWN",
+        f"  {BLIND.message} (5 min); {BLIND.remedy}",
+    ]
     assert [request["op"] for request in coordinator.asked] == ["status"]
     assert [one["code"] for one in json.loads(sundog("status", "db", "--json")[1])["problems"]] == ["vote-lost"]
 

@@ -1,4 +1,5 @@
 """What Sundog assumes of a host: each row finds the host that is another one, and says what to do."""
+
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -17,34 +18,43 @@ from sundog.solaris.smf import RESTARTER
 from unit.scripted import Script, contract
 
 SOLARIS = {
-    "uname -s -r": "SunOS 5.11\n", "uname -v": "11.4.42.111.0\n", "uname -p": "i386\n", "zonename": "global\n",
+    "uname -s -r": "SunOS 5.11\n",
+    "uname -v": "11.4.42.111.0\n",
+    "uname -p": "i386\n",
+    "zonename": "global\n",
     "hostid": "0a1b2c3d\n",
     "zoneadm list -cp": "0:global:running:/::solaris:shared:-:none:\n",
     "zoneadm help": "attach\ndetach\nboot\nhalt\nshutdown\nmark\n",
     "dumpadm": "Dump content      : kernel with ZFS metadata\nDump device       : /dev/zvol/dsk/rpool/dump\n"
-               "Savecore directory: /var/crash\nSavecore enabled  : yes\n",
+    "Savecore directory: /var/crash\nSavecore enabled  : yes\n",
     "zfs list -H -o name /var": "rpool/VARSHARE\n",
     "zfs get -H -o value sync rpool/VARSHARE": "standard\n",
     "svcprop -c -p general_ovr/enabled svc:/system/sundog/absent:default": "",
     f"svcs -H -o state,nstate,fmri {RESTARTER}": f"online - {RESTARTER}\n",
     "svcs -H -o state,nstate,fmri svc:/system/filesystem/local:default": "".join(
-        f"online - {fmri}\n" for fmri in system.NEEDED),
+        f"online - {fmri}\n" for fmri in system.NEEDED
+    ),
     "svcs -H -o state,nstate,fmri svc:/system/sundog/failfast:default": "".join(
-        f"disabled - {fmri}\n" for fmri in system.OWN),
+        f"disabled - {fmri}\n" for fmri in system.OWN
+    ),
     f"svcs -H -o state,nstate,fmri {system.UPGRADE}": f"online - {system.UPGRADE}\n",
     "svcs -H -R": "",
     "svcs -Z": "global online\n",
-    "svcprop -f -p sundog/pool": "", f"svcprop -c -p restarter/state {RESTARTER}": "online\n",
+    "svcprop -f -p sundog/pool": "",
+    f"svcprop -c -p restarter/state {RESTARTER}": "online\n",
     "svcprop -f -p restarter/state": f"{RESTARTER}/:properties/restarter/state astring online\n",
     "svcprop -p stop/timeout_seconds svc:/system/zones:default": "100\n",
     "ctstat -v -t process": contract(7, "svc:/system/cron:default", 312),
     "ipadm show-addr": "lo0/v4:static:ok:127.0.0.1/8\nlo0/v6:static:ok:\\:\\:1/128\nnet0/v4:dhcp:ok:10.0.0.1/24\n",
-    "ipadm show-if": "lo0:ok\nnet0:ok\n", "ipadm show-addrprop": "lo0/v4:global\n",
+    "ipadm show-if": "lo0:ok\nnet0:ok\n",
+    "ipadm show-addrprop": "lo0/v4:global\n",
     "ipadm create-addr": "usage: create-addr [-t] [-T static] [-d] -a address addrobj\n",
     "zpool status": "  pool: rpool\n\tspares\n\t  c1t3d0  AVAIL\n",
-    "zpool list": "rpool\tONLINE\t123\n", "zpool status -x": "all pools are healthy\n",
+    "zpool list": "rpool\tONLINE\t123\n",
+    "zpool status -x": "all pools are healthy\n",
     "zpool import -?": "import [-o property=value] ... [-d dir | -c cachefile] [-f] pool\n",
-    "zfs list -H -r": "rpool\tyes\ton\toff\t/rpool\n", "zfs get -H -p -d 0": "rpool\tused\t1\nrpool\tavailable\t9\n",
+    "zfs list -H -r": "rpool\tyes\ton\toff\t/rpool\n",
+    "zfs get -H -p -d 0": "rpool\tused\t1\nrpool\tavailable\t9\n",
     "zfs list -H -d 0": "rpool\tyes\toff\t/rpool\toff\toff\n",
 }
 ERRORS = {
@@ -53,8 +63,17 @@ ERRORS = {
     "zfs list -H -o name /proc": "cannot open '/proc': not a ZFS filesystem\n",
 }
 #: What is not asked of the host's commands, or of this very process.
-ELSEWHERE = {"commands", "/var/run", "end of a host", "calls of libc", "real-time class", "rights", "ps and fuser",
-             "network profile", "clock"}
+ELSEWHERE = {
+    "commands",
+    "/var/run",
+    "end of a host",
+    "calls of libc",
+    "real-time class",
+    "rights",
+    "ps and fuser",
+    "network profile",
+    "clock",
+}
 
 
 ROWS = {row.name: row for row in (table.SYSTEM, *table.TABLE) if row.name not in ELSEWHERE}
@@ -80,30 +99,57 @@ def test_a_host_of_solaris_is_as_assumed(name: str) -> None:
     assert look(name) == (ROWS[name], table.AS_ASSUMED, "")
 
 
-@pytest.mark.parametrize(("name", "answer", "text", "seen"), [
-    ("release", "uname -v", "joyent_20210715T011216Z\n", "its version is joyent"),
-    ("processor", "uname -p", "sparc\n", "of kind sparc"),
-    ("global zone", "zonename", "web1\n", "this is the zone web1"),
-    ("files of the host", "zoneadm list -cp", "0:global:running:/::solaris:shared:-:fixed-configuration:\n",
-     "protected by the profile fixed-configuration"),
-    ("hostid", "hostid", "00000000\n", "has none"),
-    ("services", "svcs -H", "maintenance - svc:/system/filesystem/local:default\n", "local:default is in maintenance"),
-    ("Sundog's services", "svcs -H", "", "svc:/system/sundog/failfast:default is absent"),
-    ("upgrade service", "svcs -H", f"disabled - {system.UPGRADE}\n", "upgrade:default is disabled"),
-    ("crash dump", "dumpadm", "      Dump content: all pages\n", "dumps all pages"),
-    ("crash dump", "dumpadm", "       Dump device: none (dumps disabled)\n", "no dump device"),
-    ("place of the votes", "zfs list -H -o name /var", "rpool/ROOT/be1\n", "the boot environment rpool/ROOT/be1"),
-    ("votes on disk", "zfs get -H -o value sync", "disabled\n", "sync of rpool/VARSHARE is disabled"),
-    ("spares", "zpool status", "  pool: a\n\tspares\n\t  c1t3d0  AVAIL\n\nerrors: No\n\n  pool: b\n"
-     "\t  c1t3d0s1  ONLINE\n\tspares\n\t  c1t3d0  AVAIL\n", "c1t3d0 is a spare of pool a and of pool b"),
-    ("zones left behind", "zoneadm list -cp", "-:web1:installed:/nowhere/web1:u:ipkg:excl\n",
-     "web1 counts as installed"),
-    ("svcs", "svcs -H", f"online {RESTARTER}\n", "not listed"),
-    ("ctstat", "ctstat -v -t process", "7 0 process owned 1 0 - -\n\tmember processes: 3\n", "none has an instance"),
-    ("ipadm show-addr", "ipadm show-addr", "lo0/v4:static:ok:127.0.0.1/8\nlo0/v6:static:ok:::1/128\n", "lo0/v6"),
-    ("ipadm create-addr", "ipadm create-addr", "create-addr [-T static] [-d] -a address\n", "does not name -t"),
-    ("zoneadm list", "zoneadm list -cp", "0:global:running:/\n", "global:running:/"),
-    ("time for zones", "svcprop -p stop/timeout_seconds", "60\n", "gives them 60 s")])
+@pytest.mark.parametrize(
+    ("name", "answer", "text", "seen"),
+    [
+        ("release", "uname -v", "joyent_20210715T011216Z\n", "its version is joyent"),
+        ("processor", "uname -p", "sparc\n", "of kind sparc"),
+        ("global zone", "zonename", "web1\n", "this is the zone web1"),
+        (
+            "files of the host",
+            "zoneadm list -cp",
+            "0:global:running:/::solaris:shared:-:fixed-configuration:\n",
+            "protected by the profile fixed-configuration",
+        ),
+        ("hostid", "hostid", "00000000\n", "has none"),
+        (
+            "services",
+            "svcs -H",
+            "maintenance - svc:/system/filesystem/local:default\n",
+            "local:default is in maintenance",
+        ),
+        ("Sundog's services", "svcs -H", "", "svc:/system/sundog/failfast:default is absent"),
+        ("upgrade service", "svcs -H", f"disabled - {system.UPGRADE}\n", "upgrade:default is disabled"),
+        ("crash dump", "dumpadm", "      Dump content: all pages\n", "dumps all pages"),
+        ("crash dump", "dumpadm", "       Dump device: none (dumps disabled)\n", "no dump device"),
+        ("place of the votes", "zfs list -H -o name /var", "rpool/ROOT/be1\n", "the boot environment rpool/ROOT/be1"),
+        ("votes on disk", "zfs get -H -o value sync", "disabled\n", "sync of rpool/VARSHARE is disabled"),
+        (
+            "spares",
+            "zpool status",
+            "  pool: a\n\tspares\n\t  c1t3d0  AVAIL\n\nerrors: No\n\n  pool: b\n"
+            "\t  c1t3d0s1  ONLINE\n\tspares\n\t  c1t3d0  AVAIL\n",
+            "c1t3d0 is a spare of pool a and of pool b",
+        ),
+        (
+            "zones left behind",
+            "zoneadm list -cp",
+            "-:web1:installed:/nowhere/web1:u:ipkg:excl\n",
+            "web1 counts as installed",
+        ),
+        ("svcs", "svcs -H", f"online {RESTARTER}\n", "not listed"),
+        (
+            "ctstat",
+            "ctstat -v -t process",
+            "7 0 process owned 1 0 - -\n\tmember processes: 3\n",
+            "none has an instance",
+        ),
+        ("ipadm show-addr", "ipadm show-addr", "lo0/v4:static:ok:127.0.0.1/8\nlo0/v6:static:ok:::1/128\n", "lo0/v6"),
+        ("ipadm create-addr", "ipadm create-addr", "create-addr [-T static] [-d] -a address\n", "does not name -t"),
+        ("zoneadm list", "zoneadm list -cp", "0:global:running:/\n", "global:running:/"),
+        ("time for zones", "svcprop -p stop/timeout_seconds", "60\n", "gives them 60 s"),
+    ],
+)
 def test_another_host_is_told_of(name: str, answer: str, text: str, seen: str) -> None:
     one = look(name, answer, text)
     assert one.state == table.DIFFERS and seen in one.seen
@@ -122,6 +168,7 @@ def test_a_command_that_does_not_answer_is_no_other_host_and_one_that_is_absent_
 
     def absent(argv: Any, **_: Any) -> Done:
         raise CommandMissing("/usr/bin/ctstat cannot be run: No such file or directory")
+
     row = next(row for row in table.TABLE if row.name == "ctstat")
     assert table.one(Host(silent), row).state == table.UNKNOWN
     missing = table.one(Host(absent), row)
@@ -164,13 +211,19 @@ def test_a_group_that_could_not_come_to_this_host_is_told_of() -> None:
     answers = {
         "svcs -H -o state,nstate,fmri svc:/system/sundog/group:*": (0, "online - svc:/system/sundog/group:db\n", ""),
         "svcs -H -o state,nstate,fmri svc:/site/mail:default": (
-            1, "", "svcs: Pattern 'svc:/site/mail:default' doesn't match any instances\n")}
+            1,
+            "",
+            "svcs: Pattern 'svc:/site/mail:default' doesn't match any instances\n",
+        ),
+    }
 
     def group(name: str, *nodes: str) -> Group:
         serves = Resource("mta", "service", (), SimpleNamespace(fmri="svc:/site/mail:default"))
         unknown = Resource("z", "zone", (), SimpleNamespace(zone="web1", config=FileName("not-laid-out.cfg")))
         return Group(name, nodes, (serves, unknown))
+
     groups = {one.name: one for one in (group("mail", "n2", "n1"), group("db", "n1"), group("far", "n2"))}
     assert refused(Cluster("shop", "key", {}, {}, groups), "n1", Host(Script(answers))) == [
         "group mail could not come here now: mta: there is no service svc:/site/mail:default on this host; install it, "
-        "or correct its name"]
+        "or correct its name"
+    ]

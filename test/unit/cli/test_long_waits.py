@@ -13,4 +13,5 @@ def test_only_the_default_grows(arguments: list[str], printed: str) -> None:
     @click.option("--timeout", default="5m")
     def command(timeout: str) -> None:
         click.echo(extension_s([{"limits_s": 7200.0}, {}]))
+
     assert CliRunner().invoke(command, arguments).output.strip() == printed

@@ -1,4 +1,5 @@
 """Suspending, draining and resuming, as an operator types it."""
+
 import asyncio
 import json
 import threading
@@ -21,8 +22,7 @@ def asked(coordinator: Coordinator) -> Any:  # noqa: F811
     return next(one for one in coordinator.asked if one["op"] == "maintain")
 
 
-def test_a_suspension_has_an_end_a_reason_and_an_author(
-        coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
+def test_a_suspension_has_an_end_a_reason_and_an_author(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
     code, out, err = sundog("suspend", "--for", "4h", "--reason", " new\tswitches ", "--fail-over", "--json")
     assert (code, json.loads(out)["ok"]) == (0, True), err
     one = asked(coordinator)
@@ -30,13 +30,17 @@ def test_a_suspension_has_an_end_a_reason_and_an_author(
     assert coordinator.by == asker()
 
 
-@pytest.mark.parametrize("words, said", [
-    (("suspend", "--reason", "x"), "--for"), (("suspend", "--for", "4h"), "--reason"),
-    (("group", "suspend", "web", "--for", "4", "--reason", "x"), "--for"),
-    (("group", "suspend", "web", "--for", "500d", "--reason", "x"), "from one second to a year"),
-    (("node", "drain", "n1", "--reason", " "), "say why")])
-def test_what_is_missing_is_named(
-        coordinator: Coordinator, sundog: Sundog, words: list[str], said: str) -> None:  # noqa: F811
+@pytest.mark.parametrize(
+    "words, said",
+    [
+        (("suspend", "--reason", "x"), "--for"),
+        (("suspend", "--for", "4h"), "--reason"),
+        (("group", "suspend", "web", "--for", "4", "--reason", "x"), "--for"),
+        (("group", "suspend", "web", "--for", "500d", "--reason", "x"), "from one second to a year"),
+        (("node", "drain", "n1", "--reason", " "), "say why"),
+    ],
+)
+def test_what_is_missing_is_named(coordinator: Coordinator, sundog: Sundog, words: list[str], said: str) -> None:  # noqa: F811
     code, _, err = sundog(*words)
     assert code == 2 and said in err and not coordinator.asked
 
@@ -45,6 +49,7 @@ def test_draining_waits_until_the_node_is_empty(coordinator: Coordinator, sundog
     def moves(request: Any) -> None:
         coordinator.becomes(state="offline")
         threading.Timer(0.3, lambda: coordinator.becomes(state="online", owner="n2")).start()
+
     coordinator.on_request = moves
     code, out, err = sundog("node", "drain", "n1", "--reason", "patching")
     assert coordinator.status["groups"]["web"]["owner"] == "n2"
@@ -53,7 +58,8 @@ def test_draining_waits_until_the_node_is_empty(coordinator: Coordinator, sundog
 
 
 def test_draining_tells_what_stays_and_why(
-        coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: F811
+    coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch  # noqa: F811
+) -> None:  # noqa: F811
     monkeypatch.setattr("sundog.cli.parts.maintenance.QUIET_S", 0.1)
     coordinator.explained["candidates"] += [{"node": "n2", "verdict": "no pool tank"}]
     code, _, err = sundog("node", "drain", "n1", "--reason", "patching")
@@ -62,8 +68,12 @@ def test_draining_tells_what_stays_and_why(
 
 @pytest.mark.parametrize("what, said", [("group web", "it is suspended"), ("group mail", "it waits for a group")])
 def test_draining_does_not_wait_for_a_group_that_fits_elsewhere_but_may_not_go(
-        coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch,  # noqa: F811
-        what: str, said: str) -> None:
+    coordinator: Coordinator,  # noqa: F811
+    sundog: Sundog,  # noqa: F811
+    monkeypatch: pytest.MonkeyPatch,  # noqa: F811
+    what: str,
+    said: str,
+) -> None:
     monkeypatch.setattr("sundog.cli.parts.maintenance.QUIET_S", 0.0)
     coordinator.status = status(web=group(), db=group(why="its stop was given up: a shell"))
     coordinator.status["maintenance"] = [{"what": what, "done": "suspended"}]
@@ -76,7 +86,8 @@ def test_every_status_tells_of_it(coordinator: Coordinator, sundog: Sundog) -> N
     coordinator.status = status(web=group())
     coordinator.status["maintenance"] = [
         {"what": "node n1", "done": "drained", "reason": "patching", "by": "ann on n1", "since": 1000, "until": None},
-        {"what": "the cluster", "done": "suspended", "reason": "switches", "by": "bob", "since": 1000, "until": 2000}]
+        {"what": "the cluster", "done": "suspended", "reason": "switches", "by": "bob", "since": 1000, "until": 2000},
+    ]
     out = " ".join(sundog("status")[1].split())
     assert "node n1 is drained until it is resumed, since 1970-01-01" in out and "patching (ann on n1)" in out
     assert "the cluster is suspended until 1970-01-01" in out and ": switches (bob)" in out
@@ -88,19 +99,29 @@ def test_the_leader_ends_what_is_over_by_its_clock_and_nothing_else() -> None:
     async def request(*what: Any) -> None:
         asked.append(what)
         raise NotPermitted("nobody leads", "wait")
+
     now = int(time.time())
-    entries = {"node n1": Upkeep("a", "b", 1, now - 1), "group web": Upkeep("a", "b", 1, now - 2),
-               "": Upkeep("a", "b", 1, now + 99), "node n2": Upkeep("a", "b", 1)}
+    entries = {
+        "node n1": Upkeep("a", "b", 1, now - 1),
+        "group web": Upkeep("a", "b", 1, now - 2),
+        "": Upkeep("a", "b", 1, now + 99),
+        "node n2": Upkeep("a", "b", 1),
+    }
     node = SimpleNamespace(ledger=Ledger(upkeep=entries), leader="n2")
     daemon: Any = SimpleNamespace(name="n1", node=node, request=request, begin=asyncio.run)
 
     async def check_strays(group: str) -> str:
         asked.append(("check", group))
         return ""
+
     looks = ends.Ends(daemon, check_strays)
     looks.look()
     assert asked == []
     node.leader = "n1"
     looks.look()
-    assert asked == [("check", ""), ("resume", "", "n1", str(now - 1)), ("check", "web"),
-                     ("resume", "web", "", str(now - 2))]
+    assert asked == [
+        ("check", ""),
+        ("resume", "", "n1", str(now - 1)),
+        ("check", "web"),
+        ("resume", "web", "", str(now - 2)),
+    ]

@@ -1,4 +1,5 @@
 """`sundog monitor`: what is asked of the groups, and one question asked now."""
+
 import json
 from pathlib import Path
 from unittest.mock import Mock
@@ -13,12 +14,15 @@ from sundog.resource import parameters
 from unit.talkers import answers, page, server
 from unit.two_nodes import TWO
 
-TEXT = TWO + """groups:
+TEXT = (
+    TWO
+    + """groups:
   web:
     nodes: [n1, n2]
     resources: {db: {type: exec, start: /opt/db}}
     monitors: {shop-page: {type: http, url: "http://127.0.0.1:%d/"}}
 """
+)
 
 
 def sundog(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, str]:
@@ -28,7 +32,8 @@ def sundog(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, st
 
 
 def test_a_monitor_is_tried_from_a_file_that_nobody_has_applied(
-        tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     file = tmp_path / "new.yaml"
     with server(answers(page(b""))) as port:
         file.write_text(TEXT % port)
@@ -42,13 +47,16 @@ def test_a_monitor_is_tried_from_a_file_that_nobody_has_applied(
 
 
 def test_the_status_names_a_bad_answer_beside_the_resources() -> None:
-    group = {"state": "online", "resources": {"db": "online"},
-             "monitors": {"page": {"state": "bad", "said": "status 503"}, "mail": {"state": "good", "said": ""}}}
+    group = {
+        "state": "online",
+        "resources": {"db": "online"},
+        "monitors": {"page": {"state": "bad", "said": "status 503"}, "mail": {"state": "good", "said": ""}},
+    }
     assert show.resources(group) == "1/1 (page says: status 503)"
 
 
 def test_a_check_of_the_host_names_a_password_that_a_monitor_has_not_got_here() -> None:
-    login = "/\", user: shop, password_file: /no/such/file}}"
+    login = '/", user: shop, password_file: /no/such/file}}'
     reading = examine((TEXT % 80).replace('/"}}', login), name="c.yaml", types=parameters(), fetch=lambda name: "")
     assert reading.cluster is not None, reading.problems
     said = type_objections(reading.cluster, "n1")
@@ -57,7 +65,8 @@ def test_a_check_of_the_host_names_a_password_that_a_monitor_has_not_got_here() 
 
 @pytest.mark.parametrize("here", ["n1", "n2"])
 def test_a_bad_answer_on_a_standby_says_where_the_group_runs(
-        here: str, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    here: str, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
     status = {"node": here, "groups": {"web": {"state": "online", "owner": "n2"}}}
     monkeypatch.setattr("sundog.cli.parts.session.Session.control", Mock(status=lambda: status))
     monkeypatch.setattr("sundog.cli.monitor.IN_FORCE", str(tmp_path / "cluster.yaml"))

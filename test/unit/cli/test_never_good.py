@@ -1,4 +1,5 @@
 """A monitor that was never good counts from its group's next start: whoever asks for one is warned."""
+
 import pytest
 
 from sundog.core.ledger import upkeep
@@ -10,66 +11,103 @@ ADVICE = "'sundog monitor test web.page --node n1'; then correct it, or 'sundog 
 
 
 def preview(name, *others):
-    return {"group": name, "from": "n1", "to": "n2", "refusal": "", "obstacles": [], "others": list(others),
-            "away_s": None, "stop_s": None, "start_s": None, "stops": [], "starts": []}
+    return {
+        "group": name,
+        "from": "n1",
+        "to": "n2",
+        "refusal": "",
+        "obstacles": [],
+        "others": list(others),
+        "away_s": None,
+        "stop_s": None,
+        "start_s": None,
+        "stops": [],
+        "starts": [],
+    }
 
 
 @pytest.fixture
-def monitor(coordinator):    # noqa: F811
+def monitor(coordinator):  # noqa: F811
     """Of a group on another host than the one that is asked."""
-    row = {"group": "web", "monitor": "page", "node": "n1", "frozen": False,
-           "warning": on_trial(Look(BAD, "refused"), True).warning}
+    row = {
+        "group": "web",
+        "monitor": "page",
+        "node": "n1",
+        "frozen": False,
+        "warning": on_trial(Look(BAD, "refused"), True).warning,
+    }
     coordinator.status = status(web=group(monitors={"page": {"state": "off", "said": ""}}), db=group(owner="n2"))
-    coordinator.answers = {"monitors": {"monitors": [row]}, "preview": {"preview": preview("web")},
-                           "preview-drain": {"previews": [preview("web")]}}
+    coordinator.answers = {
+        "monitors": {"monitors": [row]},
+        "preview": {"preview": preview("web")},
+        "preview-drain": {"previews": [preview("web")]},
+    }
     return row
 
 
-@pytest.mark.parametrize("words", [
-    "group move web --no-wait", "group move web db --no-wait", "group move web -n", "group restart web --no-wait",
-    "group offline web --no-wait", "node drain n1 -n", "node drain n1 --reason x --no-wait"])
-def test_what_stops_the_group_warns_and_goes_on(monitor, sundog, words):    # noqa: F811
+@pytest.mark.parametrize(
+    "words",
+    [
+        "group move web --no-wait",
+        "group move web db --no-wait",
+        "group move web -n",
+        "group restart web --no-wait",
+        "group offline web --no-wait",
+        "node drain n1 -n",
+        "node drain n1 --reason x --no-wait",
+    ],
+)
+def test_what_stops_the_group_warns_and_goes_on(monitor, sundog, words):  # noqa: F811
     code, _, err = sundog(*words.split())
     assert code == 0 and err.count(ADVICE) == 1
 
 
-def test_the_flag_counts_whatever_the_warning_says(monitor, sundog):    # noqa: F811
+def test_the_flag_counts_whatever_the_warning_says(monitor, sundog):  # noqa: F811
     monitor["warning"] = "reworded"
     assert ADVICE not in sundog("group", "move", "web", "--no-wait")[2]
     monitor["unverified"] = True
     assert ADVICE in sundog("group", "move", "web", "--no-wait")[2]
 
 
-def test_another_group_warns_only_if_it_takes_this_one_along(monitor, coordinator, sundog):    # noqa: F811
+def test_another_group_warns_only_if_it_takes_this_one_along(monitor, coordinator, sundog):  # noqa: F811
     coordinator.answers["preview"] = {"preview": preview("db")}
     assert sundog("group", "move", "db", "--no-wait")[2] == ""
     coordinator.answers["preview"] = {"preview": preview("db", preview("web"))}
     assert ADVICE in sundog("group", "move", "db", "--no-wait")[2]
 
 
-def test_the_status_of_its_host_tells_until_it_is_frozen(monitor, coordinator, sundog):    # noqa: F811
+def test_the_status_of_its_host_tells_until_it_is_frozen(monitor, coordinator, sundog):  # noqa: F811
     coordinator.status["node"] = "n1"
     coordinator.status["groups"]["web"]["monitors"] = {
         "page": {"state": "unknown", "said": "refused", "warning": monitor["warning"]},
-        "disk": {"state": "good", "said": "", "warning": "96 % full"}}
+        "disk": {"state": "good", "said": "", "warning": "96 % full"},
+    }
     out = sundog("status")[1]
     assert ADVICE in out and out.count("never been good") == 1
-    coordinator.status["maintenance"] = [{"what": upkeep.subject(upkeep.key("web.page")), "done": "suspended",
-                                          "until": None, "since": 0, "reason": "it is wrong", "by": "ann"}]
+    coordinator.status["maintenance"] = [
+        {
+            "what": upkeep.subject(upkeep.key("web.page")),
+            "done": "suspended",
+            "until": None,
+            "since": 0,
+            "reason": "it is wrong",
+            "by": "ann",
+        }
+    ]
     assert ADVICE not in sundog("status")[1]
 
 
-def test_a_status_does_not_wait_for_the_hosts_of_monitors(monitor, coordinator, sundog):    # noqa: F811
+def test_a_status_does_not_wait_for_the_hosts_of_monitors(monitor, coordinator, sundog):  # noqa: F811
     assert sundog("status")[0] == 0
     assert [one["op"] for one in coordinator.asked] == ["status", "standbys"]
 
 
-def test_preflight_warns_of_the_groups_that_it_tries(monitor, coordinator, sundog):    # noqa: F811
+def test_preflight_warns_of_the_groups_that_it_tries(monitor, coordinator, sundog):  # noqa: F811
     coordinator.answers["preflight"] = {"preflight": []}
     assert ADVICE in sundog("preflight")[2]
     assert sundog("preflight", "db")[2] == ""
 
 
-def test_a_refused_question_holds_up_no_move(monitor, coordinator, sundog):    # noqa: F811
+def test_a_refused_question_holds_up_no_move(monitor, coordinator, sundog):  # noqa: F811
     coordinator.answers["monitors"] = {"ok": False, "error": "unknown op 'monitors'"}
     assert sundog("group", "move", "web", "--no-wait") == (0, "move accepted\n", "")

@@ -1,4 +1,5 @@
 """The restart after a package upgrade: when timeouts are stretched for it, and when that stretch is ended."""
+
 import time
 
 import pytest
@@ -26,13 +27,17 @@ class Host:
         def answer(conversation, request):
             self.stretch(request["factor"], request["for_s"], request["reason"])
             conversation.say({"ok": True, "text": "done"})
+
         return answer
 
     def stretch(self, factor, for_s=0, reason=""):
         row = {"factor": factor, "group": "", "until": int(time.time()) + for_s, "reason": reason}
         lease_s = TIMEOUT_S * factor
-        self.status.update(maintenance=[row] if factor > 1 else [], lease_s=0.9 * lease_s,
-                           timeouts={"timeout_s": TIMEOUT_S, "lease_s": lease_s})
+        self.status.update(
+            maintenance=[row] if factor > 1 else [],
+            lease_s=0.9 * lease_s,
+            timeouts={"timeout_s": TIMEOUT_S, "lease_s": lease_s},
+        )
 
     def restart(self):
         self.leases_at_restart.append(self.status["timeouts"]["lease_s"])
@@ -45,7 +50,7 @@ class Host:
 
 
 @pytest.fixture
-def host(coordinator, monkeypatch):     # noqa: F811
+def host(coordinator, monkeypatch):  # noqa: F811
     return Host(coordinator, monkeypatch)
 
 
@@ -73,6 +78,7 @@ def test_a_stretch_that_another_host_set_during_the_restart_is_not_ended(host):
     def restart():
         host.stretch(20, STRETCH_S, "package upgrade on n1")
         host.restart()
+
     assert host.upgrade(restart) == [20]
 
 

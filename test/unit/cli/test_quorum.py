@@ -1,4 +1,5 @@
 """`sundog quorum add`: what a coordinator would refuse to use is not put into the configuration first."""
+
 import base64
 import threading
 from pathlib import Path
@@ -31,8 +32,12 @@ def coordinator(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Coo
     text = CLUSTER.format(folder=tmp_path)
     (tmp_path / "cluster.yaml").write_text(text)
     server = Coordinator(str(tmp_path / "control"))
-    server.quorum = {"config_digest": configuration.read(text, "").digest, "holders": {"disk1": {"votes": 1}},
-                     "changing": False, "waits": ""}
+    server.quorum = {
+        "config_digest": configuration.read(text, "").digest,
+        "holders": {"disk1": {"votes": 1}},
+        "changing": False,
+        "waits": "",
+    }
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
     thread.start()
     yield server
@@ -50,16 +55,24 @@ def applied(coordinator: Coordinator) -> list[str]:
 
 def ufs(size: int) -> bytes:
     raw = bytearray(size)
-    raw[8192 + 1372:8192 + 1376] = bytes.fromhex("00011954")
+    raw[8192 + 1372 : 8192 + 1376] = bytes.fromhex("00011954")
     return bytes(raw)
 
 
-@pytest.mark.parametrize(("holds", "why"), [
-    (ufs(1 << 20), "holds a UFS file system; choose another partition, or if nothing on it matters: "
-                   "sundog quorum init-disk {device} --force ufs"),
-    (bytes(64 << 10), "too small for 2 nodes")])
+@pytest.mark.parametrize(
+    ("holds", "why"),
+    [
+        (
+            ufs(1 << 20),
+            "holds a UFS file system; choose another partition, or if nothing on it matters: "
+            "sundog quorum init-disk {device} --force ufs",
+        ),
+        (bytes(64 << 10), "too small for 2 nodes"),
+    ],
+)
 def test_a_partition_that_cannot_vote_is_refused_before_anything_is_applied(
-        coordinator: Coordinator, tmp_path: Path, capsys: pytest.CaptureFixture[str], holds: bytes, why: str) -> None:
+    coordinator: Coordinator, tmp_path: Path, capsys: pytest.CaptureFixture[str], holds: bytes, why: str
+) -> None:
     device = tmp_path / "slice"
     device.write_bytes(holds)
     assert add(coordinator, device) == 2
@@ -68,8 +81,9 @@ def test_a_partition_that_cannot_vote_is_refused_before_anything_is_applied(
     assert device.read_bytes() == holds
 
 
-def test_a_partition_with_the_votes_of_another_key_is_refused(coordinator: Coordinator, tmp_path: Path,
-                                                              capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_partition_with_the_votes_of_another_key_is_refused(
+    coordinator: Coordinator, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     (tmp_path / "slice").write_bytes(bytes(1 << 20))
     initialise(str(tmp_path / "slice"), "shop", ("n1", "n2"), bytes([1] * 32), "")
     assert add(coordinator, tmp_path / "slice") == 2
@@ -79,7 +93,8 @@ def test_a_partition_with_the_votes_of_another_key_is_refused(coordinator: Coord
 
 @pytest.mark.parametrize("state", ["blank", "labelled", "absent"])
 def test_a_partition_that_can_vote_or_is_not_seen_from_here_is_applied(
-        coordinator: Coordinator, tmp_path: Path, state: str) -> None:
+    coordinator: Coordinator, tmp_path: Path, state: str
+) -> None:
     device = tmp_path / "slice"
     if state != "absent":
         device.write_bytes(bytes(1 << 20))
@@ -89,8 +104,9 @@ def test_a_partition_that_can_vote_or_is_not_seen_from_here_is_applied(
     assert f"disk1: {{type: disk, device: {device}}}" in applied(coordinator)[0]
 
 
-def test_a_second_path_to_a_partition_that_votes_is_refused(coordinator: Coordinator, tmp_path: Path,
-                                                            capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_second_path_to_a_partition_that_votes_is_refused(
+    coordinator: Coordinator, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     (tmp_path / "c2").write_bytes(bytes(1 << 20))
     (tmp_path / "c3").symlink_to("c2")
     initialise(str(tmp_path / "c2"), "shop", ("n1", "n2"), KEY, "")

@@ -1,4 +1,5 @@
 """`group list`, `status GROUP`, `resource list` and `resource restart`."""
+
 import json
 import threading
 from types import SimpleNamespace
@@ -82,7 +83,11 @@ def test_a_restart_takes_the_dependents_along_and_counts_as_no_failure(shop):
         assert (cluster.entry("n1").epoch, cluster.entry("n1").failures) == (epoch, ())
         rows = (await operator.reads("resource", "list"))["resources"]
         assert [(row["resource"], row["node"], row["state"]) for row in rows] == [
-            ("app", "n1", "online"), ("cache", "n1", "online"), ("other", "n1", "online"), ("app", "n2", "online")]
+            ("app", "n1", "online"),
+            ("cache", "n1", "online"),
+            ("other", "n1", "online"),
+            ("app", "n2", "online"),
+        ]
         text = (await operator.types("status", "web"))[1]
         assert "web.cache" in text and "\nweb2" not in text
 
@@ -93,6 +98,7 @@ def test_a_restart_takes_the_dependents_along_and_counts_as_no_failure(shop):
             assert "starting or stopping" in (await operator.reads("resource", "restart", "cache"))["error"]
         finally:
             may_stop.set()
+
     shop(216, scene)
 
 
@@ -103,6 +109,7 @@ def test_a_restart_that_cannot_be_done_is_refused_and_one_that_fails_says_so(sho
             answer = await operator.reads("resource", "restart", resource)
             assert not answer["ok"] and "changed" not in answer
             return answer["error"]
+
         smf = cluster["n1"].smf
         assert "2 groups have a resource" in await refusal("app")
         for kind, name in (("group", "web"), ("resource", "web.cache")):
@@ -115,15 +122,25 @@ def test_a_restart_that_cannot_be_done_is_refused_and_one_that_fails_says_so(sho
         assert "process 312" in await refusal()
 
         smf.enable = lambda fmris: smf.now.update(
-            {fmri: Seen("maintenance", False) for fmri in fmris if fmri.endswith(",other")})
+            {fmri: Seen("maintenance", False) for fmri in fmris if fmri.endswith(",other")}
+        )
         answer = await operator.reads("resource", "restart", "other")
         assert (answer["ok"], answer["result"], answer["changed"]) == (False, "failed", True)
+
     shop(218, scene)
 
 
-@pytest.mark.parametrize("state, checked, shown", [
-    ("online", "good", "good"), ("degraded", "good", "good"), ("disabled", "good", None), ("offline", "good", None),
-    ("maintenance", "good", None), ("disabled", "bad", "bad")])
+@pytest.mark.parametrize(
+    "state, checked, shown",
+    [
+        ("online", "good", "good"),
+        ("degraded", "good", "good"),
+        ("disabled", "good", None),
+        ("offline", "good", None),
+        ("maintenance", "good", None),
+        ("disabled", "bad", "bad"),
+    ],
+)
 def test_a_stopped_resource_is_not_listed_with_its_last_good_check(state, checked, shown):
     daemon = SimpleNamespace(node=SimpleNamespace(ledger=Ledger()))
     web = SimpleNamespace(name="web", resources=[SimpleNamespace(name="app", type="exec", needs=())])

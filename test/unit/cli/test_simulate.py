@@ -1,4 +1,5 @@
 """`sundog simulate` on a file: votes, links and homes."""
+
 import json
 
 import pytest
@@ -17,6 +18,7 @@ def simulate(tmp_path, capsys):
     def typed(text, *words):
         (tmp_path / "cluster.yaml").write_text(text)
         return run(["simulate", "--config", str(tmp_path / "cluster.yaml"), *words]), "".join(capsys.readouterr())
+
     return typed
 
 
@@ -25,12 +27,22 @@ def test_the_manual_shows_what_is_printed(simulate):
     assert status == 1 and f"--fail n1\n{said}```" in (TOP / "docs/reference/placement.md").read_text(encoding="utf-8")
 
 
-@pytest.mark.parametrize("fail, states, home", [
-    ("disk1", ["up", "up"], "n1"), ("b", ["up", "up"], "n1"), ("n1", ["failed", "up"], "n2"),
-    ("n1,disk1", ["failed", "no-quorum"], None), ("n1, n2:disk1", ["failed", "no-quorum"], None),
-    ("n2:a,b", ["up", "cut-off"], "n1"), ("n1:a,n2:b,n1:disk1", ["cut-off", "up"], "n2"),
-    ("n1:a", ["up", "up"], "n2"), ("n2:a", ["up", "up"], "n1"), ("a", ["up", "up"], None),
-    ("n1,n2:a", ["failed", "up"], None)])
+@pytest.mark.parametrize(
+    "fail, states, home",
+    [
+        ("disk1", ["up", "up"], "n1"),
+        ("b", ["up", "up"], "n1"),
+        ("n1", ["failed", "up"], "n2"),
+        ("n1,disk1", ["failed", "no-quorum"], None),
+        ("n1, n2:disk1", ["failed", "no-quorum"], None),
+        ("n2:a,b", ["up", "cut-off"], "n1"),
+        ("n1:a,n2:b,n1:disk1", ["cut-off", "up"], "n2"),
+        ("n1:a", ["up", "up"], "n2"),
+        ("n2:a", ["up", "up"], "n1"),
+        ("a", ["up", "up"], None),
+        ("n1,n2:a", ["failed", "up"], None),
+    ],
+)
 def test_two_nodes_and_a_disk(simulate, fail, states, home):
     status, said = simulate(DISK, "--json", "--fail", fail)
     answer = json.loads(said)
@@ -39,16 +51,20 @@ def test_two_nodes_and_a_disk(simulate, fail, states, home):
 
 
 def test_a_group_leaves_with_its_partner_when_the_link_of_its_address_fails(simulate):
-    more = "".join(f"{name}: {{nodes: [n1, n2], {rule}resources: {{app: {{type: exec, start: /opt/{name}}}}}}}, "
-                   for name, rule in (("db", "together: [web], "), ("mail", "")))
+    more = "".join(
+        f"{name}: {{nodes: [n1, n2], {rule}resources: {{app: {{type: exec, start: /opt/{name}}}}}}}, "
+        for name, rule in (("db", "together: [web], "), ("mail", ""))
+    )
     text = DISK.replace("groups: {web: {nodes: any", f"groups: {{{more}web: {{nodes: [n1, n2]")
     groups = json.loads(simulate(text, "--json", "--fail", "n1:a")[1])["groups"]
     assert {name: one["outcome"] for name, one in groups.items()} == {"web": "moves", "db": "moves", "mail": "stays"}
     assert "10.0.0.9 is on link a, which has failed" in groups["web"]["why"]
 
 
-@pytest.mark.parametrize("text, fail", [
-    (DISK, "a"), (DISK.replace("0.9/24", "0.9/24, watch: off"), "n1:a"), (DISK + "recovery: {moves: 0}\n", "n1:a")])
+@pytest.mark.parametrize(
+    "text, fail",
+    [(DISK, "a"), (DISK.replace("0.9/24", "0.9/24, watch: off"), "n1:a"), (DISK + "recovery: {moves: 0}\n", "n1:a")],
+)
 def test_a_group_that_stays_where_no_client_reaches_it_has_no_home(simulate, text, fail):
     answer = json.loads(simulate(text, "--json", "--fail", fail)[1])
     assert answer["homeless"] == answer["nodes"]["n1"]["groups"] == ["web"]

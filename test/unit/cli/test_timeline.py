@@ -1,4 +1,5 @@
 """`sundog timeline`: phases of moves, from the journals that leaders and owners write."""
+
 import json
 
 import pytest
@@ -10,22 +11,41 @@ from sundog.incident.moves import ANSWERED, NOTICED, PASSED_ON, STARTED, STOPPED
 
 
 def entry(at, code, node, text, **more):
-    return {"time": f"2026-12-21T12:00:{at:06.3f}Z", "code": code, "severity": "notice", "group": "web", "node": node,
-            "text": text, "at": at, **more}
+    return {
+        "time": f"2026-12-21T12:00:{at:06.3f}Z",
+        "code": code,
+        "severity": "notice",
+        "group": "web",
+        "node": node,
+        "text": text,
+        "at": at,
+        **more,
+    }
 
 
 #: In a chronicle, which every host has.
-FIRST = [entry(1.0, "ASSIGNED", "n1", "group web goes to n1: first start"),
-         entry(2.0, "GROUP-ONLINE", "n1", "group web is online on n1")]
-LEADER = [entry(10.0, "MOVE", "n1", "group web moves from n1 to n2: an operator moves it to n2"),
-          entry(10.5, "ASSIGNED", "n2", "group web goes to n2: an operator moves it to n2"),
-          entry(11.7, "GROUP-ONLINE", "n2", "group web is online on n2")]
+FIRST = [
+    entry(1.0, "ASSIGNED", "n1", "group web goes to n1: first start"),
+    entry(2.0, "GROUP-ONLINE", "n1", "group web is online on n1"),
+]
+LEADER = [
+    entry(10.0, "MOVE", "n1", "group web moves from n1 to n2: an operator moves it to n2"),
+    entry(10.5, "ASSIGNED", "n2", "group web goes to n2: an operator moves it to n2"),
+    entry(11.7, "GROUP-ONLINE", "n2", "group web is online on n2"),
+]
 #: In the journals of n1 and n2.
-OWNERS = [entry(10.1, "GROUP-STOPPING", "n1", "group web stops on n1: an operator moves it to n2"),
-          entry(10.4, "GROUP-STOPPED", "n1", "group web has stopped on n1", steps={"zpool data": [0.2, 0.0]}),
-          entry(10.6, "GROUP-STARTING", "n2", "group web starts on n2: an operator moves it to n2"),
-          entry(11.6, "GROUP-ONLINE", "n2", "group web is online on n2",
-                steps={"floating-ip ip": [0.1, 0.05], "zpool data": [0.9, 0.1]})]
+OWNERS = [
+    entry(10.1, "GROUP-STOPPING", "n1", "group web stops on n1: an operator moves it to n2"),
+    entry(10.4, "GROUP-STOPPED", "n1", "group web has stopped on n1", steps={"zpool data": [0.2, 0.0]}),
+    entry(10.6, "GROUP-STARTING", "n2", "group web starts on n2: an operator moves it to n2"),
+    entry(
+        11.6,
+        "GROUP-ONLINE",
+        "n2",
+        "group web is online on n2",
+        steps={"floating-ip ip": [0.1, 0.05], "zpool data": [0.9, 0.1]},
+    ),
+]
 
 
 def spans(move):
@@ -57,8 +77,15 @@ def test_the_first_answer_ends_its_own_move_though_the_owners_clock_differs():
 
 
 def test_a_failover_begins_when_the_dead_host_was_last_heard():
-    down = {**entry(20.0, "NODE-DOWN", "n1", "n1 has been silent on all links for 2 s: its lease has run out; "
-                    "last heard 2.500 s ago"), "group": ""}
+    down = {
+        **entry(
+            20.0,
+            "NODE-DOWN",
+            "n1",
+            "n1 has been silent on all links for 2 s: its lease has run out; last heard 2.500 s ago",
+        ),
+        "group": "",
+    }
     takeover = entry(20.0, "TAKEOVER", "n2", "group web goes to n2: n1 is gone")
     *_, move = moves([*FIRST, down, takeover, entry(21.0, "GROUP-ONLINE", "n2", "")], "web")
     assert spans(move) == [(NOTICED, 2.5), (PASSED_ON, 0.0), (STARTED, 1.0)] and move.away_s == pytest.approx(3.5)
@@ -78,25 +105,36 @@ def test_what_was_over_before_this_host_knew_has_no_length():
 
 
 def test_a_group_that_was_offline_was_away_until_it_is_back():
-    stop = [entry(30.0, "STOPPING", "n1", "group web is to stop on n1: an operator took it offline"),
-            entry(30.5, "OFFLINE", "n1", "group web is offline: an operator took it offline")]
-    start = [entry(50.0, "ASSIGNED", "n1", "group web goes to n1: an operator asked for it"),
-             entry(51.0, "GROUP-ONLINE", "n1", "")]
+    stop = [
+        entry(30.0, "STOPPING", "n1", "group web is to stop on n1: an operator took it offline"),
+        entry(30.5, "OFFLINE", "n1", "group web is offline: an operator took it offline"),
+    ]
+    start = [
+        entry(50.0, "ASSIGNED", "n1", "group web goes to n1: an operator asked for it"),
+        entry(51.0, "GROUP-ONLINE", "n1", ""),
+    ]
     _, off, on = moves([*FIRST, *stop, *start], "web")
     assert (off.source, off.target, off.away_s) == ("n1", "", None)
     assert (on.source, on.target, on.away_s) == ("", "n1", 21.0)
 
 
 def test_a_stop_that_was_given_up_is_no_move():
-    kept = [LEADER[0], OWNERS[0], entry(10.9, "GROUP-KEPT", "n1", "group web goes on on n1: ann sits in /web"),
-            entry(11.0, "STAYS", "n1", "group web stays on n1: ann sits in /web")]
+    kept = [
+        LEADER[0],
+        OWNERS[0],
+        entry(10.9, "GROUP-KEPT", "n1", "group web goes on on n1: ann sits in /web"),
+        entry(11.0, "STAYS", "n1", "group web stays on n1: ann sits in /web"),
+    ]
     assert len(moves([*FIRST, *kept], "web")) == 1
 
 
 def test_the_last_move_is_drawn_beside_earlier_ones(tmp_path, capsys):
     other = tmp_path / "n2.log"
-    for path, lines in ((tmp_path / "chronicle", [*FIRST, *LEADER]), (tmp_path / "journal", [*LEADER[:2], *OWNERS[:2]]),
-                        (other, OWNERS[2:])):
+    for path, lines in (
+        (tmp_path / "chronicle", [*FIRST, *LEADER]),
+        (tmp_path / "journal", [*LEADER[:2], *OWNERS[:2]]),
+        (other, OWNERS[2:]),
+    ):
         path.write_text("".join(json.dumps(one) + "\n" for one in lines))
     words = ["--directory", str(tmp_path), "--file", str(other)]
     assert run(["timeline", "web", *words]) == 0
@@ -104,12 +142,17 @@ def test_the_last_move_is_drawn_beside_earlier_ones(tmp_path, capsys):
     assert ", from n1 to n2: an operator moves it to n2" in lines[0] and max(map(len, lines[:8])) <= 100
     assert "  starts on n2" in lines[4] and lines[4].endswith("====    1.00 s") and "zpool data" in lines[5]
     table = [" ".join(line.split()[2:]) for line in lines[9:]]
-    assert table == ["n1 n2 - 0.40 s 0.20 s 1.00 s - 1.60 s an operator moves it to n2",
-                     "- n1 - - - 1.00 s - - first start"]
+    assert table == [
+        "n1 n2 - 0.40 s 0.20 s 1.00 s - 1.60 s an operator moves it to n2",
+        "- n1 - - - 1.00 s - - first start",
+    ]
     assert run(["timeline", "wab", *words]) == 1 and "a move of wab" in capsys.readouterr().err
     assert run(["timeline", "web", *words, "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["moves"][1]["phases"][2]["steps"][0] == {
-        "text": "zpool data", "at_s": 0.7, "took_s": 0.8}
+        "text": "zpool data",
+        "at_s": 0.7,
+        "took_s": 0.8,
+    }
 
 
 def test_the_journal_has_how_long_each_resource_took():
@@ -125,7 +168,7 @@ def test_the_journal_has_how_long_each_resource_took():
     steps.ends("web", "svc:/system/sundog/group:web")
     now[0] = 4.0
     assert steps.beside("GROUP-ONLINE", "web") == {"steps": {"zpool data": [3.0, 2.5], "floating-ip ip": [1.0, 0.5]}}
-    steps.ends("web", resource("zpool", "data"))        # stopped by somebody else
+    steps.ends("web", resource("zpool", "data"))  # stopped by somebody else
     steps.beside("GROUP-STOPPING", "web")
     now[0] = 6.0
     steps.ends("web", resource("zpool", "data"))
@@ -136,6 +179,7 @@ def test_the_journal_has_how_long_each_resource_took():
 def test_a_host_that_was_away_adds_the_moves_that_it_missed_and_doubles_none():
     def move(begin, target, after_s=0):
         return {"begin": begin, "to": target, "phases": [{"kind": "started", "at_s": after_s}]}
+
     own = [move(0, "n1"), move(900, "n2")]
     missed = move(100, "n2")
     assert with_missed(own, [move(1, "n1"), missed, move(870, "n2", 31)]) == [own[0], missed, own[1]]

@@ -3,6 +3,7 @@
 Three coordinators run in this process, on the harness of the source tree's own unit tests. The `sundog` command and
 a socket client take them through a fixed scenario. An error is listed only if the step expects one.
 """
+
 import asyncio
 import io
 import json
@@ -44,15 +45,50 @@ alerts:
 """
 
 QUERY_COMMANDS = (
-    "status", "node list", "link list", "quorum status", "fence list", "explain web", "log", "check {file}",
-    "monitor list", "alert list", "timeouts show", "timeline web", "simulate --fail n2", "balance --dry-run",
-    "group move web --node n1 --dry-run", "node drain n2 --dry-run", "rollback --list", "diff {changed}",
-    "preflight", "event list",
+    "status",
+    "node list",
+    "link list",
+    "quorum status",
+    "fence list",
+    "explain web",
+    "log",
+    "check {file}",
+    "monitor list",
+    "alert list",
+    "timeouts show",
+    "timeline web",
+    "simulate --fail n2",
+    "balance --dry-run",
+    "group move web --node n1 --dry-run",
+    "node drain n2 --dry-run",
+    "rollback --list",
+    "diff {changed}",
+    "preflight",
+    "event list",
 )
 QUERY_REQUESTS = (
-    "status", "watch", "explain group=web", "quorum", "links", "log", "rights", "outages", "standbys", "balance",
-    "simulate fail=n2", "journal", "timeline group=web", "alerts", "events", "export", "versions",
-    "preview group=web node=n1", "preview-drain node=n2", "preflight", "monitors", "request request=explain group=web",
+    "status",
+    "watch",
+    "explain group=web",
+    "quorum",
+    "links",
+    "log",
+    "rights",
+    "outages",
+    "standbys",
+    "balance",
+    "simulate fail=n2",
+    "journal",
+    "timeline group=web",
+    "alerts",
+    "events",
+    "export",
+    "versions",
+    "preview group=web node=n1",
+    "preview-drain node=n2",
+    "preflight",
+    "monitors",
+    "request request=explain group=web",
 )
 #: Each with the command that undoes it.
 MAINTENANCE = (

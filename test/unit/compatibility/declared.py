@@ -3,6 +3,7 @@
 The recorder runs this module against the code of a release, and the test runs it against today's code. Sundog is
 therefore imported inside the functions: the first release has no console and no table of operations.
 """
+
 import ast
 import re
 from importlib import import_module
@@ -106,8 +107,9 @@ def first_release_operations(tree: Path) -> Iterator[str]:
     """The first release has no table. Read its dispatch dictionary, and the keys that each handler looks up."""
     nodes = list(ast.walk(ast.parse((tree / "lib/sundog/daemon/control.py").read_text())))
     handlers = {node.name: node for node in nodes if isinstance(node, ast.AsyncFunctionDef)}
-    dispatch: Any = next(node.value for node in nodes
-                         if isinstance(node, ast.AnnAssign) and ast.unparse(node.target) == "self._ops")
+    dispatch: Any = next(
+        node.value for node in nodes if isinstance(node, ast.AnnAssign) and ast.unparse(node.target) == "self._ops"
+    )
     for name, handler in zip(dispatch.keys, dispatch.values):
         yield name.value
         for call in (node for node in ast.walk(handlers[handler.attr]) if isinstance(node, ast.Call)):

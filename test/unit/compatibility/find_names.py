@@ -2,6 +2,7 @@
 
 Standard input is a JSON object that maps each module path to the names of its functions and classes.
 """
+
 import importlib
 import json
 import sys

@@ -4,6 +4,7 @@
 
 The commit is unpacked into a temporary folder, and its own code produces the lists. Never edit a list by hand.
 """
+
 import argparse
 import subprocess
 import sys

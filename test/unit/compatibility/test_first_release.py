@@ -1,4 +1,5 @@
 """What release 686187b offered still works: the launchers in bin/, `request: explain`, and the lab's module paths."""
+
 import shlex
 import shutil
 import subprocess
@@ -58,11 +59,13 @@ def test_every_node_answers_request_explain_with_a_line_for_each_node(tmp_path):
         def leader_knows_all_nodes():
             verdicts = daemon.node.explain(daemon.loop.time(), "web").verdicts
             return "no such" in verdicts["n2"] and verdicts["n3"] == "fits"
+
         await cluster.until(leader_knows_all_nodes)
         for machine in cluster.machines:
             assert await machine.ask(**EXPLAIN) == expected
         refused = await cluster["n3"].ask(**{**EXPLAIN, "group": "nosuch"})
         assert (refused["ok"], refused["code"]) == (False, "unknown-group")
+
     play(tmp_path, 214, scene, timeout="5s")
 
 
@@ -93,7 +96,9 @@ def test_request_explain_is_not_journalled_or_counted_as_an_action(tmp_path, mon
 
 def test_a_moved_lab_module_is_the_same_module_under_its_old_path():
     """test_modules.py imports every old path; a copy of a module would pass there and keep separate state."""
-    program = ("import sunlab.smf.fmri, sunlab.smf.configd.fmri as moved\n"
-               "from sunlab.smf import fmri\n"
-               "assert sunlab.smf.fmri is fmri is moved")
+    program = (
+        "import sunlab.smf.fmri, sunlab.smf.configd.fmri as moved\n"
+        "from sunlab.smf import fmri\n"
+        "assert sunlab.smf.fmri is fmri is moved"
+    )
     subprocess.run([sys.executable, "-c", program], cwd=TOP / "lib", check=True)

@@ -20,6 +20,7 @@ Not covered:
 * The bodies of HTTP answers, the settings files of the console and the witness, and SMF properties.
 * The options of `sunlab`, and Python modules, functions and classes.
 """
+
 from pathlib import Path
 from typing import Iterable
 
@@ -93,12 +94,15 @@ def test_both_releases_have_their_lists():
     assert expected - without_console <= {label(path) for path in recorded_files(DECLARED + ANSWERED)}
 
 
-@pytest.mark.parametrize("released, today, gone", [
-    ({"owner": "n1"}, {"owner": "n2", "added": 1}, []),
-    ({"owner": None}, {"owner": "n1"}, []),
-    ({"owner": None}, {}, [".owner"]),
-    ({"epoch": 1}, {"epoch": "1"}, [".epoch (number)"]),
-    ({"rows": [{"node": "n1"}]}, {"rows": [{"host": "n1"}]}, [".rows[].node (string)"]),
-])
+@pytest.mark.parametrize(
+    "released, today, gone",
+    [
+        ({"owner": "n1"}, {"owner": "n2", "added": 1}, []),
+        ({"owner": None}, {"owner": "n1"}, []),
+        ({"owner": None}, {}, [".owner"]),
+        ({"epoch": 1}, {"epoch": "1"}, [".epoch (number)"]),
+        ({"rows": [{"node": "n1"}]}, {"rows": [{"host": "n1"}]}, [".rows[].node (string)"]),
+    ],
+)
 def test_a_field_is_missing_if_it_is_removed_renamed_or_of_another_type(released, today, gone):
     assert missing(answers.fields(released, ""), set(answers.fields(today, ""))) == gone

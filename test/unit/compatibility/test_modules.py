@@ -3,6 +3,7 @@
 The lists in test/data/releases describe released commits, so they never change. After a rename, keep the old name
 as an alias. modules-missing-names.txt has the names that were removed before this test existed.
 """
+
 import json
 import os
 import subprocess
@@ -33,8 +34,14 @@ def qualified_names(modules):
 
 def find_missing(modules, library):
     """Import in another process: some modules change the interpreter, and other tests' imports could hide a gap."""
-    done = subprocess.run([sys.executable, HERE / "find_names.py"], input=json.dumps(modules), text=True,
-                          env={**os.environ, "PYTHONPATH": str(library)}, stdout=subprocess.PIPE, check=True)
+    done = subprocess.run(
+        [sys.executable, HERE / "find_names.py"],
+        input=json.dumps(modules),
+        text=True,
+        env={**os.environ, "PYTHONPATH": str(library)},
+        stdout=subprocess.PIPE,
+        check=True,
+    )
     return json.loads(done.stdout)
 
 

@@ -62,7 +62,10 @@ end
 
 def full_groups(count: int) -> tuple[str, dict[str, str]]:
     """cluster.yaml and the files that it names."""
-    groups = [{"number": number, "name": f"customer-{number:04}",
-               "address": f"10.0.{1 + number // 250}.{1 + number % 250}"} for number in range(count)]
-    return HEAD + "".join(GROUP.format(**one) for one in groups), \
-        {f"zones/{one['name']}.cfg": ZONE.format(**one) for one in groups}
+    groups = [
+        {"number": number, "name": f"customer-{number:04}", "address": f"10.0.{1 + number // 250}.{1 + number % 250}"}
+        for number in range(count)
+    ]
+    return HEAD + "".join(GROUP.format(**one) for one in groups), {
+        f"zones/{one['name']}.cfg": ZONE.format(**one) for one in groups
+    }

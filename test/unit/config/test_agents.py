@@ -1,4 +1,5 @@
 """Fence agents in the configuration: whose "off" proves something, their time, their secrets."""
+
 from typing import Optional
 
 import pytest
@@ -22,8 +23,9 @@ def read(keys: str, in_force: bool = False) -> Reading:
 
 
 def said(keys: str, severity: str, in_force: bool = False) -> list[str]:
-    return [f"{p.text}; {p.remedy}" for p in read(keys, in_force).problems
-            if p.severity == severity and "fence" in p.text]
+    return [
+        f"{p.text}; {p.remedy}" for p in read(keys, in_force).problems if p.severity == severity and "fence" in p.text
+    ]
 
 
 def level(keys: str) -> Optional[FenceLevel]:
@@ -31,14 +33,18 @@ def level(keys: str) -> Optional[FenceLevel]:
     return cluster.fence["n1"][0] if cluster else None
 
 
-@pytest.mark.parametrize(("keys", "why"), [
-    ("agent: fence_crosslink, options: {crosscableip: 10.9.0.1}", "does not cut the host's power"),
-    ("agent: fence_aws_vpc_net, options: {plug: i-1}", "does not cut the host's power"),
-    ("agent: fence_brocade, options: {plug: 1}", "does not cut the host's power"),
-    ("agent: fence_azure_arm, options: {plug: n1, network-fencing: '1'}", "only cut off from its network"),
-    # The agents look whether the option is there, not what it says.
-    ("agent: fence_virsh, options: {plug: n1, missing_as_off: '0'}", "which may run elsewhere"),
-    ("agent: fence_mine, options: {ip: 10.9.0.1}", "none of the agents that are known to cut a host's power")])
+@pytest.mark.parametrize(
+    ("keys", "why"),
+    [
+        ("agent: fence_crosslink, options: {crosscableip: 10.9.0.1}", "does not cut the host's power"),
+        ("agent: fence_aws_vpc_net, options: {plug: i-1}", "does not cut the host's power"),
+        ("agent: fence_brocade, options: {plug: 1}", "does not cut the host's power"),
+        ("agent: fence_azure_arm, options: {plug: n1, network-fencing: '1'}", "only cut off from its network"),
+        # The agents look whether the option is there, not what it says.
+        ("agent: fence_virsh, options: {plug: n1, missing_as_off: '0'}", "which may run elsewhere"),
+        ("agent: fence_mine, options: {ip: 10.9.0.1}", "none of the agents that are known to cut a host's power"),
+    ],
+)
 def test_an_agent_whose_off_proves_nothing_is_refused_and_stops_no_coordinator(keys: str, why: str) -> None:
     assert len(said(keys, "error")) == 1 and why in said(keys, "error")[0]
     assert read(keys, in_force=True).cluster is not None and why in said(keys, "warning", in_force=True)[0]
@@ -50,10 +56,18 @@ def test_an_operators_word_is_taken_for_an_agent_that_is_not_known_and_for_no_ot
     assert "write cuts-power" in said("agent: fence_mine, trust: always", "error")[0]
 
 
-@pytest.mark.parametrize(("keys", "timeout_s"), [
-    ("agent: fence_ipmilan", 20), ("agent: fence_azure_arm", 150), ("agent: fence_openstack", 60),
-    ("agent: fence_aws, options: {power_timeout: 90}", 90), ("agent: fence_apc, options: {power-timeout: 5}", 20),
-    ("agent: fence_aws, timeout: 70s", 70), ("agent: fence_apc, options: {delay: 10, power_wait: 5}", 35)])
+@pytest.mark.parametrize(
+    ("keys", "timeout_s"),
+    [
+        ("agent: fence_ipmilan", 20),
+        ("agent: fence_azure_arm", 150),
+        ("agent: fence_openstack", 60),
+        ("agent: fence_aws, options: {power_timeout: 90}", 90),
+        ("agent: fence_apc, options: {power-timeout: 5}", 20),
+        ("agent: fence_aws, timeout: 70s", 70),
+        ("agent: fence_apc, options: {delay: 10, power_wait: 5}", 35),
+    ],
+)
 def test_an_agent_has_the_time_that_it_takes(keys: str, timeout_s: float) -> None:
     found = level(keys)
     assert found is not None and found.timeout_s == timeout_s and not said(keys, "warning")
@@ -62,13 +76,16 @@ def test_an_agent_has_the_time_that_it_takes(keys: str, timeout_s: float) -> Non
 def test_less_time_than_an_agent_takes_is_a_warning() -> None:
     assert said("agent: fence_azure_arm, timeout: 1m", "warning") == [
         "fence.n1: fence_azure_arm may take 150 s, and is killed after 1m and begun anew; "
-        "timeout: 150s, or leave it out"]
+        "timeout: 150s, or leave it out"
+    ]
 
 
 def test_a_secret_is_named_by_its_file() -> None:
     keys = "agent: fence_apc_snmp, options: {ip: 10.9.0.9, port: '2,3'}, secrets: {community: /etc/sundog/pdu}"
-    assert level(keys) == FenceLevel("agent", Agent("fence_apc_snmp", (("ip", "10.9.0.9"), ("port", "2,3")),
-                                                    secrets=(("community", "/etc/sundog/pdu"),)))
+    assert level(keys) == FenceLevel(
+        "agent",
+        Agent("fence_apc_snmp", (("ip", "10.9.0.9"), ("port", "2,3")), secrets=(("community", "/etc/sundog/pdu"),)),
+    )
     assert not said(keys, "warning") + said(keys, "risk")
 
 
@@ -81,18 +98,26 @@ def test_a_secret_in_the_file_itself_is_taken_with_a_warning(option: str) -> Non
     assert "hush" not in "".join(map(str, read(keys).problems))
 
 
-@pytest.mark.parametrize(("keys", "what"), [
-    ("options: {snmp_priv_passwd: x}", "'secrets: {snmp_priv_passwd: "), ("options: {passwd: x}", "as password_file"),
-    ("options: {community: x}, secrets: {community: /p}", "option community twice"),
-    ("secrets: {password: /p}, password_file: /p", "option password twice"),
-    ("secrets: {action: /p}", "said by Sundog itself"), ("secrets: {community: public}", "does not begin with '/'")])
+@pytest.mark.parametrize(
+    ("keys", "what"),
+    [
+        ("options: {snmp_priv_passwd: x}", "'secrets: {snmp_priv_passwd: "),
+        ("options: {passwd: x}", "as password_file"),
+        ("options: {community: x}, secrets: {community: /p}", "option community twice"),
+        ("secrets: {password: /p}, password_file: /p", "option password twice"),
+        ("secrets: {action: /p}", "said by Sundog itself"),
+        ("secrets: {community: public}", "does not begin with '/'"),
+    ],
+)
 def test_a_secret_that_is_misplaced_is_an_error(keys: str, what: str) -> None:
     assert [one for one in said(f"agent: fence_apc_snmp, {keys}", "error") if what in one]
 
 
 def test_one_outlet_may_not_be_all_of_a_hosts_power() -> None:
-    assert "second power supply goes on; name all its outlets, '2,…'" in said(
-        "agent: fence_apc, options: {plug: 2}", "risk")[0]
+    assert (
+        "second power supply goes on; name all its outlets, '2,…'"
+        in said("agent: fence_apc, options: {plug: 2}", "risk")[0]
+    )
     assert not said("agent: fence_apc, options: {plug: '2,8'}", "risk")
 
 

@@ -1,4 +1,5 @@
 """The section `alerts`, and the commands that show and try what it says."""
+
 import json
 from pathlib import Path
 from types import SimpleNamespace
@@ -36,50 +37,67 @@ def test_an_alert_says_whom_how_and_of_what() -> None:
     assert News.allowed == (*KINDS, DEGRADED, UNKNOWN)
 
 
-@pytest.mark.parametrize(("given", "said"), [
-    ("{type: mial, to: [a@b.c]}", "did you mean 'mail'"),
-    ("{type: mail}", "to"),
-    ('{type: mail, to: ["a@b\\nBcc: c@d"]}', "it has a line break"),
-    ("{type: mail, to: ['a@b, c@d']}", "it is more than one address"),
-    ("{type: mail, to: [a@b], host: mx}", "did you mean 'server'"),
-    ("{type: mail, to: [a]}", "it is not NAME@HOST"),
-    ('{type: mail, to: ["a@b.c\\r\\nBcc: d@e.f"]}', "it has"),
-    ("{type: mail, to: [a@b.c], when: [dwon]}", "write moved or down or well or host-lost or no-host"),
-    ("{type: mail, to: [a@b.c], groups: [bd]}", "alert ops is for group 'bd', which there is not; groups are db"),
-    ("{type: webhook, url: 'http://u:p@example.com/'}", "it holds a user"),
-    ("{type: webhook, url: 'http://example.com/', format: slak}", "write slack or teams or google-chat"),
-    ("{type: webhook, url: 'http://example.com/', format: pagerduty}", "needs token_file"),
-    ("{type: webhook, url: 'http://example.com/', proxy: 'proxy:3128'}", "it is not http://HOST:PORT"),
-    ("{type: webhook, url: 'http://example.com/', proxy_user: ann}", "proxy_user needs proxy"),
-    ("{type: mail, to: [a@b.c], sendmail: /usr/lib/sendmail, server: mx}", "server is for SMTP"),
-    ("{type: mail, to: [a@b.c], helo: 'a b'}", "is not a domain name"),
-    ("{type: snmp, server: nms, engine: node}", "engine is for traps of SNMP v3"),
-    ("{type: webhook, url: 'http://a/', format: pagerduty, token_file: /a, ping: 1m}", "an alert that never ends"),
-    ("{type: syslog, ping: 1s}", "from 5s to 1d"),
-    ("{type: syslog, ping: 1m, when: [down]}", "gets only pings, so it takes no when"),
-    ("{type: patlite, server: tower, ping: 1m}", "is a light, which takes no ping"),
-    ("{type: command, run: page-somebody}", "it does not begin with an absolute path")])
+@pytest.mark.parametrize(
+    ("given", "said"),
+    [
+        ("{type: mial, to: [a@b.c]}", "did you mean 'mail'"),
+        ("{type: mail}", "to"),
+        ('{type: mail, to: ["a@b\\nBcc: c@d"]}', "it has a line break"),
+        ("{type: mail, to: ['a@b, c@d']}", "it is more than one address"),
+        ("{type: mail, to: [a@b], host: mx}", "did you mean 'server'"),
+        ("{type: mail, to: [a]}", "it is not NAME@HOST"),
+        ('{type: mail, to: ["a@b.c\\r\\nBcc: d@e.f"]}', "it has"),
+        ("{type: mail, to: [a@b.c], when: [dwon]}", "write moved or down or well or host-lost or no-host"),
+        ("{type: mail, to: [a@b.c], groups: [bd]}", "alert ops is for group 'bd', which there is not; groups are db"),
+        ("{type: webhook, url: 'http://u:p@example.com/'}", "it holds a user"),
+        ("{type: webhook, url: 'http://example.com/', format: slak}", "write slack or teams or google-chat"),
+        ("{type: webhook, url: 'http://example.com/', format: pagerduty}", "needs token_file"),
+        ("{type: webhook, url: 'http://example.com/', proxy: 'proxy:3128'}", "it is not http://HOST:PORT"),
+        ("{type: webhook, url: 'http://example.com/', proxy_user: ann}", "proxy_user needs proxy"),
+        ("{type: mail, to: [a@b.c], sendmail: /usr/lib/sendmail, server: mx}", "server is for SMTP"),
+        ("{type: mail, to: [a@b.c], helo: 'a b'}", "is not a domain name"),
+        ("{type: snmp, server: nms, engine: node}", "engine is for traps of SNMP v3"),
+        ("{type: webhook, url: 'http://a/', format: pagerduty, token_file: /a, ping: 1m}", "an alert that never ends"),
+        ("{type: syslog, ping: 1s}", "from 5s to 1d"),
+        ("{type: syslog, ping: 1m, when: [down]}", "gets only pings, so it takes no when"),
+        ("{type: patlite, server: tower, ping: 1m}", "is a light, which takes no ping"),
+        ("{type: command, run: page-somebody}", "it does not begin with an absolute path"),
+    ],
+)
 def test_what_is_wrong_with_an_alert_is_named(given: str, said: str) -> None:
     found = read(f"alerts: {{ops: {given}}}\n")
     assert found.cluster is None and said in " ".join(map(str, found.problems))
 
 
-@pytest.mark.parametrize("keys", [
-    "url: 'htps://example.com/hunter2'", "url: 'https://example.com/hunter2 x'",
-    "url: 'https://ann:hunter2@example.com/'",
-    "url: 'https://example.com:hunter2/'", "url: 'http://example.com/', proxy: 'http://ann:hunter2@proxy:3128'",
-    "url: 'http://example.com/', proxy: 'http://ann:hunter2/x@proxy:3128'"])
+@pytest.mark.parametrize(
+    "keys",
+    [
+        "url: 'htps://example.com/hunter2'",
+        "url: 'https://example.com/hunter2 x'",
+        "url: 'https://ann:hunter2@example.com/'",
+        "url: 'https://example.com:hunter2/'",
+        "url: 'http://example.com/', proxy: 'http://ann:hunter2@proxy:3128'",
+        "url: 'http://example.com/', proxy: 'http://ann:hunter2/x@proxy:3128'",
+    ],
+)
 def test_an_error_in_a_url_does_not_quote_its_secret(keys: str) -> None:
     found = read(f"alerts: {{ops: {{type: webhook, {keys}}}}}\n")
     assert found.problems and "hunter2" not in " ".join(map(str, found.problems))
 
 
-@pytest.mark.parametrize(("keys", "new"), [
-    ("type: webhook, url: 'http://example.com/'", "format: slack"),
-    ("type: webhook, url: 'http://example.com/'", "proxy: 'http://proxy:3128'"),
-    ("type: mail, to: [a@b.c]", "helo: n1.example.com"), ("type: mail, to: [a@b.c]", "sendmail: /usr/lib/sendmail"),
-    ("type: syslog", "ping: 1m"), ("type: syslog", "when: [down, degraded]"), ("type: syslog", "when: [unknown]"),
-    ("type: snmp, server: nms, kind: trap, user: ann, password_file: /etc/x", "engine: cluster")])
+@pytest.mark.parametrize(
+    ("keys", "new"),
+    [
+        ("type: webhook, url: 'http://example.com/'", "format: slack"),
+        ("type: webhook, url: 'http://example.com/'", "proxy: 'http://proxy:3128'"),
+        ("type: mail, to: [a@b.c]", "helo: n1.example.com"),
+        ("type: mail, to: [a@b.c]", "sendmail: /usr/lib/sendmail"),
+        ("type: syslog", "ping: 1m"),
+        ("type: syslog", "when: [down, degraded]"),
+        ("type: syslog", "when: [unknown]"),
+        ("type: snmp, server: nms, kind: trap, user: ann, password_file: /etc/x", "engine: cluster"),
+    ],
+)
 def test_a_new_key_waits_until_every_node_can_read_it(keys: str, new: str) -> None:
     earlier = SimpleNamespace(format=formats.SECOND)
     current = SimpleNamespace(format=formats.THIRD)
@@ -94,8 +112,10 @@ def test_an_alert_is_tried_before_it_is_applied(tmp_path: Path, capsys: pytest.C
     file = tmp_path / "new.yaml"
     mails = MailServer()
     port = free_port()
-    file.write_text(TWO + f"alerts: {{ops: {{type: mail, to: [a@example.com], server: 127.0.0.1, port: {port}}}, "
-                    "run: {type: command, run: /bin/true}}\n")
+    file.write_text(
+        TWO + f"alerts: {{ops: {{type: mail, to: [a@example.com], server: 127.0.0.1, port: {port}}}, "
+        "run: {type: command, run: /bin/true}}\n"
+    )
     with server(mails, port=port):
         assert run(["alert", "test", "--file", str(file)]) == 0
     assert capsys.readouterr().out == "ops: sent\nrun: sent\n"
@@ -107,8 +127,9 @@ def test_an_alert_is_tried_before_it_is_applied(tmp_path: Path, capsys: pytest.C
     assert "did you mean 'ops'" in capsys.readouterr().err
 
 
-def test_the_list_says_what_waits(tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
-                                  capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_list_says_what_waits(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     file = tmp_path / "cluster.yaml"
     file.write_text(TWO + "alerts: {log: {type: syslog, when: [down]}}\n")
     monkeypatch.setattr(alert, "IN_FORCE", str(file))

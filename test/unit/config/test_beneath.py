@@ -15,8 +15,13 @@ NET = "add net; set physical=app0; set allowed-address={}; end\n"
 
 
 def read(file: str, *groups: str, in_force: bool = False) -> Reading:
-    text = TWO + "groups:\n" + "".join(f"  g{number}: {{nodes: [n1, n2], resources: {{{resources}}}}}\n"
-                                       for number, resources in enumerate(groups))
+    text = (
+        TWO
+        + "groups:\n"
+        + "".join(
+            f"  g{number}: {{nodes: [n1, n2], resources: {{{resources}}}}}\n" for number, resources in enumerate(groups)
+        )
+    )
     return examine(text, name="c.yaml", types=parameters(), fetch=lambda name: f"create -b\n{file}", in_force=in_force)
 
 
@@ -27,20 +32,24 @@ def warnings(file: str, *groups: str, in_force: bool = False) -> list[str]:
     return [f"{one} {one.remedy}" for one in said]
 
 
-@pytest.mark.parametrize(("base", "upper", "file", "named"), [
-    (POOL, ZONE, "set zonepath=/zp1/web1", "/zp1/web1"),
-    (POOL, ZONE, 'set zonepath="/zp1/%{zonename}/"', "/zp1/%{zonename}"),
-    (DISK, ZONE, "set zonepath=/u/web1", "/u/web1"),
-    (DISK, ZONE, "add fs; set dir=/a; set special=/u/a; set type=lofs; add options [ro]; end", "/u/a"),
-    (POOL, ZONE, "add dataset; set name=zp1/a/b; end", "zp1/a/b"),
-    (POOL, ZONE, "add device; set match=/dev/zvol/rdsk/zp1/disk; end", "zp1/disk"),
-    (NIC, ZONE, "add net; set physical=app0; end", "app0"),
-    (DISK, "type: exec, start: /u/bin/srv", "", "/u/bin/srv"),
-    (POOL, "type: exec, start: '/zp1/srv&', stop: /zp1/stop", "", "/zp1/srv"),
-    (POOL, "type: exec, start: /usr/bin/srv -c /zp1/conf", "", "an argument"),
-    (DISK, "type: exec, start: /usr/bin/srv --home=/u", "", "an argument")])
+@pytest.mark.parametrize(
+    ("base", "upper", "file", "named"),
+    [
+        (POOL, ZONE, "set zonepath=/zp1/web1", "/zp1/web1"),
+        (POOL, ZONE, 'set zonepath="/zp1/%{zonename}/"', "/zp1/%{zonename}"),
+        (DISK, ZONE, "set zonepath=/u/web1", "/u/web1"),
+        (DISK, ZONE, "add fs; set dir=/a; set special=/u/a; set type=lofs; add options [ro]; end", "/u/a"),
+        (POOL, ZONE, "add dataset; set name=zp1/a/b; end", "zp1/a/b"),
+        (POOL, ZONE, "add device; set match=/dev/zvol/rdsk/zp1/disk; end", "zp1/disk"),
+        (NIC, ZONE, "add net; set physical=app0; end", "app0"),
+        (DISK, "type: exec, start: /u/bin/srv", "", "/u/bin/srv"),
+        (POOL, "type: exec, start: '/zp1/srv&', stop: /zp1/stop", "", "/zp1/srv"),
+        (POOL, "type: exec, start: /usr/bin/srv -c /zp1/conf", "", "an argument"),
+        (DISK, "type: exec, start: /usr/bin/srv --home=/u", "", "an argument"),
+    ],
+)
 def test_a_zone_or_a_command_has_to_need_what_it_lies_on(base: str, upper: str, file: str, named: str) -> None:
-    said, = warnings(file, f"a: {{{base}}}, b: {{{upper}}}")
+    (said,) = warnings(file, f"a: {{{base}}}, b: {{{upper}}}")
     assert named in said and "of g0.b is on g0.a" in said and said.endswith("add a to its needs")
     assert warnings(file, f"a: {{{base}}}, b: {{{upper}, needs: [a]}}") == []
     between = "c: {type: exec, start: /opt/c, needs: [a]}"
@@ -65,15 +74,24 @@ def test_an_argument_may_name_what_comes_after_the_command_or_is_another_groups(
 
 @pytest.mark.parametrize("command", ["/u/srv hush", "/opt/srv /u/hush"])
 def test_the_arguments_of_a_command_are_never_shown(command: str) -> None:
-    said, = warnings("", f"a: {{{DISK}}}, b: {{type: exec, start: {command}}}")
+    (said,) = warnings("", f"a: {{{DISK}}}, b: {{type: exec, start: {command}}}")
     assert "hush" not in said
 
 
-@pytest.mark.parametrize(("file", "warned"), [
-    (NET.format("10.0.0.8/24"), True), (NET.format("10.0.0.8/24") + NET.format("fd00::9/64"), True),
-    (NET.format("10.0.0.9/24"), False), (NET.format("10.0.0.9"), False), (NET.format("10.0.0.0/24"), False),
-    (NET.format('"10.0.0.8/24, 10.0.0.9/24"'), False), (NET.format("shop.example.com"), False),
-    (NET.format("10.0.0.8/24") + "add net; set physical=free0; end", False), ("set ip-type=exclusive", False)])
+@pytest.mark.parametrize(
+    ("file", "warned"),
+    [
+        (NET.format("10.0.0.8/24"), True),
+        (NET.format("10.0.0.8/24") + NET.format("fd00::9/64"), True),
+        (NET.format("10.0.0.9/24"), False),
+        (NET.format("10.0.0.9"), False),
+        (NET.format("10.0.0.0/24"), False),
+        (NET.format('"10.0.0.8/24, 10.0.0.9/24"'), False),
+        (NET.format("shop.example.com"), False),
+        (NET.format("10.0.0.8/24") + "add net; set physical=free0; end", False),
+        ("set ip-type=exclusive", False),
+    ],
+)
 def test_the_address_for_a_zone_is_one_that_its_file_allows(file: str, warned: bool) -> None:
     address = "ip: {type: floating-ip, address: 10.0.0.9/24, zone: web1, needs: [z]}"
     said = warnings(file, f"z: {{{ZONE}}}, {address}", in_force=True)

@@ -1,4 +1,5 @@
 """Two configurations are compared by what they mean, not by how they are written."""
+
 from typing import Mapping, NamedTuple
 
 import pytest
@@ -37,25 +38,29 @@ def read(text: str, config: str = "create\n") -> Cluster:
 
 def test_a_comment_and_another_order_of_keys_change_nothing() -> None:
     other = "# new\n" + TEXT.replace("data: {type: zpool, pool: web}, ", "").replace(
-        "config: z.cfg}}", "config: z.cfg}, data: {pool: web, type: zpool}}")
+        "config: z.cfg}}", "config: z.cfg}, data: {pool: web, type: zpool}}"
+    )
     assert diff(read(TEXT), read(other)) == NOTHING
     assert str(diff(read(TEXT), read(other))) == "nothing changed"
 
 
-@pytest.mark.parametrize(("old", "new", "field", "names"), [
-    ("pool: db", "pool: db2", "changed", ("db",)),
-    ("  db:", "  db2:", "added", ("db2",)),
-    ("  db:", "  db2:", "removed", ("db",)),
-    ("db: {nodes: [n1, n2]", "db: {nodes: [n2, n1]", "preference", ("db",)),
-    ("db: {nodes", "db: {failback: automatic, nodes", "preference", ("db",)),
-    ("groups:", "recovery: {window: 2h}\ngroups:", "live", ("recovery",)),
-    ("10.0.0.2", "10.0.0.3", "live", ("nodes",)),
-    ("type: lan,", "type: lan, port: 9,", "live", ("links",)),
-    ("groups:", "timing: {timeout: 3s}\ngroups:", "live", ("timing",)),
-    ("groups:", "quorum: {holders: {d: {type: disk, device: /dev/x}}}\ngroups:", "live", ("quorum",)),
-    ("[10.0.0.2]}", "[10.0.0.2], votes: 0}", "live", ("votes",)),
-    ("shop", "shop2", "fixed", ("cluster",)),
-])
+@pytest.mark.parametrize(
+    ("old", "new", "field", "names"),
+    [
+        ("pool: db", "pool: db2", "changed", ("db",)),
+        ("  db:", "  db2:", "added", ("db2",)),
+        ("  db:", "  db2:", "removed", ("db",)),
+        ("db: {nodes: [n1, n2]", "db: {nodes: [n2, n1]", "preference", ("db",)),
+        ("db: {nodes", "db: {failback: automatic, nodes", "preference", ("db",)),
+        ("groups:", "recovery: {window: 2h}\ngroups:", "live", ("recovery",)),
+        ("10.0.0.2", "10.0.0.3", "live", ("nodes",)),
+        ("type: lan,", "type: lan, port: 9,", "live", ("links",)),
+        ("groups:", "timing: {timeout: 3s}\ngroups:", "live", ("timing",)),
+        ("groups:", "quorum: {holders: {d: {type: disk, device: /dev/x}}}\ngroups:", "live", ("quorum",)),
+        ("[10.0.0.2]}", "[10.0.0.2], votes: 0}", "live", ("votes",)),
+        ("shop", "shop2", "fixed", ("cluster",)),
+    ],
+)
 def test_a_change_is_found_where_it_is(old: str, new: str, field: str, names: tuple) -> None:
     found = diff(read(TEXT), read(TEXT.replace(old, new)))
     assert getattr(found, field) == names
@@ -66,8 +71,11 @@ def test_a_changed_file_changes_the_group_that_names_it_only() -> None:
 
 
 def test_a_node_that_comes_or_goes_with_its_line_is_no_fixed_section() -> None:
-    more = read(TEXT.replace("}}\nlinks", "}, n3: {addresses: [10.0.0.3]}}\nlinks").replace(
-        "/24}}", "/24}, " + SERIAL.replace("n2", "n3") + "}"))
+    more = read(
+        TEXT.replace("}}\nlinks", "}, n3: {addresses: [10.0.0.3]}}\nlinks").replace(
+            "/24}}", "/24}, " + SERIAL.replace("n2", "n3") + "}"
+        )
+    )
     for old, new, told in ((read(TEXT), more, "nodes added: n3"), (more, read(TEXT), "nodes taken out: n3")):
         assert str(diff(old, new)) == told and not diff(old, new).fixed
     assert diff(read(TEXT), read(TEXT.replace("/24}}", "/24}, " + SERIAL + "}"))).heartbeats == ("links",)

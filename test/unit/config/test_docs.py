@@ -1,4 +1,5 @@
 """What the pages show as a configuration is one."""
+
 import re
 from pathlib import Path
 
@@ -19,6 +20,7 @@ def examples(page: str) -> list[str]:
 @pytest.mark.parametrize("page", ["README.md", "docs/reference/configuration.md"])
 def test_the_examples_of_a_page_are_good(page: str) -> None:
     from sundog.resource import parameters
+
     assert examples(page)
     for text in examples(page):
         reading = examine(text, name=page, types=parameters(), fetch=lambda name: "create -b\n")
@@ -27,6 +29,7 @@ def test_the_examples_of_a_page_are_good(page: str) -> None:
 
 def test_what_the_page_says_that_the_votes_of_its_example_protect_from_is_what_check_says() -> None:
     from sundog.resource import parameters
+
     page = "docs/reference/configuration.md"
     cluster = examine(examples(page)[0], name=page, types=parameters(), fetch=lambda name: "create -b\n").cluster
     assert cluster is not None

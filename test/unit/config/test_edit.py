@@ -1,4 +1,5 @@
 """A holder comes into the text of a configuration, or goes, and nothing else of the text changes."""
+
 import re
 from typing import Mapping, NamedTuple
 
@@ -23,12 +24,12 @@ SPEC = "{type: disk, device: /dev/rdsk/c2}"
 QUORUMS = {
     "none": "",
     "block": "quorum:\n  # third vote\n  holders:\n    disk1:   # old\n      type: disk\n"
-             "      device: /dev/rdsk/c1   # here\n    # no more\n\n",
+    "      device: /dev/rdsk/c1   # here\n    # no more\n\n",
     "one line each": "quorum:\n  holders:\n    disk0: {type: disk, device: /dev/rdsk/c0}  # a\n"
-                     "    disk1: {type: disk, device: /dev/rdsk/c1}  # b\n",
+    "    disk1: {type: disk, device: /dev/rdsk/c1}  # b\n",
     "flow": "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c1}}, arbiter: none}\n",
     "flow of two": "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c1},\n"
-                   "                   disk0: {type: disk, device: /dev/rdsk/c0}}}\n",
+    "                   disk0: {type: disk, device: /dev/rdsk/c0}}}\n",
     "no holders": "quorum:\n  arbiter: none   # none\n",
     "empty holders": "quorum:\n  holders: {}\n  arbiter: none\n",
     "flow without holders": "quorum: {arbiter: none}\n",
@@ -77,7 +78,7 @@ def test_a_holder_that_is_not_there_cannot_be_taken_out() -> None:
 NODES = {
     "flow": "nodes: {n1: {addresses: [10.0.0.1]}, n2: {addresses: [10.0.0.2]}}\n",
     "one line each": "nodes:\n  n1: {addresses: [10.0.0.1]}   # first\n"
-                     "  n2: {addresses: [10.0.0.2]}   # second\n\n# end\n",
+    "  n2: {addresses: [10.0.0.2]}   # second\n\n# end\n",
     "block": "nodes:\n  n1:\n    addresses: [10.0.0.1]\n  n2:\n    addresses:\n    - 10.0.0.2   # last\n",
 }
 

@@ -32,53 +32,70 @@ groups:
 
 def read(text: str) -> Reading:
     from sundog.resource import parameters
+
     return examine(text, name="f", types=parameters(), fetch=lambda name: "")
 
 
 def errors(text: str) -> list[str]:
-    return [f"{p.mark.line}:{p.mark.column}: {p.text}; {p.remedy}" for p in read(text).problems
-            if p.severity == "error"]
+    return [
+        f"{p.mark.line}:{p.mark.column}: {p.text}; {p.remedy}" for p in read(text).problems if p.severity == "error"
+    ]
 
 
 def test_levels_read_as_they_are_written_in_their_order() -> None:
     cluster = read(TEXT).cluster
     assert cluster is not None
     assert cluster.fence["n1"] == (
-        FenceLevel("ipmi", Ipmi("10.9.0.1", "sundog", "/etc/sundog/bmc", 3)), FenceLevel("manual", Manual()))
+        FenceLevel("ipmi", Ipmi("10.9.0.1", "sundog", "/etc/sundog/bmc", 3)),
+        FenceLevel("manual", Manual()),
+    )
     assert cluster.fence["n2"] == (
         FenceLevel("redfish", Redfish("10.9.0.2", "sundog", "/etc/sundog/bmc", "unchecked"), 5.0, 1.0, "stay-off"),
-        FenceLevel("agent", Agent("fence_apc", (("ip", "10.9.0.9"), ("plug", "2")))))
+        FenceLevel("agent", Agent("fence_apc", (("ip", "10.9.0.9"), ("plug", "2")))),
+    )
     assert cluster.recovery.fencing == "required"
     assert len({level for levels in cluster.fence.values() for level in levels}) == 4, "levels are hashable"
 
 
-@pytest.mark.parametrize(("old", "new", "place", "what"), [
-    ("  n1: [{", "  n4: [{", "8:3", "fence names node 'n4', which there is not"),
-    ("type: ipmi", "type: ipmy", "8:15", "did you mean 'ipmi'?"),
-    ("type: manual", "type: scsi", "8:98", "fence.n1 has no 'disks'"),
-    ("type: manual", "type: scsi, disks: []", "8:118", "is an empty list"),
-    ("type: manual", "type: scsi, disks: [c0t3d0s2]", "8:119", "it does not begin with '/'"),
-    ("type: manual", "type: scsi, method: kill, disks: [/dev/rdsk/c0t3d0s2]", "8:119", "write preempt-abort"),
-    ("type: manual", "type: scsi, after: start, disks: [/dev/rdsk/c0t3d0s2]", "8:111", "unknown key 'after'"),
-    ("type: manual", "type: scsi, devices: {n1: [/dev/rdsk/c0t3d0s2]}", "8:111", "fence.n1 has no device on n2, n3"),
-    ("type: manual", "type: scsi, devices: {n1: [/dev/rdsk/c0t3d0s2, /dev/rdsk/c0t4d0s2], n2: [/dev/rdsk/c1t3d0s2]}",
-     "8:120", "fence.n1 names more disks on one node than on another"),
-    ("type: manual", "type: scsi, disks: [/dev/rdsk/c0t3d0s2, /dev/dsk/c0t3d0s0]", "8:139", "is there twice"),
-    ("cipher: 3}, {type: manual}", "cipher: 18}]  #", "8:94", "write a whole number from 1 to 17"),
-    ("user: sundog", "user: cluster-operators", "8:46", "longer than the 16 bytes that IPMI takes"),
-    ("cipher: 3", "after: reboot", "8:93", "write start or stay-off"),
-    ("cipher: 3", "after: on", "8:93", "put the word in quotes"),
-    ("cipher: 3", "password: x", "8:86", "unknown key 'password' in fence.n1; did you mean 'password_file'?"),
-    ("certificate: unchecked,", "", "10:7", "fence.n2 has no 'certificate'"),
-    ("certificate: unchecked", "certificate: bmc.pem", "10:101", "it does not begin with '/'"),
-    ("address: 10.9.0.2", "address: bmc2", "10:32", "it is neither IPv4 nor IPv6"),
-    ("fence_apc", "/usr/sbin/fence_apc", "12:28", "by its name without a directory"),
-    ("fence_apc", "fence_brocade", "12:28", "it does not cut the host's power"),
-    ("plug: 2", "passwd: 2", "12:63", "would put a secret into the configuration"),
-    ("plug: 2", "action: reboot", "12:63", "is said by Sundog itself"),
-    ("timeout: 5s", "timeout: 11m", "11:17", "from 1s to 10m"),
-    ("delay: 1s", "delay: 2m", "11:28", "at most 1m"),
-])
+@pytest.mark.parametrize(
+    ("old", "new", "place", "what"),
+    [
+        ("  n1: [{", "  n4: [{", "8:3", "fence names node 'n4', which there is not"),
+        ("type: ipmi", "type: ipmy", "8:15", "did you mean 'ipmi'?"),
+        ("type: manual", "type: scsi", "8:98", "fence.n1 has no 'disks'"),
+        ("type: manual", "type: scsi, disks: []", "8:118", "is an empty list"),
+        ("type: manual", "type: scsi, disks: [c0t3d0s2]", "8:119", "it does not begin with '/'"),
+        ("type: manual", "type: scsi, method: kill, disks: [/dev/rdsk/c0t3d0s2]", "8:119", "write preempt-abort"),
+        ("type: manual", "type: scsi, after: start, disks: [/dev/rdsk/c0t3d0s2]", "8:111", "unknown key 'after'"),
+        (
+            "type: manual",
+            "type: scsi, devices: {n1: [/dev/rdsk/c0t3d0s2]}",
+            "8:111",
+            "fence.n1 has no device on n2, n3",
+        ),
+        (
+            "type: manual",
+            "type: scsi, devices: {n1: [/dev/rdsk/c0t3d0s2, /dev/rdsk/c0t4d0s2], n2: [/dev/rdsk/c1t3d0s2]}",
+            "8:120",
+            "fence.n1 names more disks on one node than on another",
+        ),
+        ("type: manual", "type: scsi, disks: [/dev/rdsk/c0t3d0s2, /dev/dsk/c0t3d0s0]", "8:139", "is there twice"),
+        ("cipher: 3}, {type: manual}", "cipher: 18}]  #", "8:94", "write a whole number from 1 to 17"),
+        ("user: sundog", "user: cluster-operators", "8:46", "longer than the 16 bytes that IPMI takes"),
+        ("cipher: 3", "after: reboot", "8:93", "write start or stay-off"),
+        ("cipher: 3", "after: on", "8:93", "put the word in quotes"),
+        ("cipher: 3", "password: x", "8:86", "unknown key 'password' in fence.n1; did you mean 'password_file'?"),
+        ("certificate: unchecked,", "", "10:7", "fence.n2 has no 'certificate'"),
+        ("certificate: unchecked", "certificate: bmc.pem", "10:101", "it does not begin with '/'"),
+        ("address: 10.9.0.2", "address: bmc2", "10:32", "it is neither IPv4 nor IPv6"),
+        ("fence_apc", "/usr/sbin/fence_apc", "12:28", "by its name without a directory"),
+        ("fence_apc", "fence_brocade", "12:28", "it does not cut the host's power"),
+        ("plug: 2", "passwd: 2", "12:63", "would put a secret into the configuration"),
+        ("plug: 2", "action: reboot", "12:63", "is said by Sundog itself"),
+        ("timeout: 5s", "timeout: 11m", "11:17", "from 1s to 10m"),
+        ("delay: 1s", "delay: 2m", "11:28", "at most 1m"),
+    ],
+)
 def test_a_mistake_is_said_at_its_place(old: str, new: str, place: str, what: str) -> None:
     assert old in TEXT
     found = errors(TEXT.replace(old, new, 1))
@@ -86,37 +103,56 @@ def test_a_mistake_is_said_at_its_place(old: str, new: str, place: str, what: st
 
 
 def test_one_device_for_two_nodes_is_an_error_and_manual_comes_last() -> None:
-    twice = TEXT.replace("{type: manual}", "{type: manual}, {type: ipmi, address: 10.9.0.1, user: a, "
-                         "password_file: /p}").replace("type: redfish, address: 10.9.0.2, user: sundog, "
-                         "password_file: /etc/sundog/bmc, certificate: unchecked", "type: ipmi, address: 10.9.0.1, "
-                         "user: sundog, password_file: /p")
+    twice = TEXT.replace(
+        "{type: manual}", "{type: manual}, {type: ipmi, address: 10.9.0.1, user: a, password_file: /p}"
+    ).replace(
+        "type: redfish, address: 10.9.0.2, user: sundog, password_file: /etc/sundog/bmc, certificate: unchecked",
+        "type: ipmi, address: 10.9.0.1, user: sundog, password_file: /p",
+    )
     said = "\n".join(errors(twice))
     assert "device 10.9.0.1 of node n2 is node n1's already" in said and "manual is not the last" in said
 
 
-@pytest.mark.parametrize(("first", "second", "what"), [
-    ("{type: agent, agent: fence_apc, options: {ip: 10.9.0.9, plug: 2}}",
-     "{type: agent, agent: fence_apc, options: {plug: '2', ip: 10.9.0.9}}", "device fence_apc"),
-    ("{type: ipmi, address: 'fd00::1', user: a, password_file: /p}",
-     "{type: redfish, address: 'fd00:0::1', user: a, password_file: /p, certificate: unchecked}", "device fd00::1"),
-])
+@pytest.mark.parametrize(
+    ("first", "second", "what"),
+    [
+        (
+            "{type: agent, agent: fence_apc, options: {ip: 10.9.0.9, plug: 2}}",
+            "{type: agent, agent: fence_apc, options: {plug: '2', ip: 10.9.0.9}}",
+            "device fence_apc",
+        ),
+        (
+            "{type: ipmi, address: 'fd00::1', user: a, password_file: /p}",
+            "{type: redfish, address: 'fd00:0::1', user: a, password_file: /p, certificate: unchecked}",
+            "device fd00::1",
+        ),
+    ],
+)
 def test_one_device_is_known_by_whatever_way_it_is_spoken_to(first: str, second: str, what: str) -> None:
     section = f"fence: {{n1: [{first}], n2: [{second}]}}\n"
-    text = TEXT[:TEXT.index("fence:")] + section + TEXT[TEXT.index("groups:"):]
+    text = TEXT[: TEXT.index("fence:")] + section + TEXT[TEXT.index("groups:") :]
     assert [line for line in errors(text) if f"{what} of node n2 is node n1's already" in line]
     assert not errors(text.replace("plug: 2}", "plug: 3}").replace("'fd00::1'", "'fd00::2'"))
 
 
-@pytest.mark.parametrize(("device", "what"), [
-    ("{type: agent, agent: fence_ipmilan, options: {ip: 10.9.0.1, username: x}}",
-     "device 10.9.0.1 of node n3 is node n1's"),
-    ("{type: ipmi, address: 10.0.0.3, user: x, password_file: /x}", "10.0.0.3 is an address of node n3 itself"),
-    ("{type: agent, agent: fence_ilo4, options: {ipaddr: 10.0.0.2}}", "10.0.0.2 is an address of node n2 itself")])
+@pytest.mark.parametrize(
+    ("device", "what"),
+    [
+        (
+            "{type: agent, agent: fence_ipmilan, options: {ip: 10.9.0.1, username: x}}",
+            "device 10.9.0.1 of node n3 is node n1's",
+        ),
+        ("{type: ipmi, address: 10.0.0.3, user: x, password_file: /x}", "10.0.0.3 is an address of node n3 itself"),
+        ("{type: agent, agent: fence_ilo4, options: {ipaddr: 10.0.0.2}}", "10.0.0.2 is an address of node n2 itself"),
+    ],
+)
 def test_an_address_that_is_no_controller_of_this_node_is_refused_and_stops_no_coordinator(
-        device: str, what: str) -> None:
+    device: str, what: str
+) -> None:
     text = TEXT.replace("groups:", f"  n3: [{device}]\ngroups:")
     assert [line for line in errors(text) if what in line]
     from sundog.resource import parameters
+
     assert examine(text, name="f", types=parameters(), fetch=lambda name: "", in_force=True).cluster
 
 
@@ -132,8 +168,9 @@ def test_a_device_without_brackets_and_an_agent_with_a_typing_error_are_told_the
 
 
 def test_an_operator_alone_is_worth_a_thought() -> None:
-    problems = read(TEXT.replace("{type: ipmi, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc, "
-                                 "cipher: 3}, ", "")).problems
+    problems = read(
+        TEXT.replace("{type: ipmi, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc, cipher: 3}, ", "")
+    ).problems
     assert [p.text for p in problems if p.severity == "warning" and "sundog fence confirm n1" in p.text]
 
 
@@ -153,21 +190,30 @@ def test_shared_disks_are_a_level_like_others() -> None:
 
 
 def test_a_pools_disk_that_a_level_does_not_name_is_found() -> None:
-    both = TEXT.replace("{type: manual}", "{type: scsi, disks: [/dev/rdsk/c0t3d0s2, /dev/rdsk/c0t4d0s2]}, {type: scsi, "
-                        "disks: [/dev/rdsk/c0t3d0s2]}")
+    both = TEXT.replace(
+        "{type: manual}",
+        "{type: scsi, disks: [/dev/rdsk/c0t3d0s2, /dev/rdsk/c0t4d0s2]}, {type: scsi, disks: [/dev/rdsk/c0t3d0s2]}",
+    )
     cluster = read(both).cluster
     assert cluster is not None
     assert unnamed(cluster, "n1", ("c0t3d0", "c0t4d0s0", "c0t5d0")) == ["c0t4d0s0", "c0t5d0"]
     assert unnamed(cluster, "n2", ("c0t5d0",)) == []
 
 
-@pytest.mark.parametrize(("section", "name"), [
-    ("quorum: {holders: {d1: {type: disk, device: /dev/rdsk/c0t3d0s6}}}", "quorum.holders.d1"),
-    ("links: {l1: {type: disk, device: /dev/rdsk/c0t3d0s6}, public:", "links.l1")])
+@pytest.mark.parametrize(
+    ("section", "name"),
+    [
+        ("quorum: {holders: {d1: {type: disk, device: /dev/rdsk/c0t3d0s6}}}", "quorum.holders.d1"),
+        ("links: {l1: {type: disk, device: /dev/rdsk/c0t3d0s6}, public:", "links.l1"),
+    ],
+)
 def test_a_disk_that_votes_or_beats_must_be_writable_without_a_key(section: str, name: str) -> None:
     text = TEXT.replace("{type: manual}", "{type: scsi, disks: [/dev/rdsk/c0t3d0s2]}")
-    text = text.replace("links: {public:", section) if section.startswith("links") else \
-        text.replace("links:", section + "\nlinks:")
+    text = (
+        text.replace("links: {public:", section)
+        if section.startswith("links")
+        else text.replace("links:", section + "\nlinks:")
+    )
     assert [line for line in errors(text) if f"/dev/rdsk/c0t3d0s2 is on the disk of {name}" in line], errors(text)
 
 

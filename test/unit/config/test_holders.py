@@ -1,4 +1,5 @@
 """The configuration of witnesses and of an ensemble, and the file of a witness."""
+
 import asyncio
 import base64
 import io
@@ -22,8 +23,10 @@ from sundog.daemon.holders.workers import maker
 from sundog.errors import ConfigProblem
 from unit.two_nodes import TWO, WITNESS, cluster, read
 
-ENSEMBLE = TWO + ("ledger: zookeeper\nzookeeper: {servers: ['10.9.0.1:2181', '10.9.0.2:2181', '[fd00::3]:2181'], "
-                   "user: sundog, password_file: /etc/sundog/zk, tls: {certificate: /etc/sundog/zk.pem}}\n")
+ENSEMBLE = TWO + (
+    "ledger: zookeeper\nzookeeper: {servers: ['10.9.0.1:2181', '10.9.0.2:2181', '[fd00::3]:2181'], "
+    "user: sundog, password_file: /etc/sundog/zk, tls: {certificate: /etc/sundog/zk.pem}}\n"
+)
 DISK = TWO + "quorum: {holders: {%s: {type: disk, device: %s}}}\n"
 BEAT = TWO + "  %s: {type: disk, device: %s}\n"
 
@@ -43,58 +46,96 @@ def test_a_witness_is_the_third_vote_of_two_nodes() -> None:
 
 def test_an_ensemble_votes_alone() -> None:
     made = cluster(ENSEMBLE)
-    assert dict(made.holders) == {"zookeeper": ZooKeeperHolder(
-        "zookeeper", ("10.9.0.1:2181", "10.9.0.2:2181", "[fd00::3]:2181"), "/sundog", "sundog", "/etc/sundog/zk",
-        "/etc/sundog/zk.pem")}
+    assert dict(made.holders) == {
+        "zookeeper": ZooKeeperHolder(
+            "zookeeper",
+            ("10.9.0.1:2181", "10.9.0.2:2181", "[fd00::3]:2181"),
+            "/sundog",
+            "sundog",
+            "/etc/sundog/zk",
+            "/etc/sundog/zk.pem",
+        )
+    }
     assert {node.votes for node in made.nodes.values()} == {0}
     assert said(ENSEMBLE) == ""
 
 
-@pytest.mark.parametrize(("text", "what"), [
-    (WITNESS.replace("10.9.0.9", "10.0.0.2"), "c.yaml:8:49: warning: witness w1 is on node n2: it dies with that node"),
-    (WITNESS.replace("10.9.0.9", "127.0.0.1"), "error: witness w1 is on loopback"),
-    (WITNESS + "timing: {timeout: 500ms}\n", "c.yaml:9:19: warning: a timeout of 500ms leaves a node little time"),
-    (WITNESS.replace("}}}", "}, w2: {type: witness, address: 10.9.0.9}}}"),
-     "error: witness 10.9.0.9 port 3122 of holder w2 is w1's already"),
-    (WITNESS.replace("address", "adress"), "unknown key 'adress' in quorum.holders.w1; did you mean 'address'?"),
-    (WITNESS + "zookeeper: {servers: ['10.9.0.1:2181']}\n", "zookeeper is described, but does not keep the ledger"),
-    (TWO + "ledger: zookeeper\n", "error: ledger: zookeeper, but there is no section zookeeper"),
-    (ENSEMBLE + "quorum: {holders: {w1: {type: witness, address: 10.9.0.9}}}\n", "error: quorum.holders has no part"),
-    (ENSEMBLE.replace("'10.9.0.2:2181', ", ""), "warning: 2 ZooKeeper servers: no more may fail than of 1"),
-    (ENSEMBLE.replace("10.9.0.2:2181", "10.9.0.1:2181"), "error: zookeeper.servers names a server twice"),
-    (ENSEMBLE.replace("10.9.0.2:2181", "zk2:2181"), "it is neither IPv4 nor IPv6"),
-    (ENSEMBLE.replace("10.9.0.2:2181", "10.9.0.2"), "it has no port"),
-    (ENSEMBLE.replace(", password_file: /etc/sundog/zk,", ","), "error: zookeeper has only one of user and password"),
-    (ENSEMBLE.replace(", user: sundog, password_file: /etc/sundog/zk,", ","), "risk: zookeeper without user"),
-    (ENSEMBLE.replace(", tls: {certificate: /etc/sundog/zk.pem}", ""),
-     "risk: zookeeper without tls: its password can be read on the network"),
-    (ENSEMBLE.replace("certificate:", "client:"), "error: zookeeper.tls has no 'certificate'"),
-    (ENSEMBLE.replace("{servers", "{path: /zookeeper/x, servers"), "no cluster can keep its own there"),
-    (TWO + "ledger: etcd\n", "ledger"),
-    (DISK % ("n1", "/dev/rdsk/c0t1d0s6"), "c.yaml:8:20: error: holder n1 has the name of a node; choose another name"),
-    (ENSEMBLE.replace("n2:", "zookeeper:"), "error: holder zookeeper has the name of a node"),
-    (DISK % ("d", "/dev/dsk/c0t1d0s6"), "it is the block device"),
-    (DISK % ("d", "/dev/rdsk//c0t1d0s6"), "its path has an empty part"),
-    (DISK % ("d1", "/dev/rdsk/c0t1d0s6}, d2: {type: disk, device: /dev/rdsk/c0t1d0s5"),
-     "warning: holders d1 and d2 are both on disk c0t1d0: they fail together"),
-    (BEAT % ("n2", "/dev/rdsk/c0t1d0s6"), "error: link n2 has the name of a node, which is another thing"),
-    (BEAT % ("w1", "/dev/rdsk/c0t1d0s6") + WITNESS[len(TWO):], "error: link w1 has the name of a holder"),
-    (WITNESS.replace("10.9.0.9", "fe80::9"), "it is link-local"),
-    (TWO + "quorum: {holders: {d1: {type: disk}}}\n", "c.yaml:8:24: error: quorum.holders.d1 has no 'device'; "),
-    (DEVICES % "n1: /dev/rdsk/c1t5d0s6", "c.yaml:8:37: error: quorum.holders.d1 has no device on n2; add 'n2: …'"),
-    (DEVICES % f"{EACH}, n9: /dev/rdsk/c3t5d0s6", "there is no node n9; nodes are"),
-    (DEVICES % "n1: /dev/dsk/c1t5d0s6, n2: /dev/rdsk/c3t5d0s6", "it is the block device"),
-    (DEVICES.replace("devices", "device: /dev/rdsk/c1t5d0s6, devices") % EACH,
-     "quorum.holders.d1 has both device and devices"),
-    (DEVICES.replace("}}}\n", "}, d2: {type: disk, device: /dev/rdsk/c3t5d0s6}}}\n") % EACH,
-     "device /dev/rdsk/c3t5d0s6 of holder d2 is d1's already, line 8"),
-    (DEVICES.replace("}}}\n", "}, d2: {type: disk, device: /dev/rdsk/c3t5d0s5}}}\n") % EACH,
-     "holders d1 and d2 are both on disk c3t5d0: they fail together"),
-    (BEAT % ("d1", "/dev/rdsk/c1t5d0s6") + DEVICES[len(TWO):] % EACH,
-     "c.yaml:8:3: error: link d1 and holder d1 are one partition on some nodes, and two on others"),
-    (BEAT % ("d2", "/dev/rdsk/c1t5d0s6") + DEVICES[len(TWO):] % EACH,
-     "device /dev/rdsk/c1t5d0s6 of link d2 is that of holder d1"),
-])
+@pytest.mark.parametrize(
+    ("text", "what"),
+    [
+        (
+            WITNESS.replace("10.9.0.9", "10.0.0.2"),
+            "c.yaml:8:49: warning: witness w1 is on node n2: it dies with that node",
+        ),
+        (WITNESS.replace("10.9.0.9", "127.0.0.1"), "error: witness w1 is on loopback"),
+        (WITNESS + "timing: {timeout: 500ms}\n", "c.yaml:9:19: warning: a timeout of 500ms leaves a node little time"),
+        (
+            WITNESS.replace("}}}", "}, w2: {type: witness, address: 10.9.0.9}}}"),
+            "error: witness 10.9.0.9 port 3122 of holder w2 is w1's already",
+        ),
+        (WITNESS.replace("address", "adress"), "unknown key 'adress' in quorum.holders.w1; did you mean 'address'?"),
+        (WITNESS + "zookeeper: {servers: ['10.9.0.1:2181']}\n", "zookeeper is described, but does not keep the ledger"),
+        (TWO + "ledger: zookeeper\n", "error: ledger: zookeeper, but there is no section zookeeper"),
+        (
+            ENSEMBLE + "quorum: {holders: {w1: {type: witness, address: 10.9.0.9}}}\n",
+            "error: quorum.holders has no part",
+        ),
+        (ENSEMBLE.replace("'10.9.0.2:2181', ", ""), "warning: 2 ZooKeeper servers: no more may fail than of 1"),
+        (ENSEMBLE.replace("10.9.0.2:2181", "10.9.0.1:2181"), "error: zookeeper.servers names a server twice"),
+        (ENSEMBLE.replace("10.9.0.2:2181", "zk2:2181"), "it is neither IPv4 nor IPv6"),
+        (ENSEMBLE.replace("10.9.0.2:2181", "10.9.0.2"), "it has no port"),
+        (
+            ENSEMBLE.replace(", password_file: /etc/sundog/zk,", ","),
+            "error: zookeeper has only one of user and password",
+        ),
+        (ENSEMBLE.replace(", user: sundog, password_file: /etc/sundog/zk,", ","), "risk: zookeeper without user"),
+        (
+            ENSEMBLE.replace(", tls: {certificate: /etc/sundog/zk.pem}", ""),
+            "risk: zookeeper without tls: its password can be read on the network",
+        ),
+        (ENSEMBLE.replace("certificate:", "client:"), "error: zookeeper.tls has no 'certificate'"),
+        (ENSEMBLE.replace("{servers", "{path: /zookeeper/x, servers"), "no cluster can keep its own there"),
+        (TWO + "ledger: etcd\n", "ledger"),
+        (
+            DISK % ("n1", "/dev/rdsk/c0t1d0s6"),
+            "c.yaml:8:20: error: holder n1 has the name of a node; choose another name",
+        ),
+        (ENSEMBLE.replace("n2:", "zookeeper:"), "error: holder zookeeper has the name of a node"),
+        (DISK % ("d", "/dev/dsk/c0t1d0s6"), "it is the block device"),
+        (DISK % ("d", "/dev/rdsk//c0t1d0s6"), "its path has an empty part"),
+        (
+            DISK % ("d1", "/dev/rdsk/c0t1d0s6}, d2: {type: disk, device: /dev/rdsk/c0t1d0s5"),
+            "warning: holders d1 and d2 are both on disk c0t1d0: they fail together",
+        ),
+        (BEAT % ("n2", "/dev/rdsk/c0t1d0s6"), "error: link n2 has the name of a node, which is another thing"),
+        (BEAT % ("w1", "/dev/rdsk/c0t1d0s6") + WITNESS[len(TWO) :], "error: link w1 has the name of a holder"),
+        (WITNESS.replace("10.9.0.9", "fe80::9"), "it is link-local"),
+        (TWO + "quorum: {holders: {d1: {type: disk}}}\n", "c.yaml:8:24: error: quorum.holders.d1 has no 'device'; "),
+        (DEVICES % "n1: /dev/rdsk/c1t5d0s6", "c.yaml:8:37: error: quorum.holders.d1 has no device on n2; add 'n2: …'"),
+        (DEVICES % f"{EACH}, n9: /dev/rdsk/c3t5d0s6", "there is no node n9; nodes are"),
+        (DEVICES % "n1: /dev/dsk/c1t5d0s6, n2: /dev/rdsk/c3t5d0s6", "it is the block device"),
+        (
+            DEVICES.replace("devices", "device: /dev/rdsk/c1t5d0s6, devices") % EACH,
+            "quorum.holders.d1 has both device and devices",
+        ),
+        (
+            DEVICES.replace("}}}\n", "}, d2: {type: disk, device: /dev/rdsk/c3t5d0s6}}}\n") % EACH,
+            "device /dev/rdsk/c3t5d0s6 of holder d2 is d1's already, line 8",
+        ),
+        (
+            DEVICES.replace("}}}\n", "}, d2: {type: disk, device: /dev/rdsk/c3t5d0s5}}}\n") % EACH,
+            "holders d1 and d2 are both on disk c3t5d0: they fail together",
+        ),
+        (
+            BEAT % ("d1", "/dev/rdsk/c1t5d0s6") + DEVICES[len(TWO) :] % EACH,
+            "c.yaml:8:3: error: link d1 and holder d1 are one partition on some nodes, and two on others",
+        ),
+        (
+            BEAT % ("d2", "/dev/rdsk/c1t5d0s6") + DEVICES[len(TWO) :] % EACH,
+            "device /dev/rdsk/c1t5d0s6 of link d2 is that of holder d1",
+        ),
+    ],
+)
 def test_a_mistake_is_said_with_its_place_and_what_to_do(text: str, what: str) -> None:
     assert what in said(text)
 
@@ -102,7 +143,7 @@ def test_a_mistake_is_said_with_its_place_and_what_to_do(text: str, what: str) -
 def test_a_partition_may_have_another_path_on_each_node() -> None:
     links = f"  d1: {{type: disk, devices: {{{EACH}}}}}\n"
     links += links.replace("d1", "d2").replace("s6", "s5")
-    made = cluster(TWO + links + DEVICES[len(TWO):] % EACH)
+    made = cluster(TWO + links + DEVICES[len(TWO) :] % EACH)
     holder = made.holders["d1"]
     assert isinstance(holder, DiskHolder)
     assert [holder.on(node) for node in ("n1", "n2")] == ["/dev/rdsk/c1t5d0s6", "/dev/rdsk/c3t5d0s6"]
@@ -117,7 +158,8 @@ def test_a_partition_may_have_another_path_on_each_node() -> None:
 def test_check_says_who_votes_and_what_that_is_good_for() -> None:
     assert votes(cluster(WITNESS)) == (
         "3 votes (n1, n2, witness w1): 1 of them may fail; with the witness either node carries on without the other, "
-        "and both do without the witness")
+        "and both do without the witness"
+    )
     assert "any one node that reaches the ensemble carries on" in votes(cluster(ENSEMBLE))
 
 
@@ -146,16 +188,21 @@ clusters:
 
 def test_the_file_of_a_witness() -> None:
     assert examine_witness(GOOD, "w.yaml") == (
-        Settings("10.9.0.9", 3122, "/var/sundog/witness", {"shop": "/etc/sundog/keys/shop"}), ())
+        Settings("10.9.0.9", 3122, "/var/sundog/witness", {"shop": "/etc/sundog/keys/shop"}),
+        (),
+    )
 
 
-@pytest.mark.parametrize(("old", "new", "what"), [
-    ("listen: 10.9.0.9:3122", "listen: 10.9.0.9", "w.yaml:1:9: error: listen: '10.9.0.9' is not a server"),
-    ("directory", "directoy", "w.yaml:2:1: error: unknown key 'directoy'"),
-    ("key_file", "key", "w.yaml:4:10: error: unknown key 'key' in clusters.shop; allowed here: key_file"),
-    ("shop: {", "sh/op: {", "w.yaml:4:3: error"),
-    ("clusters:\n  shop: {key_file: /etc/sundog/keys/shop}", "", "has no 'clusters'"),
-])
+@pytest.mark.parametrize(
+    ("old", "new", "what"),
+    [
+        ("listen: 10.9.0.9:3122", "listen: 10.9.0.9", "w.yaml:1:9: error: listen: '10.9.0.9' is not a server"),
+        ("directory", "directoy", "w.yaml:2:1: error: unknown key 'directoy'"),
+        ("key_file", "key", "w.yaml:4:10: error: unknown key 'key' in clusters.shop; allowed here: key_file"),
+        ("shop: {", "sh/op: {", "w.yaml:4:3: error"),
+        ("clusters:\n  shop: {key_file: /etc/sundog/keys/shop}", "", "has no 'clusters'"),
+    ],
+)
 def test_a_mistake_in_the_file_of_a_witness_is_said_at_its_place(old: str, new: str, what: str) -> None:
     found, problems = examine_witness(GOOD.replace(old, new), "w.yaml")
     assert found is None
@@ -170,8 +217,14 @@ def test_an_empty_file_of_a_witness_is_told_how_such_a_file_begins(text: str) ->
 
 def sundogd(*arguments: str) -> "subprocess.CompletedProcess[str]":
     lib = str(Path(__file__).parents[3] / "lib")
-    return subprocess.run([sys.executable, "-m", "sundog.daemon.start", *arguments], capture_output=True, text=True,
-                          env={"PYTHONPATH": lib}, timeout=60, check=False)
+    return subprocess.run(
+        [sys.executable, "-m", "sundog.daemon.start", *arguments],
+        capture_output=True,
+        text=True,
+        env={"PYTHONPATH": lib},
+        timeout=60,
+        check=False,
+    )
 
 
 def check(file: Path, *more: str) -> tuple[int, str]:
@@ -205,8 +258,12 @@ def test_what_is_wrong_with_the_file_of_a_witness_is_data_with_places(tmp_path: 
         return list(answer["problems"])
 
     good = f"listen: 127.0.0.1:3122\nclusters:\n  bank: {{key_file: {key}}}\n  shop: {{key_file: {key}}}\n"
-    absent = {"severity": "error", "file": str(file), "text": f"key file {key}: No such file or directory",
-              "remedy": f"make one with: (umask 077; openssl rand -base64 32 > {key}), the same on every node"}
+    absent = {
+        "severity": "error",
+        "file": str(file),
+        "text": f"key file {key}: No such file or directory",
+        "remedy": f"make one with: (umask 077; openssl rand -base64 32 > {key}), the same on every node",
+    }
     assert problems(good) == [{**absent, "line": line, "column": 20} for line in (3, 4)]
     [unknown, no_server] = problems(good.replace("listen:", "lisen: x\nlisten:").replace(":3122", ""))
     assert (unknown["line"], unknown["column"], unknown["file"]) == (1, 1, str(file))
@@ -233,8 +290,10 @@ def test_an_address_that_the_host_of_a_witness_lacks_is_said_at_its_place(witnes
     witness_file.write_text(witness_file.read_text() + "listen: 192.0.2.1:3122\n")
     checked = sundogd("--witness", "--config", str(witness_file), "--check")
     assert (checked.returncode, checked.stderr) == (96, "")
-    assert checked.stdout.startswith(f"{witness_file}:3:9: error: listen: 192.0.2.1 port 3122 cannot be listened on: "
-                                     "Cannot assign requested address; name an address of this host: ")
+    assert checked.stdout.startswith(
+        f"{witness_file}:3:9: error: listen: 192.0.2.1 port 3122 cannot be listened on: "
+        "Cannot assign requested address; name an address of this host: "
+    )
     started = sundogd("--witness", "--config", str(witness_file))
     assert (started.returncode, started.stderr) == (1, f"sundogd: {checked.stdout}")
 

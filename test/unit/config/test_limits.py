@@ -1,4 +1,5 @@
 """The size limits: the same for a file and for a text, and large enough for 500 full groups four times over."""
+
 import difflib
 import random
 
@@ -86,9 +87,13 @@ def test_a_difference_turns_the_old_text_into_the_new(seed, monkeypatch):
     new = [line for line in old if draw.random() < 0.9]
     for _ in range(draw.randrange(8)):
         new.insert(draw.randint(0, len(new)), str(draw.randrange(60)))
-    assert list(textdiff.unified("\n".join(old), "\n".join(new), "a", "b")) == \
-        list(difflib.unified_diff(old, new, "a", "b", lineterm=""))
+    assert list(textdiff.unified("\n".join(old), "\n".join(new), "a", "b")) == list(
+        difflib.unified_diff(old, new, "a", "b", lineterm="")
+    )
     monkeypatch.setattr(textdiff, "_SMALL_TEXTS", 0)
     monkeypatch.setattr(textdiff, "_SMALL_PIECES", 9)
-    assert [line for kind, begin, end, first, last in textdiff.LineMatcher(old, new).get_opcodes()
-            for line in (old[begin:end] if kind == "equal" else new[first:last])] == new
+    assert [
+        line
+        for kind, begin, end, first, last in textdiff.LineMatcher(old, new).get_opcodes()
+        for line in (old[begin:end] if kind == "equal" else new[first:last])
+    ] == new

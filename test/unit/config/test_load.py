@@ -1,4 +1,5 @@
 """A cluster.yaml becomes a Cluster, or every mistake in it is said with its place."""
+
 import copy
 from pathlib import Path
 from typing import Mapping, NamedTuple, Optional
@@ -61,11 +62,12 @@ groups:
       zone: {type: zone, zone: web1, config: zones/web1.cfg, needs: [data]}
       ip:   {type: floating-ip, address: 10.0.0.100/24, zone: web1, needs: [zone]}
 """
-GROUPS = GOOD[GOOD.index("groups:"):]
+GROUPS = GOOD[GOOD.index("groups:") :]
 
 
 def said(text: str, files: Optional[dict[str, str]] = None) -> list[str]:
     """What is said of `text`, each with its line and column."""
+
     def fetch(name: str) -> str:
         if name in (FILES if files is None else files):
             return FILES[name]
@@ -73,7 +75,7 @@ def said(text: str, files: Optional[dict[str, str]] = None) -> list[str]:
 
     reading = examine(text, name="c.yaml", types=TYPES, fetch=fetch)
     assert (reading.cluster is None) == any(problem.severity == "error" for problem in reading.problems)
-    return [str(problem)[len("c.yaml:"):] for problem in reading.problems]
+    return [str(problem)[len("c.yaml:") :] for problem in reading.problems]
 
 
 def errors(text: str) -> list[str]:
@@ -102,7 +104,10 @@ def test_the_whole_example_becomes_the_objects_that_it_says() -> None:
     web = cluster.groups["web"]
     assert (web.nodes, web.failback) == (("n2", "n1"), "automatic")
     assert [(r.name, r.type, r.needs) for r in web.resources] == [
-        ("data", "zpool", ()), ("zone", "zone", ("data",)), ("ip", "floating-ip", ("zone",))]
+        ("data", "zpool", ()),
+        ("zone", "zone", ("data",)),
+        ("ip", "floating-ip", ("zone",)),
+    ]
     assert web.resources[0].params == Pool(PoolName("shopweb"), (AbsPath("/web"), AbsPath("/log")))
     assert web.resources[2].params == Ip(Cidr("10.0.0.100/24"), zone=InZone("web1"))
     assert (cluster.source, cluster.files) == (GOOD, FILES)
@@ -183,8 +188,14 @@ def test_a_mistake_is_said_at_its_place_with_what_to_write(old: str, new: str, w
 
 def test_all_mistakes_of_a_file_are_found_at_once_and_in_its_order() -> None:
     text = GOOD
-    for old, new in (("2s", "2"), ("[n2, n1]", "[n2, n9]"), ("shopweb", "log"), ("needs: [zone]", "needs: [zoo]"),
-                     ("window", "windows"), ("port: 4000", "port: x")):
+    for old, new in (
+        ("2s", "2"),
+        ("[n2, n1]", "[n2, n9]"),
+        ("shopweb", "log"),
+        ("needs: [zone]", "needs: [zoo]"),
+        ("window", "windows"),
+        ("port: 4000", "port: x"),
+    ):
         text = text.replace(old, new)
     found = errors(text)
     assert len(found) == 6
@@ -199,20 +210,33 @@ SECOND = """\
 """
 
 
-@pytest.mark.parametrize(("resource", "what"), [
-    ("data: {type: zpool, pool: shopweb}", "pool 'shopweb' of db.data is web.data's already, line 19"),
-    ("zone: {type: zone, zone: web1, config: zones/web1.cfg}", "zone 'web1' of db.zone is web.zone's already, line 20"),
-    ("ip: {type: floating-ip, address: 10.0.0.100/25}", "'10.0.0.100/25' of db.ip is web.ip's already, line 21"),
-])
+@pytest.mark.parametrize(
+    ("resource", "what"),
+    [
+        ("data: {type: zpool, pool: shopweb}", "pool 'shopweb' of db.data is web.data's already, line 19"),
+        (
+            "zone: {type: zone, zone: web1, config: zones/web1.cfg}",
+            "zone 'web1' of db.zone is web.zone's already, line 20",
+        ),
+        ("ip: {type: floating-ip, address: 10.0.0.100/25}", "'10.0.0.100/25' of db.ip is web.ip's already, line 21"),
+    ],
+)
 def test_no_two_groups_own_the_same_thing(resource: str, what: str) -> None:
     assert any(what in line for line in errors(GOOD + SECOND % resource))
 
 
-@pytest.mark.parametrize(("old", "new", "what"), [
-    ("zone: web1, needs: [zone]}", "needs: [zone]}", "answers ping, and no request reaches zone web1 by it; write"),
-    ("zone: web1, needs: [zone]}", "zone: web2, needs: [zone]}", "zone 'web2', which group web has not; it has web1"),
-    ("zone: web1, needs: [zone]}", "zone: web1}", "does not need it: a zone that does not run takes no address"),
-])
+@pytest.mark.parametrize(
+    ("old", "new", "what"),
+    [
+        ("zone: web1, needs: [zone]}", "needs: [zone]}", "answers ping, and no request reaches zone web1 by it; write"),
+        (
+            "zone: web1, needs: [zone]}",
+            "zone: web2, needs: [zone]}",
+            "zone 'web2', which group web has not; it has web1",
+        ),
+        ("zone: web1, needs: [zone]}", "zone: web1}", "does not need it: a zone that does not run takes no address"),
+    ],
+)
 def test_an_address_beside_its_zone_is_told_of(old: str, new: str, what: str) -> None:
     assert [line for line in said(GOOD.replace(old, new)) if what in line]
 
@@ -261,26 +285,33 @@ def test_a_pool_on_nodes_without_a_fence_device_is_a_risk() -> None:
     assert [line for line in said(GOOD) if line.startswith(place(GOOD, "shopweb") + ": risk: pool shopweb of web.data")]
 
 
-@pytest.mark.parametrize(("text", "start", "what"), [
-    ("", "1:1", "the file is empty"),
-    ("# nothing\n", "1:1", "the file is empty"),
-    ("yes", "1:1", "the file is 'yes', not a mapping"),
-    ("a: b: c", "1:5", "a second ':' in one line"),
-    ("cluster: shop\nnodes:\n\tn1: {}", "3:1", "a tab where YAML wants spaces; indent with spaces only"),
-    ("a: [1, 2", "1:9", "'[' is not closed"),
-    ("a: {b: 1", "1:9", "'{' is not closed"),
-    ("a: 'b", "1:6", "a quote is not closed"),
-    ("a: 1\n---\nb: 2", "2:1", "a second document begins here"),
-    ("a: &x [1]\nb: *x", "1:4", "anchors and aliases are not read; write the value out"),
-    ("a: !!python/object/apply:os.system [id]", "1:4", "tags are not read"),
-    ("a: \x00", "1:4", "cannot be in YAML"),
-    ('a: "\\UFFFFFFFF"', "1:1", "the file is not YAML"),
-    ("a: " + "[" * 500 + "]" * 500, "1:23", "it is nested more than 20 deep"),
-    ("? [a]\n: b", "1:3", "the file has a key that is a list"),
-    ("  a: 1\n b: 2", "2:2", "the indentation does not fit"),
-    ("a: 1\nb:\u00a0{c: 1, d: 2}", "2:3", "a character that looks like a space"),
-    ("a: 1\n<<<<<<< HEAD\nb: 2\n=======\nb: 3\n>>>>>>> mine\n", "2:1", "git has left both sides of a conflict here"),
-])
+@pytest.mark.parametrize(
+    ("text", "start", "what"),
+    [
+        ("", "1:1", "the file is empty"),
+        ("# nothing\n", "1:1", "the file is empty"),
+        ("yes", "1:1", "the file is 'yes', not a mapping"),
+        ("a: b: c", "1:5", "a second ':' in one line"),
+        ("cluster: shop\nnodes:\n\tn1: {}", "3:1", "a tab where YAML wants spaces; indent with spaces only"),
+        ("a: [1, 2", "1:9", "'[' is not closed"),
+        ("a: {b: 1", "1:9", "'{' is not closed"),
+        ("a: 'b", "1:6", "a quote is not closed"),
+        ("a: 1\n---\nb: 2", "2:1", "a second document begins here"),
+        ("a: &x [1]\nb: *x", "1:4", "anchors and aliases are not read; write the value out"),
+        ("a: !!python/object/apply:os.system [id]", "1:4", "tags are not read"),
+        ("a: \x00", "1:4", "cannot be in YAML"),
+        ('a: "\\UFFFFFFFF"', "1:1", "the file is not YAML"),
+        ("a: " + "[" * 500 + "]" * 500, "1:23", "it is nested more than 20 deep"),
+        ("? [a]\n: b", "1:3", "the file has a key that is a list"),
+        ("  a: 1\n b: 2", "2:2", "the indentation does not fit"),
+        ("a: 1\nb:\u00a0{c: 1, d: 2}", "2:3", "a character that looks like a space"),
+        (
+            "a: 1\n<<<<<<< HEAD\nb: 2\n=======\nb: 3\n>>>>>>> mine\n",
+            "2:1",
+            "git has left both sides of a conflict here",
+        ),
+    ],
+)
 def test_what_is_no_configuration_at_all_is_said_plainly(text: str, start: str, what: str) -> None:
     found = [line for line in said(text) if what in line]
     assert found, said(text)
@@ -291,7 +322,8 @@ def test_a_colon_without_a_space_is_the_only_mistake_that_is_said() -> None:
     text = GOOD.replace("{type: zpool, pool: shopweb", "{type:zpool, pool:shopweb")
     assert [line.partition(" error: ")[2] for line in errors(text)] == [
         "groups.web.resources.data: no space after the colon in 'type:zpool'; write type: zpool",
-        "groups.web.resources.data: no space after the colon in 'pool:shopweb'; write pool: shopweb"]
+        "groups.web.resources.data: no space after the colon in 'pool:shopweb'; write pool: shopweb",
+    ]
 
 
 def test_a_file_and_what_it_names_are_read_from_beside_it(tmp_path: Path) -> None:
@@ -303,12 +335,15 @@ def test_a_file_and_what_it_names_are_read_from_beside_it(tmp_path: Path) -> Non
     assert cluster == parse(cluster.source, name="elsewhere", types=TYPES, files=cluster.files)
 
 
-@pytest.mark.parametrize(("raw", "what"), [
-    (b"cluster: shop\n# caf\xe9\n", "is not UTF-8: byte 0xe9 on line 2"),
-    (b"\xff\xfe" + "cluster: x".encode("utf-16-le"), "is not UTF-8"),
-    (None, "No such file or directory"),
-    pytest.param(b"#" * ((4 << 20) + 1), "is larger than 4 MiB", id="too large"),
-])
+@pytest.mark.parametrize(
+    ("raw", "what"),
+    [
+        (b"cluster: shop\n# caf\xe9\n", "is not UTF-8: byte 0xe9 on line 2"),
+        (b"\xff\xfe" + "cluster: x".encode("utf-16-le"), "is not UTF-8"),
+        (None, "No such file or directory"),
+        pytest.param(b"#" * ((4 << 20) + 1), "is larger than 4 MiB", id="too large"),
+    ],
+)
 def test_a_file_that_cannot_be_read_is_a_problem_with_a_remedy(tmp_path: Path, raw: Optional[bytes], what: str) -> None:
     if raw is not None:
         (tmp_path / "c.yaml").write_bytes(raw)
@@ -332,11 +367,45 @@ def test_a_long_chain_of_needs_is_no_cycle_and_needs_no_recursion() -> None:
 
 
 WORDS = st.sampled_from(
-    ["cluster", "nodes", "n1", "links", "type", "lan", "network", "10.0.0.0/24", "10.0.0.1", "groups", "resources",
-     "needs", "zpool", "pool", "quorum", "holders", "disk", "yes", "~", "1", "2s", "-1", "timing", "timeout",
-     "addresses", "zone", "config", "fence", "votes", "floating-ip", "address"])
-VALUES = st.recursive(WORDS | st.text(max_size=8), lambda inner: st.lists(inner, max_size=4)
-                      | st.dictionaries(WORDS, inner, max_size=6), max_leaves=30)
+    [
+        "cluster",
+        "nodes",
+        "n1",
+        "links",
+        "type",
+        "lan",
+        "network",
+        "10.0.0.0/24",
+        "10.0.0.1",
+        "groups",
+        "resources",
+        "needs",
+        "zpool",
+        "pool",
+        "quorum",
+        "holders",
+        "disk",
+        "yes",
+        "~",
+        "1",
+        "2s",
+        "-1",
+        "timing",
+        "timeout",
+        "addresses",
+        "zone",
+        "config",
+        "fence",
+        "votes",
+        "floating-ip",
+        "address",
+    ]
+)
+VALUES = st.recursive(
+    WORDS | st.text(max_size=8),
+    lambda inner: st.lists(inner, max_size=4) | st.dictionaries(WORDS, inner, max_size=6),
+    max_leaves=30,
+)
 GOOD_TREE = yaml.safe_load(GOOD)
 DUMPER = getattr(yaml, "CSafeDumper", yaml.SafeDumper)
 
@@ -371,6 +440,8 @@ def test_the_good_file_with_any_value_swapped_is_read_or_refused(data: st.DataOb
 
 
 def test_one_node_with_a_vote_disk_is_told_to_add_a_node() -> None:
-    text = ("cluster: shop\nnodes: {n1: {addresses: [10.0.0.1]}}\nlinks: {lan: {type: lan, network: 10.0.0.0/24}}\n"
-            "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}\n")
+    text = (
+        "cluster: shop\nnodes: {n1: {addresses: [10.0.0.1]}}\nlinks: {lan: {type: lan, network: 10.0.0.0/24}}\n"
+        "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}\n"
+    )
     assert [line for line in said(text) if "2 votes" in line and line.endswith("add a second node")]

@@ -1,4 +1,5 @@
 """The key `monitors` of a group: what is read, what is refused, and which resource is meant."""
+
 import pytest
 
 from sundog.config.diff import diff
@@ -8,7 +9,9 @@ from sundog.monitord import replay
 from sundog.resource import parameters
 from unit.two_nodes import TWO
 
-TEXT = TWO + """groups:
+TEXT = (
+    TWO
+    + """groups:
   web:
     nodes: [n1, n2]
     recovery: {moves: 3}
@@ -19,6 +22,7 @@ TEXT = TWO + """groups:
       late: {type: floating-ip, address: 10.0.0.101/24}
     monitors: {%s}
 """
+)
 
 
 def read(monitors: str) -> Reading:
@@ -39,25 +43,32 @@ def test_a_monitor_is_for_the_last_resource_that_runs_programs() -> None:
 
 
 def test_what_is_written_counts_and_the_rest_is_as_the_resource_has_it() -> None:
-    one = monitor("{type: tcp, port: 5432, resource: db, every: 20s, within: 2s, tries: 3, start_wait: 5m, "
-                  "recovery: {moves: 0}}")
+    one = monitor(
+        "{type: tcp, port: 5432, resource: db, every: 20s, within: 2s, tries: 3, start_wait: 5m, recovery: {moves: 0}}"
+    )
     assert (one.resource, one.watch, one.tries, one.start_wait_s) == ("db", Watch(True, 20.0, 2.0), 3, 300.0)
     assert one.steps == Steps(moves=0, restarts=5)
 
 
-@pytest.mark.parametrize(("monitors", "said"), [
-    ("page: {type: http, url: 'http://10.0.0.100/', resource: servr}", "'servr', which group web has not; did you"),
-    ("db: {type: tcp, port: 5432}", "monitor db of group web is called as one of its resources; give it another name"),
-    ("page: {type: tcp, port: 80, timeout: 5s}", "did you mean 'within'"),
-    ("page: {type: tcp, port: 80, server: 10.0.0.1}", "did you mean 'host'"),
-    ("page: {type: htttp, url: x}", "unknown type 'htttp'; did you mean 'http'"),
-    ("page: {type: http, url: 'http://me:secret@10.0.0.100/'}", "it holds a user: write user and password_file"),
-    ("page: {type: http, url: 10.0.0.100}", "it does not begin with http://HOST"),
-    ("page: {type: http, url: 'http://10.0.0.100:99999/'}", "ort out of range"),
-    ("page: {type: tcp, port: 70000}", "it is out of bounds; write it like 8080"),
-    ("page: {type: tcp, port: 80, host: '10.0.0.1:80'}", "it has a port, or is no IPv6 address"),
-    ("page: {type: tcp, port: 80, tries: 0}", "write a whole number from 1 to 20"),
-])
+@pytest.mark.parametrize(
+    ("monitors", "said"),
+    [
+        ("page: {type: http, url: 'http://10.0.0.100/', resource: servr}", "'servr', which group web has not; did you"),
+        (
+            "db: {type: tcp, port: 5432}",
+            "monitor db of group web is called as one of its resources; give it another name",
+        ),
+        ("page: {type: tcp, port: 80, timeout: 5s}", "did you mean 'within'"),
+        ("page: {type: tcp, port: 80, server: 10.0.0.1}", "did you mean 'host'"),
+        ("page: {type: htttp, url: x}", "unknown type 'htttp'; did you mean 'http'"),
+        ("page: {type: http, url: 'http://me:secret@10.0.0.100/'}", "it holds a user: write user and password_file"),
+        ("page: {type: http, url: 10.0.0.100}", "it does not begin with http://HOST"),
+        ("page: {type: http, url: 'http://10.0.0.100:99999/'}", "ort out of range"),
+        ("page: {type: tcp, port: 70000}", "it is out of bounds; write it like 8080"),
+        ("page: {type: tcp, port: 80, host: '10.0.0.1:80'}", "it has a port, or is no IPv6 address"),
+        ("page: {type: tcp, port: 80, tries: 0}", "write a whole number from 1 to 20"),
+    ],
+)
 def test_what_cannot_be_meant_is_refused_with_its_place(monitors: str, said: str) -> None:
     reading = read(monitors)
     assert reading.cluster is None
@@ -72,8 +83,12 @@ def test_monitors_change_while_the_group_is_online() -> None:
 
 def test_a_monitor_that_asks_from_inside_a_zone_is_for_that_zone() -> None:
     text = TEXT.replace("      late:", "      web1: {type: zone, zone: web1, config: web1.cfg}\n      late:")
-    reading = examine(text % "page: {type: tcp, port: 80, zone: web1}", name="c.yaml", types=parameters(),
-                      fetch=lambda name: "create -b\nset zonepath=/x/web1\n")
+    reading = examine(
+        text % "page: {type: tcp, port: 80, zone: web1}",
+        name="c.yaml",
+        types=parameters(),
+        fetch=lambda name: "create -b\nset zonepath=/x/web1\n",
+    )
     assert reading.cluster is not None, [str(one) for one in reading.problems]
     one = reading.cluster.groups["web"].monitors[0]
     assert (one.zone, one.resource) == ("web1", "web1")
@@ -86,10 +101,12 @@ def test_a_password_in_the_command_of_a_monitor_is_warned_of() -> None:
 
 @pytest.mark.parametrize(("kind", "action"), [("all", "move"), ("any, least: 2", "move"), ("any", "undecided")])
 def test_a_member_is_replayed_with_the_recovery_of_its_combination(kind: str, action: str) -> None:
-    cluster = read("a: {type: tcp, port: 1}, b: {type: tcp, port: 2}, "
-                   f"both: {{type: {kind}, of: [a, b], recovery: {{restarts: 0}}}}").cluster
+    cluster = read(
+        "a: {type: tcp, port: 1}, b: {type: tcp, port: 2}, "
+        f"both: {{type: {kind}, of: [a, b], recovery: {{restarts: 0}}}}"
+    ).cluster
     assert cluster is not None
     monitors = cluster.groups["web"].monitors
     acting, alone = replay.acting(monitors[0], monitors)
-    told, = replay.actions([replay.Failure(0, "bad")], acting.steps, 600, "" if alone else acting.name)
+    (told,) = replay.actions([replay.Failure(0, "bad")], acting.steps, 600, "" if alone else acting.name)
     assert told["action"] == action

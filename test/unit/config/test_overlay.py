@@ -1,4 +1,5 @@
 """An overlay makes the next cluster's configuration."""
+
 import pytest
 
 from sundog.cli.main import run
@@ -8,18 +9,35 @@ from unit.two_nodes import WITNESS
 
 
 def test_whole_names_and_the_narrowest_network_are_replaced_in_one_pass():
-    overlay = Overlay("cluster: next\nnames: {n1: n2, n2: n1, tank: vat}\n"
-                      "addresses: {10.0.0.0/24: 10.2.0.0/24, 10.0.0.9: 10.2.0.77, 'fd00::/64': 'fd02::/64'}", "o.yaml")
-    made = overlay.over("cluster: shop # n1 n2 n10 n1-a 10.0.0.9/24 10.0.0.90:80 [FD00::5]:1 10.9.0.9 02:00:30",
-                        {"tank.cfg": "set zonepath=/tank/shop"})
-    assert made == ("cluster: next # n2 n1 n10 n1-a 10.2.0.77/24 10.2.0.90:80 [fd02::5]:1 10.9.0.9 02:00:30",
-                    {"vat.cfg": "set zonepath=/vat/shop"}, ["10.9.0.9"])
+    overlay = Overlay(
+        "cluster: next\nnames: {n1: n2, n2: n1, tank: vat}\n"
+        "addresses: {10.0.0.0/24: 10.2.0.0/24, 10.0.0.9: 10.2.0.77, 'fd00::/64': 'fd02::/64'}",
+        "o.yaml",
+    )
+    made = overlay.over(
+        "cluster: shop # n1 n2 n10 n1-a 10.0.0.9/24 10.0.0.90:80 [FD00::5]:1 10.9.0.9 02:00:30",
+        {"tank.cfg": "set zonepath=/tank/shop"},
+    )
+    assert made == (
+        "cluster: next # n2 n1 n10 n1-a 10.2.0.77/24 10.2.0.90:80 [fd02::5]:1 10.9.0.9 02:00:30",
+        {"vat.cfg": "set zonepath=/vat/shop"},
+        ["10.9.0.9"],
+    )
 
 
-@pytest.mark.parametrize("text, said", [
-    ("names:\n  n9: m9", "o.yaml:2: the configuration has no n9"), ("nodes: {}", "unknown key"), ("[a]", "a mapping"),
-    ("names: {n1: 'a, b'}", "one word"), ("names: {n1: a, n1: b}", "twice"), ("", "empty"),
-    ("addresses: {10.0.0.0/24: 10.0.0.0/8}", "differ in size"), ("addresses: {10.0.0.1/24: 10.2.0.1/24}", "host bits")])
+@pytest.mark.parametrize(
+    "text, said",
+    [
+        ("names:\n  n9: m9", "o.yaml:2: the configuration has no n9"),
+        ("nodes: {}", "unknown key"),
+        ("[a]", "a mapping"),
+        ("names: {n1: 'a, b'}", "one word"),
+        ("names: {n1: a, n1: b}", "twice"),
+        ("", "empty"),
+        ("addresses: {10.0.0.0/24: 10.0.0.0/8}", "differ in size"),
+        ("addresses: {10.0.0.1/24: 10.2.0.1/24}", "host bits"),
+    ],
+)
 def test_a_mistake_is_named(text, said):
     with pytest.raises(ConfigProblem, match=said):
         Overlay(text, "o.yaml").over(WITNESS, {})

@@ -1,4 +1,5 @@
 """The keys of placement: what they become, and what is said of mistakes."""
+
 import pytest
 
 from sundog.config.diff import diff
@@ -23,30 +24,35 @@ def test_rules_are_completed_by_those_of_other_groups():
     assert (db.rules.apart, db.rules.before, db.rules.priority) == (("web",), ("web",), 20)
 
 
-@pytest.mark.parametrize("old, new, said", [
-    ("after: [db]", "after: [dbs]", "there is no group 'dbs'; did you mean 'db'"),
-    ("after: [db]", "after: [web]", "names the group itself"),
-    ("after: [db]", "after: db", "write [db]"),
-    ("priority: 10", "after: [web]", "db after web after db"),
-    ("after: [db]", "together: [db]", "both together and apart"),
-    ("priority: 10", "together: [test]", "uses more than any of its nodes has"),
-    ("nodes: any\n    uses: {memory: 40G}", "nodes: [n3]\n    together: [db]", "no node in common"),
-    ("[n1, n2]", "[n1, n3]", "fits on n1 only"),
-    ("[n1, n2]", "[n.1]", "is not a name"),
-    ("memory: 8G", "memory: 8", "memory is a size"),
-    ("memory: 8G", "memory: 8GB", "'GB' is not a unit"),
-    ("memory: 8G", "cpu: -1", "no number from 0"),
-    ("memory: 8G", "memroy: 8G", "did you mean 'memory'"),
-    ("02:00-04:00", "02:00-25:00", "02:00-04:00"),
-    ("02:00-04:00", "02:00-2:00", "ends when it begins"),
-    ("after: [db]", "failback: automatic", "no preferred node")])
+@pytest.mark.parametrize(
+    "old, new, said",
+    [
+        ("after: [db]", "after: [dbs]", "there is no group 'dbs'; did you mean 'db'"),
+        ("after: [db]", "after: [web]", "names the group itself"),
+        ("after: [db]", "after: db", "write [db]"),
+        ("priority: 10", "after: [web]", "db after web after db"),
+        ("after: [db]", "together: [db]", "both together and apart"),
+        ("priority: 10", "together: [test]", "uses more than any of its nodes has"),
+        ("nodes: any\n    uses: {memory: 40G}", "nodes: [n3]\n    together: [db]", "no node in common"),
+        ("[n1, n2]", "[n1, n3]", "fits on n1 only"),
+        ("[n1, n2]", "[n.1]", "is not a name"),
+        ("memory: 8G", "memory: 8", "memory is a size"),
+        ("memory: 8G", "memory: 8GB", "'GB' is not a unit"),
+        ("memory: 8G", "cpu: -1", "no number from 0"),
+        ("memory: 8G", "memroy: 8G", "did you mean 'memory'"),
+        ("02:00-04:00", "02:00-25:00", "02:00-04:00"),
+        ("02:00-04:00", "02:00-2:00", "ends when it begins"),
+        ("after: [db]", "failback: automatic", "no preferred node"),
+    ],
+)
 def test_a_mistake_is_named_once(old, new, said):
     (problem,) = [one for one in read(old, new).problems if "has one node" not in str(one)]
     assert said in str(problem)
 
 
-@pytest.mark.parametrize("window, hours", [("02:00-04:00", [2, 3]), ("22:30 - 1:00", [0, 23]), ("23:00-24:00", [23]),
-                                           ("manual", [])])
+@pytest.mark.parametrize(
+    "window, hours", [("02:00-04:00", [2, 3]), ("22:30 - 1:00", [0, 23]), ("23:00-24:00", [23]), ("manual", [])]
+)
 def test_a_window_is_open_from_its_beginning_until_its_end(window, hours):
     assert [hour for hour in range(24) if window_is_open(window, 60 * hour)] == hours
 

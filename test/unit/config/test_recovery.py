@@ -21,8 +21,12 @@ groups:
 
 
 def read(cluster: str = "", group: str = "", resource: str = "") -> Reading:
-    return examine(TEXT % (cluster, group, resource and ", " + resource), name="cluster.yaml", types=parameters(),
-                   fetch=lambda name: "")
+    return examine(
+        TEXT % (cluster, group, resource and ", " + resource),
+        name="cluster.yaml",
+        types=parameters(),
+        fetch=lambda name: "",
+    )
 
 
 def said(reading: Reading) -> list[str]:
@@ -55,24 +59,31 @@ def test_what_nobody_looks_at_has_a_recovery_for_what_smf_gives_up():
 
 
 def test_the_nearest_recovery_counts_key_by_key():
-    reading = read("recovery: {restarts: 5, moves: 3, script: /opt/a}", "recovery: {moves: 2, final: stop-group}",
-                   "recovery: {restarts: 0}")
+    reading = read(
+        "recovery: {restarts: 5, moves: 3, script: /opt/a}",
+        "recovery: {moves: 2, final: stop-group}",
+        "recovery: {restarts: 0}",
+    )
     assert reading.cluster.groups["web"].resources[0].steps == Steps(0, 600, 2, "stop-group", "/opt/a")
 
 
-@pytest.mark.parametrize(("given", "word"), [
-    ("watch: {every: 100ms}", "from 1s to 1h"),
-    ("watch: 30s", "write off"),
-    ("watch: {interval: 10s}", "did you mean 'every'"),
-    ("watch: {timeout: 10s}", "did you mean 'within'"),
-    ("recovery: {script: tell}", "write it like /opt/ha/tell"),
-    ("recovery: {script: /opt/ha/tell --mail ann}", "without arguments"),
-    ("recovery: {window: 1h}", "it belongs in recovery of the whole cluster"),
-    ("watch: {evry: 10s}", "did you mean 'every'"),
-    ("watch: [10s]", "not a mapping"),
-    ("recovery: {final: reboot}", "nothing or stop-group or reset-host"),
-    ("recovery: {restarts: many}", "whole number from 0 to 100"),
-    ("watch: {every: 10m}, recovery: {restarts: 3, restart_window: 5m}", "restarted for ever")])
+@pytest.mark.parametrize(
+    ("given", "word"),
+    [
+        ("watch: {every: 100ms}", "from 1s to 1h"),
+        ("watch: 30s", "write off"),
+        ("watch: {interval: 10s}", "did you mean 'every'"),
+        ("watch: {timeout: 10s}", "did you mean 'within'"),
+        ("recovery: {script: tell}", "write it like /opt/ha/tell"),
+        ("recovery: {script: /opt/ha/tell --mail ann}", "without arguments"),
+        ("recovery: {window: 1h}", "it belongs in recovery of the whole cluster"),
+        ("watch: {evry: 10s}", "did you mean 'every'"),
+        ("watch: [10s]", "not a mapping"),
+        ("recovery: {final: reboot}", "nothing or stop-group or reset-host"),
+        ("recovery: {restarts: many}", "whole number from 0 to 100"),
+        ("watch: {every: 10m}, recovery: {restarts: 3, restart_window: 5m}", "restarted for ever"),
+    ],
+)
 def test_what_is_wrong_is_said_with_its_place_and_a_remedy(given, word):
     lines = [line for line in said(read(resource=given)) if line.startswith("cluster.yaml:11:")]
     assert len(lines) == 1
@@ -87,6 +98,7 @@ def test_a_group_of_one_node_is_not_to_move():
 
 def test_another_watch_or_recovery_changes_nothing_that_runs():
     from sundog.config.diff import diff
+
     change = diff(read().cluster, read("", "recovery: {restarts: 4}", "watch: {every: 5s}").cluster)
     assert change.changed == ()
     assert change.live == ("watch",)

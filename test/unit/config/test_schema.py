@@ -1,4 +1,5 @@
 """The JSON Schema that an editor gets: it takes the examples of the pages, and refuses what it can see to be wrong."""
+
 import io
 import json
 import re
@@ -53,10 +54,17 @@ def test_it_takes_the_examples_of_the_pages(schema: Any, page: str) -> None:
             assert errors(schema, block) == []
 
 
-@pytest.mark.parametrize(("old", "new", "said"), [
-    ("pool: tank", "pol: tank", "'pol' was unexpected"), ("zpool", "zpol", "'zpol' is not one of"),
-    ("pool: tank", "pool: tank, watch: off", ""), ("pool: tank", "pool: tank, watch: {every: 5s}", ""),
-    ("[n1]", "n1", "'n1' is not of type 'array'"), ("pool: tank", "needs: []", "'pool' is a required property")])
+@pytest.mark.parametrize(
+    ("old", "new", "said"),
+    [
+        ("pool: tank", "pol: tank", "'pol' was unexpected"),
+        ("zpool", "zpol", "'zpol' is not one of"),
+        ("pool: tank", "pool: tank, watch: off", ""),
+        ("pool: tank", "pool: tank, watch: {every: 5s}", ""),
+        ("[n1]", "n1", "'n1' is not of type 'array'"),
+        ("pool: tank", "needs: []", "'pool' is a required property"),
+    ],
+)
 def test_it_marks_what_is_no_key_no_type_or_no_list(schema: Any, old: str, new: str, said: str) -> None:
     text = """
 cluster: shop
@@ -69,10 +77,15 @@ groups: {web: {nodes: [n1], resources: {data: {type: zpool, pool: tank}}}}
     assert any(said in one for one in found) if said else not found, found
 
 
-@pytest.mark.parametrize(("monitor", "is_taken"), [
-    ("type: http, url: 'http://10.0.0.9/', status: 200", True),
-    ("type: nfs, share: /a, version: 3", True), ("type: nfs, share: /a, version: '4'", True),
-    ("type: nfs, share: /a, version: 5", False)])
+@pytest.mark.parametrize(
+    ("monitor", "is_taken"),
+    [
+        ("type: http, url: 'http://10.0.0.9/', status: 200", True),
+        ("type: nfs, share: /a, version: 3", True),
+        ("type: nfs, share: /a, version: '4'", True),
+        ("type: nfs, share: /a, version: 5", False),
+    ],
+)
 def test_it_takes_a_number_without_quotes(schema: Any, monitor: str, is_taken: bool) -> None:
     text = f"""
 cluster: shop
@@ -85,11 +98,17 @@ groups: {{web: {{nodes: [n1], resources: {{data: {{type: zpool, pool: tank}}}}, 
 
 def test_every_kind_of_value_takes_in_an_editor_what_it_takes_in_a_check(schema: Any) -> None:
     """An editor reads YAML 1.2: digits are a number, `true` is a boolean and `yes` is a text."""
+
     def kinds(base: Any) -> list[Any]:
         return [base, *(one for subclass in base.__subclasses__() for one in kinds(subclass))]
 
-    samples = {**{str(number): number for number in (*range(1000), 1024, 5432, 65535, 10 ** 6)},
-               "0.5": 0.5, "11.4": 11.4, "yes": "yes", "off": "off"}
+    samples = {
+        **{str(number): number for number in (*range(1000), 1024, 5432, 65535, 10**6)},
+        "0.5": 0.5,
+        "11.4": 11.4,
+        "yes": "yes",
+        "off": "off",
+    }
     refused = {}
     for kind in (one for one in kinds(Field) if one.__module__.startswith("sundog.")):
         editor = pytest.importorskip("jsonschema").Draft7Validator(json_schema.word(kind))

@@ -1,4 +1,5 @@
 """A configuration is warned about where it tells a secret, and refused where a file that travels would be one."""
+
 import pytest
 
 from sundog.config.load import Reading, examine
@@ -24,25 +25,44 @@ groups:
 
 
 def read(file: str = "zones/web1.cfg", command: str = "/opt/app/start") -> Reading:
-    return examine(SHOP.format(file=file, command=command), name="cluster.yaml", types=parameters(),
-                   fetch=lambda name: "create -b\n")
+    return examine(
+        SHOP.format(file=file, command=command),
+        name="cluster.yaml",
+        types=parameters(),
+        fetch=lambda name: "create -b\n",
+    )
 
 
-@pytest.mark.parametrize("command", [
-    "/usr/bin/env PGPASSWORD=sesame /opt/pg/start", "/opt/app/start --password sesame",
-    "/opt/app/start --db-password=sesame", "/opt/app/start -passwd sesame &",
-    "/opt/app/start postgres://shop:sesame@db/shop", "/opt/app/start api_key=0a1b"])
+@pytest.mark.parametrize(
+    "command",
+    [
+        "/usr/bin/env PGPASSWORD=sesame /opt/pg/start",
+        "/opt/app/start --password sesame",
+        "/opt/app/start --db-password=sesame",
+        "/opt/app/start -passwd sesame &",
+        "/opt/app/start postgres://shop:sesame@db/shop",
+        "/opt/app/start api_key=0a1b",
+    ],
+)
 def test_a_password_in_a_command_is_warned_of_and_not_repeated(command: str) -> None:
     said = [str(one) for one in read(command=command).problems if "password" in one.text]
     assert len(said) == 1 and "warning: web.app: a command seems to hold a password" in said[0]
     assert "mode 0600" in said[0] and "sesame" not in said[0]
 
 
-@pytest.mark.parametrize("command", [
-    "/opt/app/start --password-file /etc/sundog/app", "/opt/app/start --password $(cat /etc/sundog/app)",
-    "/opt/app/start --password=/etc/sundog/app", "/usr/bin/passwd -l shop",
-    "/opt/app/start -passin file:/etc/sundog/app",
-    "/opt/app/start http://db:8080/shop", "/opt/app/start --password --quiet", "/opt/token/start"])
+@pytest.mark.parametrize(
+    "command",
+    [
+        "/opt/app/start --password-file /etc/sundog/app",
+        "/opt/app/start --password $(cat /etc/sundog/app)",
+        "/opt/app/start --password=/etc/sundog/app",
+        "/usr/bin/passwd -l shop",
+        "/opt/app/start -passin file:/etc/sundog/app",
+        "/opt/app/start http://db:8080/shop",
+        "/opt/app/start --password --quiet",
+        "/opt/token/start",
+    ],
+)
 def test_a_command_that_names_where_its_password_is_is_well(command: str) -> None:
     assert [one for one in read(command=command).problems if "password" in one.text] == []
 
@@ -59,6 +79,8 @@ def test_no_error_repeats_what_a_command_is_given() -> None:
 
 def test_a_file_that_travels_is_no_hosts_own_secret() -> None:
     said = [str(one) for one in read(file="bmc").problems if "travels" in one.text]
-    assert said == ["cluster.yaml:12:46: error: web.zone: 'bmc' travels to every node, and line 7 names "
-                    "/etc/sundog/bmc as a file of each host's own; give one of them another name"]
+    assert said == [
+        "cluster.yaml:12:46: error: web.zone: 'bmc' travels to every node, and line 7 names "
+        "/etc/sundog/bmc as a file of each host's own; give one of them another name"
+    ]
     assert not [one for one in read().problems if "travels" in one.text]

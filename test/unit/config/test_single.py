@@ -1,4 +1,5 @@
 """Single mode, the host's own monitors, and the keys of host monitors taken together."""
+
 import jsonschema
 import pytest
 import yaml
@@ -30,16 +31,31 @@ def test_a_single_host_needs_no_nodes_links_or_fence_and_is_no_cluster_by_an_app
     assert editor.is_valid(yaml.safe_load(SINGLE + GROUP)) and not editor.is_valid(yaml.safe_load(TWO + GROUP))
 
 
-@pytest.mark.parametrize(("text", "said"), [
-    (TWO + "mode: single\n", "'nodes' has no meaning in single mode"), ("mode: single\n", "has no 'cluster'"),
-    (TWO + "monitors: {a: {type: swap, recovery: {final: reset-host}}}", "could reset all of them"),
-    *((SINGLE + f"monitors: {{a: {{type: swap}}, b: {{type: memory}}, c: {{type: {keys}}}}}", said) for keys, said in (
-        ("disk", "it needs 'read"), ("console", "it needs 'zone"), ("ping", "has no 'targets'"),
-        ("ping, targets: []", "1 to 16 targets"), ("ping, targets: [10.0.0.1], least: 2", "'least' must be"),
-        ("swap, warn: 0.9", "not a percentage"), ("nic, link: -a", "does not begin with a letter"),
-        ("swap, resource: db", "acts on no resource"), ("any, of: [a, x]", "'x', which is not beside it"),
-        ("all, of: [a, c]", "a combination itself"), ("all, of: []", "two or more"),
-        ("any, of: [a, b], tries: 3", "asks nothing itself")))])
+@pytest.mark.parametrize(
+    ("text", "said"),
+    [
+        (TWO + "mode: single\n", "'nodes' has no meaning in single mode"),
+        ("mode: single\n", "has no 'cluster'"),
+        (TWO + "monitors: {a: {type: swap, recovery: {final: reset-host}}}", "could reset all of them"),
+        *(
+            (SINGLE + f"monitors: {{a: {{type: swap}}, b: {{type: memory}}, c: {{type: {keys}}}}}", said)
+            for keys, said in (
+                ("disk", "it needs 'read"),
+                ("console", "it needs 'zone"),
+                ("ping", "has no 'targets'"),
+                ("ping, targets: []", "1 to 16 targets"),
+                ("ping, targets: [10.0.0.1], least: 2", "'least' must be"),
+                ("swap, warn: 0.9", "not a percentage"),
+                ("nic, link: -a", "does not begin with a letter"),
+                ("swap, resource: db", "acts on no resource"),
+                ("any, of: [a, x]", "'x', which is not beside it"),
+                ("all, of: [a, c]", "a combination itself"),
+                ("all, of: []", "two or more"),
+                ("any, of: [a, b], tries: 3", "asks nothing itself"),
+            )
+        ),
+    ],
+)
 def test_a_mistake_is_named(text, said):
     cluster, problems = read(text)
     assert cluster is None and said in "\n".join(map(str, problems))

@@ -1,4 +1,5 @@
 """A parameter that svccfg cannot read is refused with its key."""
+
 import json
 
 import pytest
@@ -55,8 +56,9 @@ def test_a_list_counts_as_one_value():
 
 
 def test_a_configuration_that_is_in_force_already_still_loads():
-    assert too_long(text(type="exec", start="/bin/" + "x" * 2000), in_force=True) \
-        == [(WARNING, "groups.web.resources.app.start")]
+    assert too_long(text(type="exec", start="/bin/" + "x" * 2000), in_force=True) == [
+        (WARNING, "groups.web.resources.app.start")
+    ]
 
 
 @pytest.mark.parametrize("type_name", ["group", *names()])

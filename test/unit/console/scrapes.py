@@ -1,4 +1,5 @@
 """The answers of a coordinator with one group, one alert and a monitor each of group and host, and their scrape."""
+
 from sundog.console.metrics import Scrape
 from sundog.health.problem import Problem, verdict
 from unit.coordinator import group, status
@@ -12,17 +13,30 @@ def answers(*problems, age_s=0.0, page="good", waiting=0, held=0, **changes):
     web = group(serving=not problems, monitors={"page": {"state": "off"}})
     row = {"node": "n1", "took_s": 0.1, "within_s": 5.0, "age_s": 0.4}
     return {
-        "status": {**status(web=web), "health": verdict(problems), "monitors": {"disk": {"state": "good"}},
-                   "problems": [one.as_json(1e9, age_s) for one in problems],
-                   "reports": {"n1": {"age_s": 2.0, "daemons": {"monitord": {"age_s": 3.0}}},
-                               "n3": {"age_s": None, "daemons": {}}}},
+        "status": {
+            **status(web=web),
+            "health": verdict(problems),
+            "monitors": {"disk": {"state": "good"}},
+            "problems": [one.as_json(1e9, age_s) for one in problems],
+            "reports": {
+                "n1": {"age_s": 2.0, "daemons": {"monitord": {"age_s": 3.0}}},
+                "n3": {"age_s": None, "daemons": {}},
+            },
+        },
         "links": {"links": [{"link": "private", "from": "n1", "to": "n2", "state": "up"}]},
-        "quorum": {"leader": "n1", "majority": [1],
-                   "holders": {"n1": {"kind": "node", "votes": True, "answers": True}}},
-        "monitors": [{**row, "group": "web", "monitor": "page", "state": page},
-                     {**row, "group": "", "monitor": "disk", "state": "good"}],
+        "quorum": {
+            "leader": "n1",
+            "majority": [1],
+            "holders": {"n1": {"kind": "node", "votes": True, "answers": True}},
+        },
+        "monitors": [
+            {**row, "group": "web", "monitor": "page", "state": page},
+            {**row, "group": "", "monitor": "disk", "state": "good"},
+        ],
         "outages": {"1d": {}, "30d": {}},
-        "alerts": [{"alert": "mail", "waiting": waiting, "held": held, "trouble": ""}], **changes}
+        "alerts": [{"alert": "mail", "waiting": waiting, "held": held, "trouble": ""}],
+        **changes,
+    }
 
 
 def samples(**clusters):

@@ -1,4 +1,5 @@
 """A real console on a free port of loopback, in a thread, and a client for it. Only PAM is replaced."""
+
 import asyncio
 import http.client
 import json
@@ -53,8 +54,12 @@ class Browser:
     def open(self, method, path, words=None, headers=None):
         connection = http.client.HTTPSConnection("127.0.0.1", self.port, context=self.trust, timeout=60)
         try:
-            connection.request(method, path, json.dumps(words) if isinstance(words, dict) else words, {
-                "Cookie": "; ".join(map("=".join, self.cookies.items())), **self.headers, **(headers or {})})
+            connection.request(
+                method,
+                path,
+                json.dumps(words) if isinstance(words, dict) else words,
+                {"Cookie": "; ".join(map("=".join, self.cookies.items())), **self.headers, **(headers or {})},
+            )
             yield connection.getresponse()
         finally:
             connection.close()
@@ -84,8 +89,11 @@ class Browser:
         """An iterator of (event, its JSON), without `alive`."""
         with self.open("GET", "/api/v1/events") as response:
             assert response.status == 200
-            yield ((line[7:].strip().decode(), json.loads(response.readline()[6:]))
-                   for line in response if line.startswith(b"event: ") and line != b"event: alive\n")
+            yield (
+                (line[7:].strip().decode(), json.loads(response.readline()[6:]))
+                for line in response
+                if line.startswith(b"event: ") and line != b"event: alive\n"
+            )
 
 
 class Served:
@@ -124,8 +132,13 @@ def serve(clusters, folder, listener=None, **settings):
         served = Served(Path(folder) / f"console-{port}", port)
         certificate = tls.self_signed(str(served.folder))
         journal = Journal(str(served.folder / "journal"), lambda text: None)
-        given = Settings({name: [one if isinstance(one, Endpoint) else Local(str(one)) for one in ways]
-                          for name, ways in clusters.items()}, **settings)
+        given = Settings(
+            {
+                name: [one if isinstance(one, Endpoint) else Local(str(one)) for one in ways]
+                for name, ways in clusters.items()
+            },
+            **settings,
+        )
 
         async def live():
             served.loop = asyncio.get_running_loop()
@@ -136,8 +149,14 @@ def serve(clusters, folder, listener=None, **settings):
         thread = threading.Thread(target=lambda: asyncio.run(live()), daemon=True)
         thread.start()
         try:
-            until(lambda: not thread.is_alive() or served.server and served.server.started
-                  and all(feed.serial for feed in served.console.feeds.values()))
+            until(
+                lambda: (
+                    not thread.is_alive()
+                    or served.server
+                    and served.server.started
+                    and all(feed.serial for feed in served.console.feeds.values())
+                )
+            )
             assert thread.is_alive()
             yield served
         finally:

@@ -1,4 +1,5 @@
 """The web API and its entry, over real HTTPS and the daemon's real control socket."""
+
 import ctypes
 import socket
 import ssl
@@ -20,8 +21,11 @@ from unit.console.served import PASSWORD, serve, until
 from unit.control.desk import coordinator, users
 from unit.coordinator import group
 
-TOKENS = (Token("office", "o" * 32, "console"), Token("prometheus", "p" * 32, "metrics"),
-          Token("deploy", "d" * 32, "user", "ann"))
+TOKENS = (
+    Token("office", "o" * 32, "console"),
+    Token("prometheus", "p" * 32, "metrics"),
+    Token("deploy", "d" * 32, "user", "ann"),
+)
 MOVE = {"request": "move", "group": "web"}
 
 
@@ -53,7 +57,8 @@ def test_an_action_is_done_with_the_user_s_rights_and_is_in_both_journals(consol
     assert [one["text"] for one in ann.ask("log").json["entries"]] == ["ann from 127.0.0.1 (console) asks: move web"]
     assert [(one["code"], one["user"], one["from"], one["text"]) for one in console.journal()][:2] == [
         ("LOGIN", "ann", "127.0.0.1", "logged in by password"),
-        ("CONSOLE-ACTION", "ann", "127.0.0.1 (console)", "shop: request request=move group=web: accepted")]
+        ("CONSOLE-ACTION", "ann", "127.0.0.1 (console)", "shop: request request=move group=web: accepted"),
+    ]
     assert "payroll" not in ann.get("/api/v1/clusters").text
     assert "payroll" in console.browser("reader").get("/api/v1/clusters").text
 
@@ -62,14 +67,17 @@ def test_wrong_requests_are_refused_in_words(console, shop):
     root = console.browser()
     path = "/api/v1/clusters/shop/request"
     for reply, status, said in (
-            (root.ask("maintain", request="suspend", grup="web"), 400, "unknown word 'grup'"),
-            (root.ask("request", request="move"), 400, "group is missing"),
-            (root.ask("log", follow=True), 400, "follow"),
-            (root.post(path, b"{\xff"), 400, "not JSON"), (root.post(path, b"[]"), 400, "not a JSON object"),
-            (root.ask("permit", group="web"), 404, "no operation permit"), (root.get(path), 405, "Not Allowed"),
-            (root.ask("status", "<b>"), 404, "no cluster <b>"),
-            (root.ask("request", request="move", group="<img src=x>"), 409, "no group <img src=x>"),
-            (root.send("POST", path, headers={"Content-Length": "99999999"}), 413, "larger than")):
+        (root.ask("maintain", request="suspend", grup="web"), 400, "unknown word 'grup'"),
+        (root.ask("request", request="move"), 400, "group is missing"),
+        (root.ask("log", follow=True), 400, "follow"),
+        (root.post(path, b"{\xff"), 400, "not JSON"),
+        (root.post(path, b"[]"), 400, "not a JSON object"),
+        (root.ask("permit", group="web"), 404, "no operation permit"),
+        (root.get(path), 405, "Not Allowed"),
+        (root.ask("status", "<b>"), 404, "no cluster <b>"),
+        (root.ask("request", request="move", group="<img src=x>"), 409, "no group <img src=x>"),
+        (root.send("POST", path, headers={"Content-Length": "99999999"}), 413, "larger than"),
+    ):
         assert (reply.status, reply.headers["Content-Type"]) == (status, "application/json")
         assert said in reply.json["error"]
     assert shop.requests == []
@@ -78,6 +86,7 @@ def test_wrong_requests_are_refused_in_words(console, shop):
 def test_an_operation_added_to_the_table_is_in_the_api_and_its_description(console, shop, monkeypatch):
     async def double(call, number):
         return {"ok": True, "twice": 2 * number}
+
     monkeypatch.setitem(OPERATIONS, "double", Operation(COMMAND, READ, {"number": Word("number")}, "twice that"))
     shop.control._handlers["double"] = double
     root = console.browser()
@@ -88,16 +97,18 @@ def test_an_operation_added_to_the_table_is_in_the_api_and_its_description(conso
     assert described["paths"]["/api/v1/session"]["post"]["requestBody"]["required"]
     schemas = described["components"]["schemas"]
     jsonschema.validate(root.get("/api/v1/session").json, schemas["Session"])
-    jsonschema.validate(root.get("/api/v1/clusters").json["clusters"][0],
-                        {**schemas["Cluster"], "components": described["components"]})
+    jsonschema.validate(
+        root.get("/api/v1/clusters").json["clusters"][0], {**schemas["Cluster"], "components": described["components"]}
+    )
 
 
 def test_events_follow_the_cluster_its_silence_the_rights_and_the_session(console, shop):
     ann = console.browser("ann")
     with ann.events() as events:
         shop.becomes(groups={"web": group(owner="n2"), "payroll": group()})
-        assert list(first(events, lambda one: one["status"]["groups"]["web"]["owner"] == "n2")["status"]["groups"]) \
-            == ["web"]
+        assert list(first(events, lambda one: one["status"]["groups"]["web"]["owner"] == "n2")["status"]["groups"]) == [
+            "web"
+        ]
         shop.stop()
         silent = first(events, lambda one: not one["reachable"])
         assert "svcs -x" in silent["error"] and silent["status"]["groups"]["web"]["owner"] == "n2"
@@ -154,8 +165,14 @@ def test_another_host_is_followed_when_one_is_cut_off_or_hangs(shop, tmp_path, m
 def test_a_console_outside_shows_a_cluster_by_its_token_and_certificate(console, shop, tmp_path):
     trust = tls.trusting(str(console.certificate))
     token = TOKENS[0].secret
-    with serve({"shop": [Remote(console.url, "shop", token, trust)], "token": [Remote(console.url, "shop", "x", trust)],
-                "trust": [Remote(console.url, "shop", token, tls.trusting(""))]}, tmp_path) as outside:
+    with serve(
+        {
+            "shop": [Remote(console.url, "shop", token, trust)],
+            "token": [Remote(console.url, "shop", "x", trust)],
+            "trust": [Remote(console.url, "shop", token, tls.trusting(""))],
+        },
+        tmp_path,
+    ) as outside:
         ann = outside.browser("ann")
         good, wrong_token, untrusted = ann.get("/api/v1/clusters").json["clusters"]
         assert list(good["status"]["groups"]) == ["web"]
@@ -168,10 +185,19 @@ def test_a_console_outside_shows_a_cluster_by_its_token_and_certificate(console,
 def test_a_token_opens_only_what_its_access_names(console, shop):
     office, prometheus, deploy = (console.stranger(one.secret) for one in TOKENS)
     relayed = "/api/v1/relay/shop", {"op": "request", **MOVE, "as_user": "root"}
-    assert {reply.status for reply in (
-        prometheus.ask("status"), office.ask("status"), office.get("/metrics"), deploy.get("/metrics"),
-        prometheus.post(*relayed), deploy.post(*relayed), console.browser().post(*relayed),
-        office.post(relayed[0], {"op": "permit", "group": "web", "as_user": "root"}))} == {403}
+    assert {
+        reply.status
+        for reply in (
+            prometheus.ask("status"),
+            office.ask("status"),
+            office.get("/metrics"),
+            deploy.get("/metrics"),
+            prometheus.post(*relayed),
+            deploy.post(*relayed),
+            console.browser().post(*relayed),
+            office.post(relayed[0], {"op": "permit", "group": "web", "as_user": "root"}),
+        )
+    } == {403}
     assert deploy.ask("request", **MOVE).status == 200
     assert shop.said() == ["ann from 127.0.0.1 (token deploy) asks: move web"]
 
@@ -186,8 +212,12 @@ def test_nothing_is_told_or_done_without_session_and_csrf_token(console, shop):
     headers = browser.log_in().headers
     assert {"HttpOnly", "Secure", "SameSite=strict"} <= set(headers["Set-Cookie"].split("; "))
     assert "default-src 'self'" in headers["Content-Security-Policy"] and "unsafe" not in str(headers)
-    for wrong in ({"X-CSRF-Token": ""}, {"X-CSRF-Token": "é"}, console.browser().headers,
-                  {"Sec-Fetch-Site": "same-site"}):
+    for wrong in (
+        {"X-CSRF-Token": ""},
+        {"X-CSRF-Token": "é"},
+        console.browser().headers,
+        {"Sec-Fetch-Site": "same-site"},
+    ):
         assert browser.send("POST", path, MOVE, wrong).status == 403
     assert shop.requests == []
 

@@ -1,4 +1,5 @@
 """The dates of the console's certificates, and the addresses in the one that it makes."""
+
 import json
 import ssl
 from datetime import datetime, timedelta, timezone
@@ -19,13 +20,22 @@ def make(folder, from_day, to_day, name="certificate.pem", is_authority=False):
     key = ec.generate_private_key(ec.SECP256R1())
     now = datetime.now(timezone.utc)
     subject = x509.Name.from_rfc4514_string(f"CN=host{x509.random_serial_number()}")
-    builder = x509.CertificateBuilder(subject, subject, key.public_key(), x509.random_serial_number(),
-                                      now + timedelta(from_day), now + timedelta(to_day))
+    builder = x509.CertificateBuilder(
+        subject,
+        subject,
+        key.public_key(),
+        x509.random_serial_number(),
+        now + timedelta(from_day),
+        now + timedelta(to_day),
+    )
     made = builder.add_extension(x509.BasicConstraints(is_authority, None), True).sign(key, hashes.SHA256())
     if name == "certificate.pem" and not (folder / name).exists():
         (folder / "key.pem").touch(0o600)
-        (folder / "key.pem").write_bytes(key.private_bytes(
-            serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()))
+        (folder / "key.pem").write_bytes(
+            key.private_bytes(
+                serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
+            )
+        )
     with open(folder / name, "ab") as file:
         file.write(b"a comment\n" + made.public_bytes(serialization.Encoding.PEM))
 
@@ -33,6 +43,7 @@ def make(folder, from_day, to_day, name="certificate.pem", is_authority=False):
 @pytest.fixture
 def check(tmp_path, capsys, monkeypatch):
     """Runs `sundog-console --check --json`; gives its exit status and each problem as "severity: text"."""
+
     def run(text, ca_file=""):
         (tmp_path / "token").touch(0o600)
         (tmp_path / "token").write_text("t" * 32)
@@ -48,9 +59,15 @@ def check(tmp_path, capsys, monkeypatch):
 
 
 @pytest.mark.parametrize("text", [TLS, ""], ids=["configured", "self-signed"])
-@pytest.mark.parametrize(("days", "status", "severity", "said"), [
-    ((-400, -1), 96, "error", "expired on"), ((1, 400), 96, "error", "is not valid before"),
-    ((-400, 10), 0, "warning", "expires on"), ((-1, 20000), 0, "", "")])
+@pytest.mark.parametrize(
+    ("days", "status", "severity", "said"),
+    [
+        ((-400, -1), 96, "error", "expired on"),
+        ((1, 400), 96, "error", "is not valid before"),
+        ((-400, 10), 0, "warning", "expires on"),
+        ((-1, 20000), 0, "", ""),
+    ],
+)
 def test_check_judges_the_dates_of_the_own_certificate(tmp_path, check, text, days, status, severity, said):
     make(tmp_path, *days)
     exit_status, problems = check(text)
@@ -70,8 +87,10 @@ def test_an_expired_intermediate_is_a_warning(tmp_path, check):
     assert status == 0 and problems.startswith("warning: certificate 2 in")
 
 
-@pytest.mark.parametrize(("ends", "is_authority", "status", "severity"), [
-    ([-1], False, 96, "error"), ([-1], True, 96, "error"), ([-1, 400], False, 0, "warning"), ([-1, 400], True, 0, "")])
+@pytest.mark.parametrize(
+    ("ends", "is_authority", "status", "severity"),
+    [([-1], False, 96, "error"), ([-1], True, 96, "error"), ([-1, 400], False, 0, "warning"), ([-1, 400], True, 0, "")],
+)
 def test_check_judges_the_trusted_certificates(tmp_path, check, ends, is_authority, status, severity):
     for end in ends:
         make(tmp_path, -400, end, "shop.pem", is_authority)
@@ -95,9 +114,14 @@ def test_the_self_signed_certificate_is_renewed_by_its_dates_and_not_by_its_file
 
 def test_a_console_on_all_addresses_has_them_in_its_certificate(tmp_path):
     def ipadm(argv, timeout_s):
-        rows = ["lo0/v4:static:ok:127.0.0.1/8", "net0/v4:static:ok:10.0.0.1/24", "net1/v4:dhcp:ok:?",
-                r"net0/v6:addrconf:ok:fe80\:\:1%net0/10", r"net0/a:static:ok:fd00\:\:1/64",
-                "net2/v4:static:duplicate:10.0.2.1/24"]
+        rows = [
+            "lo0/v4:static:ok:127.0.0.1/8",
+            "net0/v4:static:ok:10.0.0.1/24",
+            "net1/v4:dhcp:ok:?",
+            r"net0/v6:addrconf:ok:fe80\:\:1%net0/10",
+            r"net0/a:static:ok:fd00\:\:1/64",
+            "net2/v4:static:duplicate:10.0.2.1/24",
+        ]
         return Done(tuple(argv), 0, "\n".join(rows), "", False, 0)
 
     assert tls.listening_addresses("10.0.0.7", ipadm) == ["10.0.0.7"]

@@ -1,4 +1,5 @@
 """What `sundog` can do, the console can, or its manual says why not."""
+
 import re
 from pathlib import Path
 

@@ -1,4 +1,5 @@
 """The fields that the console adds for a coordinator of an earlier version equal those of today's."""
+
 import pytest
 
 from sundog.console.earlier import complete
@@ -6,21 +7,34 @@ from sundog.core.ledger import upkeep
 from unit.coordinator import group, status
 
 
-@pytest.mark.parametrize(("what", "key"), [
-    ("the cluster", upkeep.key()), ("node n1", upkeep.key(node="n1")), ("group web", upkeep.key("web")),
-    ("web.data", upkeep.key("web.data")), ("monitor disk", upkeep.key(".disk")),
-    ("node.data", upkeep.key("node.data"))])
+@pytest.mark.parametrize(
+    ("what", "key"),
+    [
+        ("the cluster", upkeep.key()),
+        ("node n1", upkeep.key(node="n1")),
+        ("group web", upkeep.key("web")),
+        ("web.data", upkeep.key("web.data")),
+        ("monitor disk", upkeep.key(".disk")),
+        ("node.data", upkeep.key("node.data")),
+    ],
+)
 def test_maintenance_gets_its_scope(what, key):
-    row, = complete({"status": {"maintenance": [{"what": what}]}})["status"]["maintenance"]
+    (row,) = complete({"status": {"maintenance": [{"what": what}]}})["status"]["maintenance"]
     assert row["scope"] == upkeep.scope(key)
 
 
 def test_a_field_that_is_there_is_not_derived_from_text():
-    states = {"a": {"state": "answers; is to be removed"}, "b": {"state": "silent"},
-              "c": {"state": "stands by: 2 of 2"}, "d": {"state": "stands by until n2 has answered"},
-              "e": {"state": "answers", "answers": False}}
+    states = {
+        "a": {"state": "answers; is to be removed"},
+        "b": {"state": "silent"},
+        "c": {"state": "stands by: 2 of 2"},
+        "d": {"state": "stands by until n2 has answered"},
+        "e": {"state": "answers", "answers": False},
+    }
     voters = complete({"quorum": {"holders": states}})["quorum"]["holders"]
     assert [name for name, one in voters.items() if one["answers"]] == ["a", "c"]
     told = status(old=group(why="first start"), new=group(why="first start", cause={"code": "moved"}))
     assert [one["cause"]["code"] for one in complete({"status": told})["status"]["groups"].values()] == [
-        "first-start", "moved"]
+        "first-start",
+        "moved",
+    ]

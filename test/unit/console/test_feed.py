@@ -1,4 +1,5 @@
 """The API's health is the coordinator's while that answers, and unknown otherwise."""
+
 from sundog.console import feed
 from unit.console.scrapes import problem
 from unit.console.served import serve, until
@@ -14,7 +15,7 @@ def test_the_health_follows_even_without_a_watch_event_and_is_unknown_without_a_
         def cluster():
             return browser.get("/api/v1/clusters").json["clusters"][0]
 
-        assert (cluster()["reachable"], cluster()["health"]) == (True, "unknown")       # as of an earlier version
+        assert (cluster()["reachable"], cluster()["health"]) == (True, "unknown")  # as of an earlier version
         shop.becomes(health="ok", problems=[])
         until(lambda: cluster()["health"] == "ok")
         with browser.events() as events:

@@ -1,4 +1,5 @@
 """What Prometheus is told where a cluster tells little; the lab's test has a whole one."""
+
 import asyncio
 import json
 import math
@@ -27,35 +28,59 @@ def test_a_silent_cluster_and_a_missing_part_are_said_and_names_stay_text(tmp_pa
     with coordinator(tmp_path) as shop:
         shop.control._handlers.update(dict.fromkeys(("links", "quorum", "monitors", "outages"), refuse))
         shop.becomes(groups={'a"b': group(state="offline", owner=None)})
-        with serve({"shop": [shop.path], "mute": [tmp_path / "none"]}, tmp_path,
-                   tokens=(Token("prometheus", "p" * 32, "metrics"),)) as console:
+        with serve(
+            {"shop": [shop.path], "mute": [tmp_path / "none"]},
+            tmp_path,
+            tokens=(Token("prometheus", "p" * 32, "metrics"),),
+        ) as console:
             lines = console.stranger("p" * 32).get("/metrics").text.splitlines()
     assert [line for line in lines if "mute" in line] == ['sundog_cluster_reachable{cluster="mute"} 0.0']
-    assert {r'sundog_group_online{cluster="shop",group="a\"b"} 0.0', 'sundog_node_up{cluster="shop",node="n2"} 1.0',
-            'sundog_scrape_success{cluster="shop",part="links"} 0.0'} <= set(lines)
+    assert {
+        r'sundog_group_online{cluster="shop",group="a\"b"} 0.0',
+        'sundog_node_up{cluster="shop",node="n2"} 1.0',
+        'sundog_scrape_success{cluster="shop",part="links"} 0.0',
+    } <= set(lines)
 
 
 def test_an_earlier_coordinators_group_is_ill_by_the_ledger_or_by_what_its_owner_finds():
     bad = {"state": "bad"}
     stays = "ill on n1: db: refused; stays: it has no other node"
-    told = status(stays=group(why=stays, ill="ill on n1: db: refused"), resource=group(watch={"db": bad}),
-                  monitor=group(monitors={"page": bad}),
-                  well=group(watch={"db": {"state": "good"}}), member=group(monitors={"a": {**bad, "acts": False}}),
-                  moved=group(why="ill on n2: db: refused"), off=group(state="offline", why=stays))
+    told = status(
+        stays=group(why=stays, ill="ill on n1: db: refused"),
+        resource=group(watch={"db": bad}),
+        monitor=group(monitors={"page": bad}),
+        well=group(watch={"db": {"state": "good"}}),
+        member=group(monitors={"a": {**bad, "acts": False}}),
+        moved=group(why="ill on n2: db: refused"),
+        off=group(state="offline", why=stays),
+    )
     scrape = Scrape({"shop": {"status": told, **dict.fromkeys(("links", "quorum", "monitors", "outages"))}})
-    family, = (one for one in scrape.collect() if one.name == "sundog_group_ill")
+    (family,) = (one for one in scrape.collect() if one.name == "sundog_group_ill")
     assert {one.labels["group"]: one.value for one in family.samples} == {
-        "stays": 1, "resource": 1, "monitor": 1, "well": 0, "member": 0, "moved": 0, "off": 0}
+        "stays": 1,
+        "resource": 1,
+        "monitor": 1,
+        "well": 0,
+        "member": 0,
+        "moved": 0,
+        "off": 0,
+    }
 
 
 def test_the_health_and_the_problems_are_the_coordinators():
     parts = answers(problem("group-owner-down", "web", "n1"), problem("maintenance", "node n2", "n2", True), age_s=7)
     assert values(parts, "cluster_health") == {
-        ("ok",): 0, ("degraded",): 0, ("critical",): 1, ("stopped",): 0, ("unknown",): 0}
+        ("ok",): 0,
+        ("degraded",): 0,
+        ("critical",): 1,
+        ("stopped",): 0,
+        ("unknown",): 0,
+    }
     assert values(parts, "cluster_problems") == {("critical",): 1, ("warning",): 1, ("unknown",): 0}
     assert values(parts, "problem_age_seconds") == {
         ("group-owner-down", "critical", "group", "web", "n1", "false"): 7,
-        ("maintenance", "warning", "maintenance", "node n2", "n2", "true"): 7}
+        ("maintenance", "warning", "maintenance", "node n2", "n2", "true"): 7,
+    }
     assert values(parts, "report_age_seconds") == {("n1",): 2, ("n3",): math.inf}
     assert values(parts, "daemon_age_seconds") == {("n1", "monitord"): 3}
 
@@ -63,8 +88,10 @@ def test_the_health_and_the_problems_are_the_coordinators():
 def test_a_group_is_not_online_with_a_dead_owner_or_without_quorum_and_is_ill_on_any_node():
     def web(*problems):
         parts = answers(*problems)
-        return [values(parts, name)[label,] for name, label in (
-            ("group_online", "web"), ("node_groups", "n1"), ("group_ill", "web"))]
+        return [
+            values(parts, name)[label,]
+            for name, label in (("group_online", "web"), ("node_groups", "n1"), ("group_ill", "web"))
+        ]
 
     assert web() == [1, 1, 0]
     assert web(problem("group-owner-down", "web", "n1")) == web(problem("no-quorum", "shop")) == [0, 0, 0]
@@ -77,8 +104,12 @@ def test_the_state_of_a_monitor_never_vanishes():
         assert states.keys() == values(answers(), "monitor_state").keys()
         return {labels[:3]: labels[3] for labels, value in states.items() if value}
 
-    assert present(answers()) == {("web", "page", ""): "good", ("", "disk", "n1"): "good",
-                                  ("", "disk", "n2"): "unknown", ("", "disk", "n3"): "unknown"}
+    assert present(answers()) == {
+        ("web", "page", ""): "good",
+        ("", "disk", "n1"): "good",
+        ("", "disk", "n2"): "unknown",
+        ("", "disk", "n3"): "unknown",
+    }
     assert present(answers(page="unknown"))["web", "page", ""] == "unknown"
     assert set(present(answers(monitors=None)).values()) == {"unknown"}
 
@@ -90,20 +121,39 @@ def test_a_group_without_an_incident_has_zeros():
 
 def test_only_an_unplanned_change_of_host_is_a_failover():
     def incident(age_s, asked, *nodes):
-        return SimpleNamespace(asked=asked, groups=[Fared("web", SERVES, "n1", "", instant(1e9 - age_s), 2, "", "")],
-                               entries=[{"code": "GROUP-ONLINE", "group": "web", "node": one} for one in nodes])
+        return SimpleNamespace(
+            asked=asked,
+            groups=[Fared("web", SERVES, "n1", "", instant(1e9 - age_s), 2, "", "")],
+            entries=[{"code": "GROUP-ONLINE", "group": "web", "node": one} for one in nodes],
+        )
 
     sums = summed([incident(9e4, False, "n2", "n1"), incident(9, True, "n2"), incident(9, False, "n1")], 1e9)
-    assert sums == {"1d": {"web": {"failovers": 0, "planned_s": 2.0, "unplanned_s": 2.0}},
-                    "30d": {"web": {"failovers": 2, "planned_s": 2.0, "unplanned_s": 4.0}}}
+    assert sums == {
+        "1d": {"web": {"failovers": 0, "planned_s": 2.0, "unplanned_s": 2.0}},
+        "30d": {"web": {"failovers": 2, "planned_s": 2.0, "unplanned_s": 4.0}},
+    }
 
 
 def test_a_host_that_was_down_takes_the_time_away_from_another(tmp_path):
     def chronicle(name, *entries):
         (tmp_path / name).mkdir()
-        (tmp_path / name / "chronicle").write_text("".join(json.dumps({
-            "time": instant(now + at), "code": code, "group": "web", "node": "n2", "was": "n1", "text": "web: silent",
-            "late": name == "n1"}) + "\n" for at, code in entries))
+        (tmp_path / name / "chronicle").write_text(
+            "".join(
+                json.dumps(
+                    {
+                        "time": instant(now + at),
+                        "code": code,
+                        "group": "web",
+                        "node": "n2",
+                        "was": "n1",
+                        "text": "web: silent",
+                        "late": name == "n1",
+                    }
+                )
+                + "\n"
+                for at, code in entries
+            )
+        )
 
     async def child(function, folder):
         return outages(folder)
@@ -114,11 +164,16 @@ def test_a_host_that_was_down_takes_the_time_away_from_another(tmp_path):
     now = int(time.time())
     chronicle("n1", (0, "GROUP-ONLINE"))
     chronicle("n2", (-20, "TAKEOVER"), (-13, "GROUP-ONLINE"))
-    call = SimpleNamespace(daemon=SimpleNamespace(
-        journal=SimpleNamespace(path=str(tmp_path / "n1/journal")), children=SimpleNamespace(call=child),
-        peers=SimpleNamespace(up=lambda: ["n2"], ask_all=ask_all)))
+    call = SimpleNamespace(
+        daemon=SimpleNamespace(
+            journal=SimpleNamespace(path=str(tmp_path / "n1/journal")),
+            children=SimpleNamespace(call=child),
+            peers=SimpleNamespace(up=lambda: ["n2"], ask_all=ask_all),
+        )
+    )
     assert [asyncio.run(history.outages(call, here))["outages"]["1d"]["web"] for here in (True, False)] == [
-        {"failovers": 1, "planned_s": 0, "unplanned_s": away_s} for away_s in (0, 7)]
+        {"failovers": 1, "planned_s": 0, "unplanned_s": away_s} for away_s in (0, 7)
+    ]
 
 
 def test_dashboard_and_manual_name_the_metrics_that_there_are():

@@ -1,4 +1,5 @@
 """Logging in by OpenID Connect, against a small provider on loopback that checks secret, code and PKCE."""
+
 import base64
 import hashlib
 import json
@@ -30,20 +31,31 @@ class Issuer(BaseHTTPRequestHandler):
 
     def do_GET(self):
         url = self.server.url
-        self.answer({"sub": "17", "email": "ann@example.com", "email_verified": True, **self.server.userinfo}
-                    if self.path == "/userinfo" else
-                    {"issuer": url, **{f"{one}_endpoint": f"{url}/{one}"
-                                       for one in ("authorization", "token", "userinfo")}})
+        self.answer(
+            {"sub": "17", "email": "ann@example.com", "email_verified": True, **self.server.userinfo}
+            if self.path == "/userinfo"
+            else {
+                "issuer": url,
+                **{f"{one}_endpoint": f"{url}/{one}" for one in ("authorization", "token", "userinfo")},
+            }
+        )
 
     def do_POST(self):
         form = dict(parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
         asked, claims = self.server.codes.pop(form["code"], ({}, {}))
-        good = base64.b64decode(self.headers["Authorization"][6:]) == b"sundog:s%3Acret" \
-            and encoded(hashlib.sha256(form["code_verifier"].encode()).digest()) == asked.get("code_challenge") \
+        good = (
+            base64.b64decode(self.headers["Authorization"][6:]) == b"sundog:s%3Acret"
+            and encoded(hashlib.sha256(form["code_verifier"].encode()).digest()) == asked.get("code_challenge")
             and form["redirect_uri"] == asked["redirect_uri"]
+        )
         signed = ".".join(encoded(json.dumps(part).encode()) for part in ({"alg": claims.pop("alg", "RS256")}, claims))
-        self.answer(*([{"id_token": f"{signed}.x", "access_token": "a"}] if good
-                      else [{"error": "invalid_grant", "error_description": "wrong verifier"}, 400]))
+        self.answer(
+            *(
+                [{"id_token": f"{signed}.x", "access_token": "a"}]
+                if good
+                else [{"error": "invalid_grant", "error_description": "wrong verifier"}, 400]
+            )
+        )
 
 
 @pytest.fixture(scope="module")
@@ -56,12 +68,21 @@ def console(tmp_path_factory):
         issuer.url = f"https://127.0.0.1:{issuer.server_port}"
         issuer.codes = {}
         issuer.userinfo = {}
-        provider = Provider(issuer.url, f"https://127.0.0.1:{listener.getsockname()[1]}", "sundog", "s:cret",
-                            tls.trusting(str(folder / tls.CERTIFICATE)), "email", {"Ann@example.com": "ann"})
+        provider = Provider(
+            issuer.url,
+            f"https://127.0.0.1:{listener.getsockname()[1]}",
+            "sundog",
+            "s:cret",
+            tls.trusting(str(folder / tls.CERTIFICATE)),
+            "email",
+            {"Ann@example.com": "ann"},
+        )
         threading.Thread(target=issuer.serve_forever, args=(0.02,), daemon=True).start()
         try:
-            with coordinator(folder) as shop, \
-                    serve({"shop": [shop.path]}, folder, listener, provider=provider, logins=("oidc",)) as served:
+            with (
+                coordinator(folder) as shop,
+                serve({"shop": [shop.path]}, folder, listener, provider=provider, logins=("oidc",)) as served,
+            ):
                 served.issuer = issuer
                 yield served
         finally:
@@ -74,8 +95,16 @@ def at_the_provider(console, **changes):
     console.console.attempts = Attempts()
     location = browser.get(browser.get("/api/v1/session").json["oidc"]).headers["Location"]
     asked = dict(parse_qsl(urlsplit(location).query))
-    claims = {"iss": console.issuer.url, "aud": "sundog", "sub": "17", "exp": time.time() + 600,
-              "nonce": asked["nonce"], "email": "ann@Example.com", "email_verified": True, **changes}
+    claims = {
+        "iss": console.issuer.url,
+        "aud": "sundog",
+        "sub": "17",
+        "exp": time.time() + 600,
+        "nonce": asked["nonce"],
+        "email": "ann@Example.com",
+        "email_verified": True,
+        **changes,
+    }
     console.issuer.codes["c"] = asked, {key: value for key, value in claims.items() if value is not None}
     return browser, f"{urlsplit(asked['redirect_uri']).path}?code=c&state={asked['state']}"
 
@@ -89,12 +118,22 @@ def test_a_known_address_gets_the_rights_of_its_account(console, changes):
     assert "takes no passwords" in console.stranger().log_in().json["error"]
 
 
-@pytest.mark.parametrize(("changes", "said"), [
-    ({"iss": "other"}, "another issuer"), ({"aud": "other"}, "another client"),
-    ({"aud": ["sundog", "other"], "azp": "other"}, "another client"), ({"exp": 1}, "expired"),
-    ({"exp": None}, "incomplete"), ({"nonce": None}, "another login"), ({"email_verified": False}, "not verified"),
-    ({"alg": "none"}, "not signed"), ({"nbf": 1e11}, "not valid yet"),
-    ({"email": "root"}, "root has no account"), ({"email": None, "sub": "18"}, "another user")])
+@pytest.mark.parametrize(
+    ("changes", "said"),
+    [
+        ({"iss": "other"}, "another issuer"),
+        ({"aud": "other"}, "another client"),
+        ({"aud": ["sundog", "other"], "azp": "other"}, "another client"),
+        ({"exp": 1}, "expired"),
+        ({"exp": None}, "incomplete"),
+        ({"nonce": None}, "another login"),
+        ({"email_verified": False}, "not verified"),
+        ({"alg": "none"}, "not signed"),
+        ({"nbf": 1e11}, "not valid yet"),
+        ({"email": "root"}, "root has no account"),
+        ({"email": None, "sub": "18"}, "another user"),
+    ],
+)
 def test_a_wrong_token_opens_no_session(console, changes, said):
     browser, back = at_the_provider(console, **changes)
     assert said in browser.get(back).text and said in console.journal()[-1]["text"]
@@ -122,13 +161,20 @@ def map_groups(console, monkeypatch):
         groups = {"admins": "operator", "helpdesk": "reader"}
         provider = console.console.settings.provider._replace(groups=groups, **changes)
         monkeypatch.setattr(console.console, "oidc", Client(provider))
+
     return configure
 
 
-@pytest.mark.parametrize(("claims", "userinfo", "account"), [
-    ({"groups": ["staff", "helpdesk", "admins"]}, {}, "operator"), ({"groups": "helpdesk"}, {}, "reader"),
-    ({}, {"groups": ["helpdesk"]}, "reader"), ({"groups": ["admins"], "email": "ann@example.com"}, {}, "ann"),
-    ({"groups": ["helpdesk"], "email": "ann@example.com", "email_verified": False}, {}, "reader")])
+@pytest.mark.parametrize(
+    ("claims", "userinfo", "account"),
+    [
+        ({"groups": ["staff", "helpdesk", "admins"]}, {}, "operator"),
+        ({"groups": "helpdesk"}, {}, "reader"),
+        ({}, {"groups": ["helpdesk"]}, "reader"),
+        ({"groups": ["admins"], "email": "ann@example.com"}, {}, "ann"),
+        ({"groups": ["helpdesk"], "email": "ann@example.com", "email_verified": False}, {}, "reader"),
+    ],
+)
 def test_a_group_of_the_provider_gives_an_account(console, map_groups, monkeypatch, claims, userinfo, account):
     map_groups()
     monkeypatch.setattr(console.issuer, "userinfo", userinfo)
@@ -137,9 +183,14 @@ def test_a_group_of_the_provider_gives_an_account(console, map_groups, monkeypat
     assert browser.get("/api/v1/session").json["user"] == account
 
 
-@pytest.mark.parametrize(("claims", "said"), [
-    ({"groups": ["admins-retired", {"admins": 1}]}, "in none of oidc.groups"), ({"groups": "not admins"}, "in none of"),
-    ({}, "sends no claim 'groups'")])
+@pytest.mark.parametrize(
+    ("claims", "said"),
+    [
+        ({"groups": ["admins-retired", {"admins": 1}]}, "in none of oidc.groups"),
+        ({"groups": "not admins"}, "in none of"),
+        ({}, "sends no claim 'groups'"),
+    ],
+)
 def test_a_user_outside_of_the_mapped_groups_is_refused(console, map_groups, claims, said):
     map_groups()
     browser, back = at_the_provider(console, email="bob@example.com", **claims)

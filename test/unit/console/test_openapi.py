@@ -1,4 +1,5 @@
 """The OpenAPI description. The lab's tests hold real answers against its types."""
+
 import jsonschema
 
 from sundog.console.answer_types import ANSWER_TYPES
@@ -21,4 +22,5 @@ def test_every_operation_has_a_summary_and_a_typed_answer():
 def test_a_type_reaches_into_the_answer():
     assert type_errors("status", {"ok": True, "status": status(web=group(owner=None))}) == []
     assert type_errors("status", {"ok": True, "status": status(web=group(epoch="4"))}) == [
-        "status $.status.groups.web.epoch: '4' is not of type 'integer'"]
+        "status $.status.groups.web.epoch: '4' is not of type 'integer'"
+    ]

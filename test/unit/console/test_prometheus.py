@@ -1,4 +1,5 @@
 """The alert rules and the dashboard in the real promtool, on series that the console's own exporter gives."""
+
 import json
 import subprocess
 from collections import defaultdict
@@ -12,8 +13,9 @@ from sundog.console.dashboard import dashboard
 from sundog.console.metrics import Scrape
 from unit.console.scrapes import answers, problem, samples
 
-RULES = {rule["alert"]: rule for group in yaml.safe_load(main.ALERT_RULES.read_text())["groups"]
-         for rule in group["rules"]}
+RULES = {
+    rule["alert"]: rule for group in yaml.safe_load(main.ALERT_RULES.read_text())["groups"] for rule in group["rules"]
+}
 OWNER_DOWN = problem("group-owner-down", "web", "n1")
 VOTE_LOST = problem("vote-lost", "witness")
 FAILING = [problem(code, "web") for code in ("group-unhealthy", "group-recovering", "group-down")]
@@ -25,23 +27,41 @@ del EARLIER["status"]["health"], EARLIER["status"]["problems"]
 SCENARIOS = {
     "healthy": (lambda minute: {"shop": answers()}, (3, 20), []),
     "never scraped": (lambda minute: {}, (3,), ["SundogMetricsAbsent"]),
-    "the only console ends": (lambda minute: {"shop": answers()} if minute < 5 else {}, (8, 20),
-                              ["SundogMetricsAbsent"]),
-    "one of two consoles ends": (lambda minute: {"annex": answers(), **({"shop": answers()} if minute < 5 else {})},
-                                 (8, 20), ["SundogClusterMetricsAbsent"]),
+    "the only console ends": (
+        lambda minute: {"shop": answers()} if minute < 5 else {},
+        (8, 20),
+        ["SundogMetricsAbsent"],
+    ),
+    "one of two consoles ends": (
+        lambda minute: {"annex": answers(), **({"shop": answers()} if minute < 5 else {})},
+        (8, 20),
+        ["SundogClusterMetricsAbsent"],
+    ),
     "unreachable": (lambda minute: {"shop": None}, (2, 20), ["SundogClusterUnreachable"]),
     "earlier version": (lambda minute: {"shop": EARLIER}, (16,), ["SundogHealthUnknown"]),
     "a part is missing": (lambda minute: {"shop": answers(links=None)}, (11,), ["SundogScrapeIncomplete"]),
-    "owner down": (lambda minute: {"shop": answers(OWNER_DOWN, age_s=60 * minute)}, (1, 3, 4, 20),
-                   ["SundogCriticalProblem"]),
+    "owner down": (
+        lambda minute: {"shop": answers(OWNER_DOWN, age_s=60 * minute)},
+        (1, 3, 4, 20),
+        ["SundogCriticalProblem"],
+    ),
     "a quick failover": (lambda minute: {"shop": answers(*[OWNER_DOWN] * (minute == 3))}, (3, 4), []),
-    "endless failovers": (lambda minute: {"shop": answers(FAILING[minute % 3], age_s=30)}, (4, 5),
-                          ["SundogClusterUnstable"]),
+    "endless failovers": (
+        lambda minute: {"shop": answers(FAILING[minute % 3], age_s=30)},
+        (4, 5),
+        ["SundogClusterUnstable"],
+    ),
     "vote lost": (lambda minute: {"shop": answers(VOTE_LOST)}, (6,), ["SundogProblem"]),
-    "a monitor cannot tell": (lambda minute: {"shop": answers(problem("check-unknown", "web.page"), page="unknown")},
-                              (6,), ["SundogProblem"]),
-    "stopped": (lambda minute: {"shop": answers(problem("cluster-stopped", "shop", planned=True))}, (61,),
-                ["SundogClusterStopped"]),
+    "a monitor cannot tell": (
+        lambda minute: {"shop": answers(problem("check-unknown", "web.page"), page="unknown")},
+        (6,),
+        ["SundogProblem"],
+    ),
+    "stopped": (
+        lambda minute: {"shop": answers(problem("cluster-stopped", "shop", planned=True))},
+        (61,),
+        ["SundogClusterStopped"],
+    ),
     "drained": (lambda minute: {"shop": answers(DRAINED, age_s=60 * minute)}, (20,), []),
     "drained and forgotten": (lambda minute: {"shop": answers(DRAINED, age_s=90000)}, (1,), ["SundogLongMaintenance"]),
     "undelivered": (lambda minute: {"shop": answers(waiting=2, held=1)}, (11,), ["SundogAlertsWaiting"]),
@@ -62,8 +82,11 @@ def input_series(clusters_at, minutes):
         for sample in samples(**clusters_at(minute)):
             labels = ",".join(f'{name}="{value}"' for name, value in sample.labels.items())
             found[sample.name, labels][minute] = str(float(sample.value))
-    return [{"series": f'{name}{{{labels},instance="{instance}"}}', "values": " ".join(values)}
-            for (name, labels), values in found.items() for instance in ("n1", "n2")]
+    return [
+        {"series": f'{name}{{{labels},instance="{instance}"}}', "values": " ".join(values)}
+        for (name, labels), values in found.items()
+        for instance in ("n1", "n2")
+    ]
 
 
 def run_tests(folder, tests, rule_files):
@@ -83,31 +106,65 @@ def test_promtool_has_no_remark_on_the_metrics():
 
 def test_each_situation_fires_its_alert_once_and_no_other(tmp_path):
     assert {alert for _, _, alerts in SCENARIOS.values() for alert in alerts} == set(RULES)
-    tests = [{"name": name, "interval": "1m", "input_series": input_series(clusters_at, max(minutes)),
-              "promql_expr_test": [{
-                  "expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": f"{minute}m",
-                  "exp_samples": [{"labels": f'{{alertname="{alert}"}}', "value": 1} for alert in alerts]}
-                  for minute in minutes]}
-             for name, (clusters_at, minutes, alerts) in SCENARIOS.items()]
+    tests = [
+        {
+            "name": name,
+            "interval": "1m",
+            "input_series": input_series(clusters_at, max(minutes)),
+            "promql_expr_test": [
+                {
+                    "expr": 'count by (alertname) (ALERTS{alertstate="firing"})',
+                    "eval_time": f"{minute}m",
+                    "exp_samples": [{"labels": f'{{alertname="{alert}"}}', "value": 1} for alert in alerts],
+                }
+                for minute in minutes
+            ],
+        }
+        for name, (clusters_at, minutes, alerts) in SCENARIOS.items()
+    ]
     run_tests(tmp_path, tests, [str(main.ALERT_RULES)])
 
 
 def test_an_alert_names_the_problem(tmp_path):
-    labels = {"severity": "critical", "cluster": "shop", "code": "group-owner-down", "kind": "group", "subject": "web",
-              "node": "n1"}
+    labels = {
+        "severity": "critical",
+        "cluster": "shop",
+        "code": "group-owner-down",
+        "kind": "group",
+        "subject": "web",
+        "node": "n1",
+    }
     annotations = {**RULES["SundogCriticalProblem"]["annotations"], "summary": "Cluster shop: group-owner-down (web)"}
-    run_tests(tmp_path, [{
-        "interval": "1m", "input_series": input_series(SCENARIOS["owner down"][0], 2),
-        "alert_rule_test": [{"alertname": "SundogCriticalProblem", "eval_time": "2m",
-                             "exp_alerts": [{"exp_labels": labels, "exp_annotations": annotations}]}]}],
-        [str(main.ALERT_RULES)])
+    run_tests(
+        tmp_path,
+        [
+            {
+                "interval": "1m",
+                "input_series": input_series(SCENARIOS["owner down"][0], 2),
+                "alert_rule_test": [
+                    {
+                        "alertname": "SundogCriticalProblem",
+                        "eval_time": "2m",
+                        "exp_alerts": [{"exp_labels": labels, "exp_annotations": annotations}],
+                    }
+                ],
+            }
+        ],
+        [str(main.ALERT_RULES)],
+    )
 
 
-@pytest.mark.parametrize(("parts", "counts"), [
-    (answers(), {}),
-    (answers(FAILING[0], page="bad"), {"Clusters critical": 1, "Groups unhealthy": 1, "Monitors failing": 1}),
-    (answers(VOTE_LOST, page="unknown", waiting=3),
-     {"Clusters degraded": 1, "Monitors unknown": 1, "Alerts waiting": 3})])
+@pytest.mark.parametrize(
+    ("parts", "counts"),
+    [
+        (answers(), {}),
+        (answers(FAILING[0], page="bad"), {"Clusters critical": 1, "Groups unhealthy": 1, "Monitors failing": 1}),
+        (
+            answers(VOTE_LOST, page="unknown", waiting=3),
+            {"Clusters degraded": 1, "Monitors unknown": 1, "Alerts waiting": 3},
+        ),
+    ],
+)
 def test_every_panel_has_data_and_counts_a_cluster_once(tmp_path, parts, counts):
     # n3 is down in every status here, and so the state of its host monitor is unknown, as is that of n2's.
     counts = {**counts, "Hosts down": 1, "Monitors unknown": counts.get("Monitors unknown", 0) + 2}
@@ -118,7 +175,17 @@ def test_every_panel_has_data_and_counts_a_cluster_once(tmp_path, parts, counts)
             checks.append((query, counts.get(panel["title"], 0)))
         elif panel["type"] == "timeseries" or parts["status"]["problems"]:
             checks.append((f"group({query})", 1))
-    run_tests(tmp_path, [{
-        "interval": "1m", "input_series": input_series(lambda minute: {"shop": parts}, 1),
-        "promql_expr_test": [{"expr": query, "eval_time": "1m", "exp_samples": [{"labels": "{}", "value": value}]}
-                             for query, value in checks]}], [])
+    run_tests(
+        tmp_path,
+        [
+            {
+                "interval": "1m",
+                "input_series": input_series(lambda minute: {"shop": parts}, 1),
+                "promql_expr_test": [
+                    {"expr": query, "eval_time": "1m", "exp_samples": [{"labels": "{}", "value": value}]}
+                    for query, value in checks
+                ],
+            }
+        ],
+        [],
+    )

@@ -1,4 +1,5 @@
 """The console behind a reverse proxy."""
+
 import re
 from types import SimpleNamespace
 
@@ -9,15 +10,32 @@ from sundog.console import pages, settings
 from sundog.console.state import address_of
 
 
-@pytest.mark.parametrize("peer, forwarded, address", [
-    ("192.0.2.1", "10.0.0.1, 10.0.0.7", "10.0.0.7"), ("::ffff:192.0.2.1", "fd00::7", "fd00::7"),
-    ("192.0.2.1", "unknown", "192.0.2.1"), ("192.0.2.2", "10.0.0.7", "192.0.2.2")])
+@pytest.mark.parametrize(
+    "peer, forwarded, address",
+    [
+        ("192.0.2.1", "10.0.0.1, 10.0.0.7", "10.0.0.7"),
+        ("::ffff:192.0.2.1", "fd00::7", "fd00::7"),
+        ("192.0.2.1", "unknown", "192.0.2.1"),
+        ("192.0.2.2", "10.0.0.7", "192.0.2.2"),
+    ],
+)
 def test_only_a_named_proxy_tells_the_users_address(tmp_path, peer, forwarded, address):
     (tmp_path / "console.yaml").write_text("proxies: [192.0.2.1]")
     (tmp_path / "cluster.yaml").write_text("cluster: shop")
     console = SimpleNamespace(settings=settings.load(str(tmp_path / "console.yaml"), str(tmp_path / "cluster.yaml")))
-    assert address_of(Request({"type": "http", "app": SimpleNamespace(state=SimpleNamespace(console=console)),
-                               "client": (peer, 1), "headers": [(b"x-forwarded-for", forwarded.encode())]})) == address
+    assert (
+        address_of(
+            Request(
+                {
+                    "type": "http",
+                    "app": SimpleNamespace(state=SimpleNamespace(console=console)),
+                    "client": (peer, 1),
+                    "headers": [(b"x-forwarded-for", forwarded.encode())],
+                }
+            )
+        )
+        == address
+    )
 
 
 def test_the_page_names_no_address_from_the_root():

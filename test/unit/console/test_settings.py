@@ -1,4 +1,5 @@
 """console.yaml: the manual's examples are taken, and mistakes are named at their place."""
+
 import re
 import shutil
 import ssl
@@ -25,6 +26,7 @@ def load(tmp_path_factory):
     def load(text, cluster="cluster.yaml"):
         (folder / "console.yaml").write_text(text.replace("/etc/sundog", str(folder)), encoding="utf-8")
         return settings.load(str(folder / "console.yaml"), str(folder / cluster), str(folder / "control"))
+
     return load
 
 
@@ -43,16 +45,23 @@ def test_a_file_of_comments_means_the_own_cluster_on_localhost(load):
         load("", "absent")
 
 
-@pytest.mark.parametrize(("text", "said"), [
-    ("lisen: 3123", "did you mean 'listen'"), ("sessions: {idle: 1s}", "from 1m to 30d"),
-    ("logins: [oidc]", "add 'oidc"),
-    ("oidc: {issuer: 'https://a', console_url: 'https://b', client_id: c, secret_file: /etc/sundog/oidc.secret}",
-     "neither 'users' nor 'groups'"),
-    ("tokens: {a: {file: /etc/sundog/short, access: metrics}}", "32 to 512"),
-    ("tokens: {a: {file: /etc/sundog/open, access: metrics}}", "chmod 600"),
-    ("tokens: {a: {file: /etc/sundog/deploy.token, access: console, user: ann}}", "go together"),
-    ("clusters: {a: {consoles: ['http://n1'], token_file: /etc/sundog/office.token}}", "https://HOST"),
-    ("tls: {certificate_file: /etc/sundog/shop.pem, key_file: /etc/sundog/short}", "not a certificate and its key")])
+@pytest.mark.parametrize(
+    ("text", "said"),
+    [
+        ("lisen: 3123", "did you mean 'listen'"),
+        ("sessions: {idle: 1s}", "from 1m to 30d"),
+        ("logins: [oidc]", "add 'oidc"),
+        (
+            "oidc: {issuer: 'https://a', console_url: 'https://b', client_id: c, secret_file: /etc/sundog/oidc.secret}",
+            "neither 'users' nor 'groups'",
+        ),
+        ("tokens: {a: {file: /etc/sundog/short, access: metrics}}", "32 to 512"),
+        ("tokens: {a: {file: /etc/sundog/open, access: metrics}}", "chmod 600"),
+        ("tokens: {a: {file: /etc/sundog/deploy.token, access: console, user: ann}}", "go together"),
+        ("clusters: {a: {consoles: ['http://n1'], token_file: /etc/sundog/office.token}}", "https://HOST"),
+        ("tls: {certificate_file: /etc/sundog/shop.pem, key_file: /etc/sundog/short}", "not a certificate and its key"),
+    ],
+)
 def test_a_mistake_is_named_with_its_line(load, text, said):
     with pytest.raises(ConfigError, match=f"console.yaml:2:.*{said}"):
         load("\n" + text)
@@ -66,6 +75,7 @@ def test_a_provider_is_checked_by_name_even_if_pinned_and_alike_by_every_python(
         return context
 
     monkeypatch.setattr(ssl, "create_default_context", as_python_3_13)
-    trust = load(re.findall(r"```yaml\n(oidc:.*?)```", MANUAL, re.DOTALL)[0] + "  ca_file: /etc/sundog/shop.pem"
-                 ).provider.trust
+    trust = load(
+        re.findall(r"```yaml\n(oidc:.*?)```", MANUAL, re.DOTALL)[0] + "  ca_file: /etc/sundog/shop.pem"
+    ).provider.trust
     assert trust.check_hostname and not trust.verify_flags & ssl.VERIFY_X509_STRICT

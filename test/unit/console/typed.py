@@ -1,4 +1,5 @@
 """Holds an answer of the web API against the type that the OpenAPI description gives it."""
+
 from functools import lru_cache
 
 import jsonschema
@@ -15,5 +16,6 @@ def _validator(operation):
 
 
 def type_errors(operation, answer):
-    return [f"{operation} {error.json_path}: {error.message:.200}"
-            for error in _validator(operation).iter_errors(answer)]
+    return [
+        f"{operation} {error.json_path}: {error.message:.200}" for error in _validator(operation).iter_errors(answer)
+    ]

@@ -1,4 +1,5 @@
 """The daemon's real control socket, in a thread, before a desk that a test drives; and users with authorisations."""
+
 import asyncio
 import threading
 from contextlib import contextmanager
@@ -12,8 +13,14 @@ from sundog.daemon.control import Control
 from sundog.errors import NotPermitted
 from unit.coordinator import group, status
 
-HELD = {"root": ["solaris.*"], "ann": ["solaris.smf.manage.sundog/web"], "reader": ["solaris.sundog.read"],
-        "operator": ["solaris.smf.manage.sundog"], "guest": ["solaris.mail.mailq"], "sundogui": []}
+HELD = {
+    "root": ["solaris.*"],
+    "ann": ["solaris.smf.manage.sundog/web"],
+    "reader": ["solaris.sundog.read"],
+    "operator": ["solaris.smf.manage.sundog"],
+    "guest": ["solaris.mail.mailq"],
+    "sundogui": [],
+}
 UIDS = {name: 7000 + number for number, name in enumerate(HELD)}
 
 
@@ -32,12 +39,13 @@ class Shop(Desk):
         self.path = str(folder / name)
         self.journal = AuditedJournal(str(folder / f"{name}.var" / "journal"), lambda text: None)
         self.now = {**status(web=group(), payroll=group()), "node": name, "arbiter": {}}
-        self.cluster = SimpleNamespace(groups={one: SimpleNamespace(resources=(), rules=Rules())
-                                               for one in self.now["groups"]})
+        self.cluster = SimpleNamespace(
+            groups={one: SimpleNamespace(resources=(), rules=Rules()) for one in self.now["groups"]}
+        )
         self.requests = []
         self.loop = asyncio.new_event_loop()
 
-    def tell(self, code, severity, text, group="", node="", fields={}):     # noqa: B006 (never changed)
+    def tell(self, code, severity, text, group="", node="", fields={}):  # noqa: B006 (never changed)
         self.journal.add(code, severity, text, group, fields=fields)
 
     def status(self):
@@ -60,6 +68,7 @@ class Shop(Desk):
         async def begin():
             self.control = Control(self.loop, self.path, self, self.journal)
             await self.control.open()
+
         asyncio.run_coroutine_threadsafe(begin(), self.loop).result(30)
 
     def stop(self):

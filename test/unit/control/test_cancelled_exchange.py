@@ -1,4 +1,5 @@
 """A request to another node that is cancelled leaves no error behind: that would end the coordinator."""
+
 import asyncio
 import gc
 
@@ -19,6 +20,7 @@ def test_a_connection_that_fails_while_its_request_is_cancelled_is_no_unhandled_
                 await asyncio.Event().wait()
             except asyncio.CancelledError:
                 raise ConnectionResetError from None
+
         monkeypatch.setattr(peers, "_first", fails_when_cancelled)
         request = asyncio.ensure_future(peers.exchange("n2", [], b"", {"op": "status"}, 30))
         await connecting.wait()
@@ -29,4 +31,5 @@ def test_a_connection_that_fails_while_its_request_is_cancelled_is_no_unhandled_
         await asyncio.sleep(0)
         gc.collect()
         return unhandled
+
     assert asyncio.run(scene()) == []

@@ -1,4 +1,5 @@
 """The lean JSON of a connection is that of the json module."""
+
 import json
 import subprocess
 import sys
@@ -9,9 +10,11 @@ from hypothesis import strategies as st
 
 from sundog.control.connection import NoAnswer, line_of, object_in
 
-VALUES = st.recursive(st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False) | st.text(),
-                      lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(), inner, max_size=3),
-                      max_leaves=8)
+VALUES = st.recursive(
+    st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False) | st.text(),
+    lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(), inner, max_size=3),
+    max_leaves=8,
+)
 NO_OBJECTS = [b"", b"220 ready", b"[1]", b'{"ok": true} and more', b'{"ok": ', b'{"ok": "\\x"}', b'{"\xff": 1}']
 
 
@@ -29,9 +32,11 @@ def test_what_is_no_object_is_no_answer(line):
 
 
 def test_it_is_so_too_where_json_was_never_imported():
-    code = ("import sys; from sundog.control.connection import NoAnswer, object_in\n"
-            f"for line in {NO_OBJECTS}:\n"
-            "    try: object_in(line)\n"
-            "    except NoAnswer: print('refused')\n")
+    code = (
+        "import sys; from sundog.control.connection import NoAnswer, object_in\n"
+        f"for line in {NO_OBJECTS}:\n"
+        "    try: object_in(line)\n"
+        "    except NoAnswer: print('refused')\n"
+    )
     done = subprocess.run([sys.executable, "-S", "-c", code], capture_output=True, text=True, check=True)
     assert done.stdout.split() == ["refused"] * len(NO_OBJECTS)

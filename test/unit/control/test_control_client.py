@@ -1,4 +1,5 @@
 """What the command makes of a control socket that does not answer as a coordinator does."""
+
 import socket
 import threading
 from pathlib import Path
@@ -8,12 +9,18 @@ import pytest
 from sundog.control.client import Control, NoDaemon
 
 
-@pytest.mark.parametrize(("said", "what", "remedy"), [
-    (b"", "went away", ""), (b'{"ok": tr', "went away", ""),
-    (b"220 mail.example.com\n", "this is not an answer", "is it Sundog's socket?"),
-    (b"[1]\n", "this is not an answer", "is it Sundog's socket?")])
-def test_who_hangs_up_is_told_from_who_speaks_another_protocol(tmp_path: Path, said: bytes, what: str,
-                                                               remedy: str) -> None:
+@pytest.mark.parametrize(
+    ("said", "what", "remedy"),
+    [
+        (b"", "went away", ""),
+        (b'{"ok": tr', "went away", ""),
+        (b"220 mail.example.com\n", "this is not an answer", "is it Sundog's socket?"),
+        (b"[1]\n", "this is not an answer", "is it Sundog's socket?"),
+    ],
+)
+def test_who_hangs_up_is_told_from_who_speaks_another_protocol(
+    tmp_path: Path, said: bytes, what: str, remedy: str
+) -> None:
     path = str(tmp_path / "control")
     with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as door:
         door.bind(path)
@@ -24,6 +31,7 @@ def test_who_hangs_up_is_told_from_who_speaks_another_protocol(tmp_path: Path, s
             with client:
                 client.recv(4096)
                 client.sendall(said)
+
         server = threading.Thread(target=answer)
         server.start()
         with pytest.raises(NoDaemon, match=what) as error:

@@ -1,4 +1,5 @@
 """The control socket and the daemon's side of failfast, over real sockets."""
+
 import asyncio
 import json
 import socket
@@ -24,7 +25,7 @@ class Counter(Desk):
         self.said: list[Any] = []
         self.again = True
         self.state = "offline"
-        self.looks = 0                  # at the status; every age in it grows by a second with each
+        self.looks = 0  # at the status; every age in it grows by a second with each
 
     def tell(self, *what: Any) -> None:
         self.said.append(what)
@@ -43,9 +44,12 @@ class Counter(Desk):
         self.looks += 1
         age_s = float(self.looks)
         web = {"state": self.state, "since_s": age_s, "watch": {"db": {"for_s": age_s}}}
-        return {"nodes": {"n1": {"state": "up", "since_s": age_s}}, "groups": {"web": web},
-                "arbiter": {"reached": True, "targets": {"10.0.0.1": {"answers": True, "answered_s": age_s}}},
-                "lease_s": age_s}
+        return {
+            "nodes": {"n1": {"state": "up", "since_s": age_s}},
+            "groups": {"web": web},
+            "arbiter": {"reached": True, "targets": {"10.0.0.1": {"answers": True, "answered_s": age_s}}},
+            "lease_s": age_s,
+        }
 
     async def explain(self, group: str) -> dict[str, Any]:
         return {"group": group, "length": int(group)}
@@ -91,6 +95,7 @@ def serve(tmp_path, scene: Callable[[Call, Counter, Control, Journal], Any]) -> 
         finally:
             await control.close()
             journal.close()
+
     asyncio.run(asyncio.wait_for(run(), 10))
     return defects
 
@@ -98,26 +103,55 @@ def serve(tmp_path, scene: Callable[[Call, Counter, Control, Journal], Any]) -> 
 def test_every_user_may_connect(tmp_path):
     async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
         assert stat.S_IMODE((tmp_path / "control").stat().st_mode) == 0o666
+
     serve(tmp_path, scene)
 
 
 def test_a_refusal_comes_with_its_remedy(tmp_path):
     async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
         said = await call.ask({"op": "permit", "fmri": "x", "group": "web", "resource": "ip"})
-        assert said == {"ok": False, "error": "group web belongs to n2", "remedy": "sundog explain web",
-                        "code": "not-permitted"}
+        assert said == {
+            "ok": False,
+            "error": "group web belongs to n2",
+            "remedy": "sundog explain web",
+            "code": "not-permitted",
+        }
+
     serve(tmp_path, scene)
 
 
 def test_an_outcome_is_handed_on_with_the_methods_words(tmp_path):
     async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
-        said = await call.ask({"op": "outcome", "fmri": "f", "group": "web", "resource": "ip", "method": "stop",
-                               "ok": False, "error": "busy", "remedy": "fuser"})
+        said = await call.ask(
+            {
+                "op": "outcome",
+                "fmri": "f",
+                "group": "web",
+                "resource": "ip",
+                "method": "stop",
+                "ok": False,
+                "error": "busy",
+                "remedy": "fuser",
+            }
+        )
         assert said == {"ok": True}
-        await call.ask({"op": "outcome", "fmri": "f", "group": "web", "resource": "ip", "method": "start", "ok": False,
-                        "error": "no permit", "refused": True})
-        assert desk.outcomes == [("f", "web", "stop", False, "busy; fuser", False),
-                                 ("f", "web", "start", False, "no permit", True)]
+        await call.ask(
+            {
+                "op": "outcome",
+                "fmri": "f",
+                "group": "web",
+                "resource": "ip",
+                "method": "start",
+                "ok": False,
+                "error": "no permit",
+                "refused": True,
+            }
+        )
+        assert desk.outcomes == [
+            ("f", "web", "stop", False, "busy; fuser", False),
+            ("f", "web", "start", False, "no permit", True),
+        ]
+
     serve(tmp_path, scene)
 
 
@@ -129,17 +163,29 @@ def test_an_outcome_may_say_what_was_started_and_hear_that_it_is_of_no_use_to_tr
         assert (await call.ask({**told, "known": {"pool tank": 17}}))["ok"] is False
         desk.again = False
         assert await call.ask(told) == {"ok": True, "again": False}
+
     serve(tmp_path, scene)
 
 
 def test_nonsense_is_refused_and_the_connection_goes_on(tmp_path):
     async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
-        for nonsense in (b"hello", b"[]", b"{}", b'{"op": 5}', b'{"op": "reboot"}', b'{"op": "outcome"}', b"[" * 50_000,
-                         b'{"op": "log", "lines": "all"}', b'{"op": "apply", "source": "x", "files": [1]}', b"\xff",
-                         b'{"op": "request", "request": "suspend", "group": "web"}',
-                         b'{"op": "apply", "source": "x", "files": {"x": "\\ud800"}}'):
+        for nonsense in (
+            b"hello",
+            b"[]",
+            b"{}",
+            b'{"op": 5}',
+            b'{"op": "reboot"}',
+            b'{"op": "outcome"}',
+            b"[" * 50_000,
+            b'{"op": "log", "lines": "all"}',
+            b'{"op": "apply", "source": "x", "files": [1]}',
+            b"\xff",
+            b'{"op": "request", "request": "suspend", "group": "web"}',
+            b'{"op": "apply", "source": "x", "files": {"x": "\\ud800"}}',
+        ):
             assert (await call.ask(nonsense))["ok"] is False
         assert (await call.ask({"op": "request", "request": "online", "group": "web"}))["text"] == "online web "
+
     serve(tmp_path, scene)
 
 
@@ -150,9 +196,14 @@ def test_a_line_that_is_too_long_is_refused_and_nobody_need_wait_for_the_answer(
         with socket.socket(socket.AF_UNIX) as hasty:
             hasty.connect(call.path)
             hasty.sendall(b"x" * 2000)
-        assert await call.ask(b"x" * 2000) == {"ok": False, "error": "a line longer than 1000 bytes", "remedy": "",
-                                               "code": "bad-request"}
+        assert await call.ask(b"x" * 2000) == {
+            "ok": False,
+            "error": "a line longer than 1000 bytes",
+            "remedy": "",
+            "code": "bad-request",
+        }
         assert await call.reader.read() == b""
+
     assert serve(tmp_path, scene) == []
 
 
@@ -161,6 +212,7 @@ def test_a_defect_in_an_operation_is_not_taken_for_a_mistake_of_the_client(tmp_p
         desk.request = lambda op, group, *_: int(group)
         call.writer.write(b'{"op": "request", "request": "clear", "group": "web"}\n')
         assert await call.reader.read() == b""
+
     assert [type(defect) for defect in serve(tmp_path, scene)] == [ValueError]
 
 
@@ -171,6 +223,7 @@ def test_a_defect_in_an_operation_that_only_reads_is_answered_and_ends_nothing(t
         assert "has failed: ValueError" in answer["error"]
         assert [said[0] for said in desk.said] == ["REQUEST-FAILED"]
         assert (await call.ask({"op": "status"}))["ok"]
+
     assert serve(tmp_path, scene) == []
 
 
@@ -184,6 +237,7 @@ def test_a_watcher_gets_a_line_at_every_change_and_none_for_the_passing_of_time(
         desk.state = "starting"
         control.changed()
         assert (await call.line())["status"]["groups"]["web"]["state"] == "starting"
+
     serve(tmp_path, scene)
 
 
@@ -196,6 +250,7 @@ def test_a_change_after_a_calm_is_told_sooner_than_the_next():
         control._wake()
         control.changed()
         return due
+
     assert asyncio.run(scene()) == [0.01, 0.05]
 
 
@@ -206,6 +261,7 @@ def test_a_watcher_that_hangs_up_is_forgotten_at_once(tmp_path):
             assert len(control._watchers) == 1
         while control._watchers:
             await asyncio.sleep(0)
+
     serve(tmp_path, scene)
 
 
@@ -218,6 +274,7 @@ def test_the_log_is_given_and_followed(tmp_path):
         assert (await call.ask({"op": "log", "lines": 1, "follow": True}))["entry"]["text"] == "two"
         journal.add("A", "info", "three")
         assert (await call.line())["entry"]["text"] == "three"
+
     serve(tmp_path, scene)
 
 
@@ -246,13 +303,20 @@ def keep(tmp_path, scene: Callable[[DeadlineKeeper, Failfast, list[str]], Any]) 
     async def run() -> None:
         told: list[str] = []
         failfast = Failfast(tmp_path)
-        keeper = DeadlineKeeper(asyncio.get_running_loop(), str(tmp_path / "own"), str(tmp_path / "failfast"), 100,
-                                lambda code, severity, text: told.append(code), lambda: told.append("RESET"))
+        keeper = DeadlineKeeper(
+            asyncio.get_running_loop(),
+            str(tmp_path / "own"),
+            str(tmp_path / "failfast"),
+            100,
+            lambda code, severity, text: told.append(code),
+            lambda: told.append("RESET"),
+        )
         try:
             await scene(keeper, failfast, told)
         finally:
             keeper.close()
             failfast.sock.close()
+
     asyncio.run(asyncio.wait_for(run(), 10))
 
 
@@ -265,6 +329,7 @@ def test_only_the_acknowledgement_of_the_current_deadline_counts(tmp_path):
         await failfast.reply()
         assert await keeper.confirmed(1.0)
         assert failfast.deadline.at == 20.0
+
     keep(tmp_path, scene)
 
 
@@ -278,6 +343,7 @@ def test_a_silent_failfast_is_told_once_and_asked_again(tmp_path):
         await failfast.reply()
         assert await keeper.confirmed(1.0)
         assert told == ["FAILFAST-SILENT", "FAILFAST-BACK"]
+
     keep(tmp_path, scene)
 
 
@@ -288,9 +354,10 @@ def test_an_answer_that_nobody_waits_for_is_found_with_the_next_deadline(tmp_pat
             assert not keeper.loop.remove_reader(keeper._sock.fileno()), "the answer would wake the daemon"
             await failfast.reply()
             assert not keeper.acknowledged
-            await asyncio.sleep(0.05)                   # in all longer than failfast may be silent
+            await asyncio.sleep(0.05)  # in all longer than failfast may be silent
         assert told == []
         assert await keeper.confirmed(0.0)
+
     keep(tmp_path, scene)
 
 
@@ -301,6 +368,7 @@ def test_the_daemon_itself_resets_a_host_whose_deadline_has_passed(tmp_path):
         assert told == []
         assert keeper.passed(10.0)
         assert told == ["RESET"]
+
     keep(tmp_path, scene)
 
 
@@ -314,6 +382,7 @@ def test_who_follows_the_journal_and_does_not_read_is_told_how_much_is_left_out(
         told = [(await backlog.next())["text"] for _ in range(MOST_WAITING)]
         assert (told[-3], told[-1]) == (str(MOST_WAITING - 1), "later")
         assert told[-2].startswith("7 entries are left out here, as nobody read them in time")
+
     serve(tmp_path, scene)
 
 
@@ -331,6 +400,7 @@ def test_so_many_may_follow_and_others_are_still_answered(tmp_path, monkeypatch)
         while control._followers:
             await asyncio.sleep(0.01)
         assert (await call.ask({"op": "watch"}))["ok"]
+
     serve(tmp_path, scene)
 
 
@@ -349,6 +419,7 @@ def test_clients_leave_descriptors_for_everything_else(tmp_path, monkeypatch):
             await asyncio.sleep(0.01)
         async with Call(call.path) as two:
             assert (await two.ask({"op": "status"}))["ok"]
+
     serve(tmp_path, scene)
 
 
@@ -356,23 +427,29 @@ def test_who_asks_and_what_an_operator_notes_is_in_the_journal(tmp_path):
     async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
         await call.ask({"op": "request", "request": "move", "group": "web", "node": "n2", "by": "ann as root"})
         await call.ask({"op": "request", "request": "clear", "group": "web"})
-        assert (await call.ask({"op": "note", "text": "backup\n\x1b[2J begins", "severity": "warning", "by": "ann"})) \
-            == {"ok": True, "text": "ann: backup begins"}
-        assert desk.said == [("ASKED", "notice", "ann as root asks: move web n2", "web"),
-                             ("ASKED", "notice", "a program asks: clear web", "web"),
-                             ("NOTE", "warning", "ann: backup begins", "")]
+        assert (
+            await call.ask({"op": "note", "text": "backup\n\x1b[2J begins", "severity": "warning", "by": "ann"})
+        ) == {"ok": True, "text": "ann: backup begins"}
+        assert desk.said == [
+            ("ASKED", "notice", "ann as root asks: move web n2", "web"),
+            ("ASKED", "notice", "a program asks: clear web", "web"),
+            ("NOTE", "warning", "ann: backup begins", ""),
+        ]
         assert (await call.ask({"op": "note", "text": " "}))["error"] == "there is no text to write"
         assert not (await call.ask({"op": "note", "text": "x", "severity": "bad"}))["ok"]
+
     assert serve(tmp_path, scene) == []
 
 
 def test_a_configuration_that_waits_for_a_node_to_leave_is_one_request_in_the_journal(tmp_path, monkeypatch):
     async def apply(daemon, source, *more):
         return {"ok": True, "text": source, "version": 2, **({"leaving": {"n3": "web"}} if source == "less" else {})}
+
     monkeypatch.setattr("sundog.daemon.operations.configuration._apply", apply)
 
     async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
         for source in ("less", "less", "less", "more", "more"):
             await call.ask({"op": "apply", "source": source, "files": {}, "by": "ann"})
         assert desk.said == [("ASKED", "notice", "ann asks: apply a configuration", "")] * 3
+
     assert serve(tmp_path, scene) == []

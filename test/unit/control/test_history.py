@@ -1,4 +1,5 @@
 """The log of the whole cluster, last words, and the status of another host: commands against three real daemons."""
+
 import asyncio
 import json
 import os
@@ -29,12 +30,20 @@ def sundog(capsys):
         capsys.readouterr()
         status = await asyncio.to_thread(run, ["--control", machine.smf.control, *words])
         return (status, *capsys.readouterr())
+
     return typed
 
 
 async def settled(cluster):
-    await cluster.until(lambda: all(cluster.entry(one.name).state == "online" and len(one.run.daemon.members()) == 3
-                                    and one.run.node.ledger.format >= formats.SECOND for one in cluster.machines), 30)
+    await cluster.until(
+        lambda: all(
+            cluster.entry(one.name).state == "online"
+            and len(one.run.daemon.members()) == 3
+            and one.run.node.ledger.format >= formats.SECOND
+            for one in cluster.machines
+        ),
+        30,
+    )
 
 
 def codes(machine):
@@ -47,12 +56,12 @@ def test_any_host_shows_the_lines_of_all_also_without_its_coordinator(tmp_path, 
         one, two, three = cluster.machines
         for machine in (two, three, one):
             assert (await sundog(machine, "log", f"Backup of {machine.name}"))[0] == 0
-        for _ in range(entries.RECENT):                         # n2 has to read its files now.
+        for _ in range(entries.RECENT):  # n2 has to read its files now.
             two.run.journal.add("JOINED", "notice", "filler")
-            await asyncio.sleep(0)                                  # all three daemons live in this loop
+            await asyncio.sleep(0)  # all three daemons live in this loop
         out = ""
         err = "missing"
-        while "missing" in err:                                     # a busy machine may not read them in time
+        while "missing" in err:  # a busy machine may not read them in time
             _, out, err = await sundog(three, "log", "--grep", "backup", "--json")
         assert [json.loads(line)["host"] for line in out.splitlines()] == ["n2", "n3", "n1"]
         assert (await sundog(three, "log", "--code", "note", "--host", "n1"))[1].count("Backup") == 1
@@ -77,6 +86,7 @@ def test_any_host_shows_the_lines_of_all_also_without_its_coordinator(tmp_path, 
         status, out, err = await sundog(three, "status")
         assert status == 3 and "told by n" in out and "web" in out and "no coordinator runs" in err
         assert json.loads((await sundog(three, "status", "--from", "n2", "--json"))[1])["node"] == "n2"
+
     play(tmp_path, 232, scene, timeout="6s")
 
 
@@ -91,8 +101,9 @@ def test_the_others_keep_the_last_words_of_a_host_and_tell_how_long_its_group_wa
         daemon.health.troubles["root_disk"].text = "root_disk: no answer from the host"
         daemon.health.condemn()
         await owner.power_off()
-        await cluster.until(lambda: "GROUP-BACK" in codes(two) + codes(three)
-                            and cluster.entry(three.name).state == "online", 30)
+        await cluster.until(
+            lambda: "GROUP-BACK" in codes(two) + codes(three) and cluster.entry(three.name).state == "online", 30
+        )
         _, out, _ = await sundog(three, "log", "--host", owner.name, "--advice")
         assert out.count("the last line") == out.count("resets itself: root_disk: no answer") == 1 and "to do:" in out
         assert "was away" in (await sundog(three, "log", "--code", "GROUP-BACK"))[1]
@@ -100,20 +111,25 @@ def test_the_others_keep_the_last_words_of_a_host_and_tell_how_long_its_group_wa
         assert f"its last words: {owner.name} resets itself: root_disk" in incident["cause"]
         assert "no incident" in (await three.ask(op="incidents", id="x"))["error"]
         assert f"from {owner.name} to" in (await sundog(three, "timeline", "web"))[1]
+
     play(tmp_path, 234, scene)
 
 
 def test_steps_of_a_host_with_another_clock_fit_into_their_phase():
     move = Move("n1", "n2", "", (Phase(STARTED, "starts on n2", 100.0, 103.0),), 3.0)
-    foreign = [{"time": instant(at), "code": "GROUP-ONLINE", "node": "n2", "steps": {name: [2.0, 1.0]}}
-               for at, name in ((50, "earlier"), (105, "zpool data"))]
+    foreign = [
+        {"time": instant(at), "code": "GROUP-ONLINE", "node": "n2", "steps": {name: [2.0, 1.0]}}
+        for at, name in ((50, "earlier"), (105, "zpool data"))
+    ]
     assert with_steps(move, foreign).phases[0].steps == (("zpool data", 101.0, 102.0),)
     assert with_steps(move, foreign[:1]) == move
 
 
 def test_a_merged_log_ends_where_the_lines_of_one_host_would_be_missing():
-    answers = {host: {"ok": True, "entries": [{"time": one} for one in times]}
-               for host, times in (("busy", "567"), ("quiet", "18"))}
+    answers = {
+        host: {"ok": True, "entries": [{"time": one} for one in times]}
+        for host, times in (("busy", "567"), ("quiet", "18"))
+    }
     told = entries.of_cluster(answers, 10, 3)
     assert [one["time"] for one in told["entries"]] == list("5678") and told["truncated"]
 
@@ -132,8 +148,9 @@ def test_the_log_goes_on_after_the_clocks_are_set_back(tmp_path, sundog, monkeyp
         followed = journals.of_cluster(Session(one.smf.control), 1, True, entries.Choice(codes=("NOTE",)))
         before = await asyncio.to_thread(next, followed)
         monkeypatch.setattr(journal, "datetime", SetBack)
-        monkeypatch.setattr(history, "time", SimpleNamespace(time=lambda: time.time() - 3 * 3600,
-                                                             monotonic=time.monotonic))
+        monkeypatch.setattr(
+            history, "time", SimpleNamespace(time=lambda: time.time() - 3 * 3600, monotonic=time.monotonic)
+        )
         for machine in (two, one):
             await machine.ask(op="note", text=f"after, on {machine.name}")
             entry = await asyncio.to_thread(next, followed)
@@ -141,6 +158,7 @@ def test_the_log_goes_on_after_the_clocks_are_set_back(tmp_path, sundog, monkeyp
         assert "after, on n1" in (await sundog(one, "log", "--code", "NOTE", "-n", "1"))[1]
         for words in ((), ("--local",)):
             assert "after, on n2" in (await sundog(two, "log", "--since", before["time"], *words))[1]
+
     play(tmp_path, 232, scene, timeout="6s")
 
 
@@ -153,6 +171,8 @@ def test_the_leaders_refusals_reach_every_node_with_a_code(tmp_path):
         async def refusal(**words):
             answer = await follower.ask(op="request", request="move", **words)
             return answer["code"], answer["fields"]
+
         assert await refusal(group="wbe") == ("unknown-group", {"group": "wbe"})
         assert await refusal(group="web", node="n9") == ("cannot-place", {"group": "web", "node": "n9"})
+
     play(tmp_path, 234, scene)

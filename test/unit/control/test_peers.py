@@ -1,4 +1,5 @@
 """Coordinators ask each other over sealed connections."""
+
 import pytest
 
 from sundog import peers
@@ -30,4 +31,5 @@ def test_a_coordinator_asks_the_others_and_is_told_why_one_does_not_answer(tmp_p
         assert [(one["unreachable"], one["older"]) for one in answers.values()] == [(True, True), (True, False)]
         dead_link_first = [seats(own.cluster(), node)["public"] for node in ("n3", "n1")]
         assert (await peers.exchange("n1", dead_link_first, cluster["n1"].run.key, STATUS, 30))["ok"]
+
     play(tmp_path, 230, scene)

@@ -1,4 +1,5 @@
 """Who may do what: the rules, and the control socket that keeps them."""
+
 import asyncio
 import json
 import socket
@@ -23,23 +24,47 @@ ANN = Rights(groups=frozenset({"web"}))
 OPERATOR = Rights(True, True)
 
 
-@pytest.mark.parametrize(("held", "rights"), [
-    ("solaris.*", Rights(True, True, True)), ("solaris.sundog.configure", Rights(True, True, True)),
-    ("solaris.smf.manage.sundog", OPERATOR), ("solaris.smf.manage.*", OPERATOR), ("solaris.sundog.read", Rights(True)),
-    ("solaris.smf.manage.sundog/web", ANN), ("solaris.zone.manage/web1", ANN), ("solaris.zone.*/web1", Rights()),
-    ("solaris.zone.manage/*", ANN), ("solaris.zone.manage/web*", ANN), ("solaris.zone.manage/db*", Rights()),
-    ("solaris.zone.manage", ANN), ("solaris.zone.*", ANN), ("solaris.sundog.configure/*", Rights()),
-    ("solaris.smf.manage.sundog/*", Rights(groups=frozenset(ZONES))),
-    ("solaris.zone.manage/a", Rights()), ("solaris.zone.login/web1", Rights()),
-    ("solaris.smf.manage.sundog/", Rights()),
-    ("solaris.sundog.configure/web", Rights()), ("solaris.*.read", Rights())])
+@pytest.mark.parametrize(
+    ("held", "rights"),
+    [
+        ("solaris.*", Rights(True, True, True)),
+        ("solaris.sundog.configure", Rights(True, True, True)),
+        ("solaris.smf.manage.sundog", OPERATOR),
+        ("solaris.smf.manage.*", OPERATOR),
+        ("solaris.sundog.read", Rights(True)),
+        ("solaris.smf.manage.sundog/web", ANN),
+        ("solaris.zone.manage/web1", ANN),
+        ("solaris.zone.*/web1", Rights()),
+        ("solaris.zone.manage/*", ANN),
+        ("solaris.zone.manage/web*", ANN),
+        ("solaris.zone.manage/db*", Rights()),
+        ("solaris.zone.manage", ANN),
+        ("solaris.zone.*", ANN),
+        ("solaris.sundog.configure/*", Rights()),
+        ("solaris.smf.manage.sundog/*", Rights(groups=frozenset(ZONES))),
+        ("solaris.zone.manage/a", Rights()),
+        ("solaris.zone.login/web1", Rights()),
+        ("solaris.smf.manage.sundog/", Rights()),
+        ("solaris.sundog.configure/web", Rights()),
+        ("solaris.*.read", Rights()),
+    ],
+)
 def test_authorisations_give_rights(held, rights):
     assert rights_of([held], ZONES) == rights
 
 
-@pytest.mark.parametrize(("rights", "asked"), [
-    (ANN, "stop-cluster"), (ANN, "move-anyway"), (ANN, "accept"), (Rights(True), "move"),
-    (OPERATOR, "apply"), (OPERATOR, "fence-confirm"), (OPERATOR, "of-a-later-version")])
+@pytest.mark.parametrize(
+    ("rights", "asked"),
+    [
+        (ANN, "stop-cluster"),
+        (ANN, "move-anyway"),
+        (ANN, "accept"),
+        (Rights(True), "move"),
+        (OPERATOR, "apply"),
+        (OPERATOR, "fence-confirm"),
+        (OPERATOR, "of-a-later-version"),
+    ],
+)
 def test_a_request_takes_the_right_of_what_it_does_whatever_group_it_names(rights, asked):
     with pytest.raises(Denied):
         check("ann", rights, "request", {"request": asked, "group": "web", "node": ""})
@@ -86,13 +111,19 @@ def test_the_journal_has_the_name_that_the_kernel_tells(shop):
     with pytest.raises(client.Refused, match="sundog allow ann payroll"):
         ann.ask(op="request", request="move", group="payroll")
     assert shop.requests == [("move", "web")]
-    assert shop.said() == ["ann asks: move web",
-                           "ann may not ask for 'move payroll', which takes solaris.smf.manage.sundog/payroll"]
+    assert shop.said() == [
+        "ann asks: move web",
+        "ann may not ask for 'move payroll', which takes solaris.smf.manage.sundog/payroll",
+    ]
 
 
 def test_the_administrator_of_a_group_sees_only_that(shop):
-    shop.becomes(later_field="payroll", maintenance=[{"what": what} for what in (
-        "the cluster", "node n1", "group web", "group payroll", "monitor payroll.db")])
+    shop.becomes(
+        later_field="payroll",
+        maintenance=[
+            {"what": what} for what in ("the cluster", "node n1", "group web", "group payroll", "monitor payroll.db")
+        ],
+    )
     for group in ("web", "payroll", ""):
         shop.tell("NOTE", "notice", f"about {group or 'payroll'}", group)
     ann = shop.called_by("ann")
@@ -105,9 +136,14 @@ def test_the_administrator_of_a_group_sees_only_that(shop):
         shop.called_by("guest").status()
 
 
-@pytest.mark.parametrize(("rules", "refused", "accepted"), [
-    (Rules(together=("payroll",)), "move", "offline"), (Rules(together=("payroll",)), "online", "clear"),
-    (Rules(before=("payroll",)), "offline", "move")])
+@pytest.mark.parametrize(
+    ("rules", "refused", "accepted"),
+    [
+        (Rules(together=("payroll",)), "move", "offline"),
+        (Rules(together=("payroll",)), "online", "clear"),
+        (Rules(before=("payroll",)), "offline", "move"),
+    ],
+)
 def test_a_request_that_takes_other_groups_along_takes_the_rights_to_those(shop, rules, refused, accepted):
     shop.cluster.groups["web"].rules, ann = rules, shop.called_by("ann")
     with pytest.raises(client.Refused, match="sundog allow ann payroll"):
@@ -130,9 +166,12 @@ def test_a_watch_ends_when_the_right_is_taken_away(shop):
 def test_only_the_console_is_believed_when_it_names_a_user(shop):
     move = {"op": "request", "request": "move", "group": "web"}
     shop.called_by("sundogui").ask(**move, as_user="ann", origin="10.0.0.7")
-    for user, request in (("reader", {**move, "as_user": "root"}), ("sundogui", move),
-                          ("sundogui", {**move, "as_user": ""}),
-                          ("sundogui", {"op": "permit", "group": "web", "as_user": "root"})):
+    for user, request in (
+        ("reader", {**move, "as_user": "root"}),
+        ("sundogui", move),
+        ("sundogui", {**move, "as_user": ""}),
+        ("sundogui", {"op": "permit", "group": "web", "as_user": "root"}),
+    ):
         with pytest.raises(client.Refused, match="may not|no user's name"):
             shop.called_by(user).ask(**request)
     assert (len(shop.requests), shop.said()[0]) == (1, "ann from 10.0.0.7 asks: move web")
@@ -152,6 +191,7 @@ def test_a_user_s_connections_and_lines_are_limited_and_root_still_gets_in(shop)
 
 def test_a_connection_counts_for_its_user_until_the_last_answer_is_sent(shop, monkeypatch):
     """A client has closed its sending side and does not read: the descriptor stays open in the coordinator."""
+
     def with_small_buffer(line):
         line.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 4096)
         return peer_uid(line)
@@ -179,7 +219,7 @@ def test_a_connection_counts_for_its_user_until_the_last_answer_is_sent(shop, mo
             assert json.loads(answer.read())["ok"]
 
 
-@pytest.mark.parametrize("words", [{"node": "x" * 999}, {"node": "\ud800"}, {"for_s": 10 ** 30}, {"for_s": -1}])
+@pytest.mark.parametrize("words", [{"node": "x" * 999}, {"node": "\ud800"}, {"for_s": 10**30}, {"for_s": -1}])
 def test_a_word_that_no_ledger_could_carry_does_not_reach_the_leader(shop, words):
     with pytest.raises(client.Refused, match="longer than|too large"):
         shop.called_by("operator").ask(op="maintain", request="suspend", reason="x", **words)
@@ -202,8 +242,14 @@ def test_a_watcher_that_leaves_without_reading_does_not_end_the_daemon(shop):
 
 def test_a_caller_of_another_zone_is_nobody(shop):
     def libc(zone):
-        return SimpleNamespace(getpeerucred=lambda *_: 0, ucred_geteuid=lambda _: 0, ucred_getzoneid=lambda _: zone,
-                               getzoneid=lambda: 0, ucred_free=lambda _: None)
+        return SimpleNamespace(
+            getpeerucred=lambda *_: 0,
+            ucred_geteuid=lambda _: 0,
+            ucred_getzoneid=lambda _: zone,
+            getzoneid=lambda: 0,
+            ucred_free=lambda _: None,
+        )
+
     assert (rbac.ucred_uid(libc(0), 3), rbac.ucred_uid(libc(4), 3)) == (0, None)
     with pytest.raises(client.Refused, match="its own zone"):
         shop.called_by("of a zone").status()
@@ -212,14 +258,21 @@ def test_a_caller_of_another_zone_is_nobody(shop):
 def test_an_authorisation_is_added_to_those_that_a_role_has(tmp_path):
     (tmp_path / "attr").write_text("#dba::::auths=x.y\ndba::::type=role;auths=a.b,\\\nc.d;profiles=All\n")
     ran = []
-    rbac.assign(lambda argv, **_: ran.append(argv) or Done((), 0, "", "", False, 0), "dba", ["e.f"], False,
-                str(tmp_path / "attr"))
+    rbac.assign(
+        lambda argv, **_: ran.append(argv) or Done((), 0, "", "", False, 0),
+        "dba",
+        ["e.f"],
+        False,
+        str(tmp_path / "attr"),
+    )
     assert ran == [["/usr/sbin/rolemod", "-A", "a.b,c.d,e.f", "dba"]]
 
 
-@pytest.mark.parametrize(("request_", "burst"), [
-    ({"op": "note", "text": "\U0001f4a3" * 1000}, 60), ({"op": "request", "request": "clear"}, 200)],
-    ids=["note", "clear"])
+@pytest.mark.parametrize(
+    ("request_", "burst"),
+    [({"op": "note", "text": "\U0001f4a3" * 1000}, 60), ({"op": "request", "request": "clear"}, 200)],
+    ids=["note", "clear"],
+)
 def test_a_user_who_floods_the_journal_is_refused_and_others_are_not(shop, request_, burst):
     ann = shop.called_by("ann")
     began = time.monotonic()

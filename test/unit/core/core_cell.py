@@ -1,4 +1,5 @@
 """Three nodes whose frames arrive at once: what tests of the core's machine begin with."""
+
 from typing import TypeVar
 
 from sundog.config.model import Cluster, Group, NodeSpec, Resource, Timing
@@ -8,8 +9,15 @@ from sundog.core.ledger.events import Boot, Heard
 from sundog.core.node import Node
 
 NODES = ("n1", "n2", "n3")
-CLUSTER = Cluster("shop", "key", {name: NodeSpec(name, ()) for name in NODES}, {},
-                  {"web": Group("web", NODES, (Resource("ip", "floating-ip", (), ()),))}, Timing(2.0), source="x")
+CLUSTER = Cluster(
+    "shop",
+    "key",
+    {name: NodeSpec(name, ()) for name in NODES},
+    {},
+    {"web": Group("web", NODES, (Resource("ip", "floating-ip", (), ()),))},
+    Timing(2.0),
+    source="x",
+)
 Kind = TypeVar("Kind", bound=Effect)
 
 
@@ -25,7 +33,7 @@ class Cell:
     def __init__(self) -> None:
         self.now = 0.0
         self.nodes: dict[str, Node] = {}
-        self.runs = dict.fromkeys(NODES, 0)             # of each node's daemon
+        self.runs = dict.fromkeys(NODES, 0)  # of each node's daemon
         self.done: dict[str, list[Effect]] = {name: [] for name in NODES}
         for name in NODES:
             self.boot(name)

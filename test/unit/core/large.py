@@ -1,4 +1,5 @@
 """500 groups on 32 hosts: each with a pool, a zone and an address, a tenth with relations to others."""
+
 from dataclasses import replace
 from random import Random
 
@@ -23,14 +24,27 @@ def cluster():
     for number in range(GROUPS):
         related = {draw.choice(("together", "apart", "after")): [list(groups)[-1]]} if number % 10 == 9 else {}
         groups[f"{draw.choice(_KINDS)}-{number}"] = {
-            "nodes": "any", "uses": {"memory": draw.choice((2, 4, 8, 16)) << 30, "cpu": draw.randint(1, 4)},
-            "priority": draw.randrange(4), **related}
+            "nodes": "any",
+            "uses": {"memory": draw.choice((2, 4, 8, 16)) << 30, "cpu": draw.randint(1, 4)},
+            "priority": draw.randrange(4),
+            **related,
+        }
     bare = Cluster("large", "key", {name: NodeSpec(name, ()) for name in HOSTS}, {}, {})
     made = with_rules(bare, groups, {"memory": 160 << 30, "cpu": 56})
-    return replace(made, groups={name: replace(group, resources=(
-        Resource("data", "zpool", (), (PoolName(name),)), Resource("zone", "zone", (), (ZoneName(name),)),
-        Resource("ip", "floating-ip", (), (Cidr(f"10.0.{1 + number // 250}.{1 + number % 250}/16"),))))
-        for number, (name, group) in enumerate(made.groups.items())})
+    return replace(
+        made,
+        groups={
+            name: replace(
+                group,
+                resources=(
+                    Resource("data", "zpool", (), (PoolName(name),)),
+                    Resource("zone", "zone", (), (ZoneName(name),)),
+                    Resource("ip", "floating-ip", (), (Cidr(f"10.0.{1 + number // 250}.{1 + number % 250}/16"),)),
+                ),
+            )
+            for number, (name, group) in enumerate(made.groups.items())
+        },
+    )
 
 
 def empty(large):
@@ -43,21 +57,29 @@ def running(large):
     """All groups online, each pool known by its GUID, and as many mirrors recorded as there is room for."""
     draw = Random(3)
     ledger = with_mirrors(forecast.settled(large, empty(large)))
-    return ledger.with_groups({
-        name: replace(entry, epoch=draw.randint(1, 40), known={f"pool {name}": str(draw.getrandbits(64))})
-        for name, entry in ledger.groups.items()})
+    return ledger.with_groups(
+        {
+            name: replace(entry, epoch=draw.randint(1, 40), known={f"pool {name}": str(draw.getrandbits(64))})
+            for name, entry in ledger.groups.items()
+        }
+    )
 
 
 def with_mirrors(ledger):
     draw = Random(4)
-    names = list(ledger.groups)[:mirrors.most_devices(ledger) // 2]
+    names = list(ledger.groups)[: mirrors.most_devices(ledger) // 2]
     records = {name: PoolDevices((join_tags(draw.getrandbits(64) for _ in range(2)),)) for name in names}
-    return ledger.with_groups({name: replace(ledger.groups[name], devices={f"pool {name}": record})
-                               for name, record in records.items()})
+    return ledger.with_groups(
+        {name: replace(ledger.groups[name], devices={f"pool {name}": record}) for name, record in records.items()}
+    )
 
 
 def without(ledger, hosts):
     """The ledger at the moment when these hosts are given up."""
-    return ledger.with_groups({
-        name: moves.free(entry, Cause(NODE_SILENT, entry.owner, detail="2 s"))
-        for name, entry in ledger.groups.items() if entry.owner in hosts})
+    return ledger.with_groups(
+        {
+            name: moves.free(entry, Cause(NODE_SILENT, entry.owner, detail="2 s"))
+            for name, entry in ledger.groups.items()
+            if entry.owner in hosts
+        }
+    )

@@ -1,4 +1,5 @@
 """Causes are data: no text of an operator, a probe or a command changes a decision, in any format."""
+
 import ast
 import re
 from dataclasses import replace
@@ -24,8 +25,13 @@ TOP = Path(__file__).parents[3]
 NAMES = list(takewhile("NO_CAUSE".__ne__, filter(str.isupper, vars(codes))))
 CODES = sorted(getattr(codes, name) for name in NAMES)
 #: Text from outside that reads like Sundog's own.
-LOOKALIKES = ["x; stays: y", "x; it cannot start on n3: y", "x; it is stopped, its final action",
-              "monitor page: {node} %s", "n3 is not among its nodes any more"]
+LOOKALIKES = [
+    "x; stays: y",
+    "x; it cannot start on n3: y",
+    "x; it is stopped, its final action",
+    "monitor page: {node} %s",
+    "n3 is not among its nodes any more",
+]
 
 
 @pytest.fixture(params=[formats.SECOND, formats.THIRD])
@@ -51,7 +57,7 @@ def test_the_reason_of_a_drain_does_not_make_a_group_unhealthy(cell, ledger_form
     if ledger_format == formats.THIRD:
         assert cell.entry().cause.detail == f"{reason} (ann on n1)"
     else:
-        assert "; stays: " not in cell.entry().why          # which an earlier version takes for a failed check
+        assert "; stays: " not in cell.entry().why  # which an earlier version takes for a failed check
 
 
 @pytest.mark.parametrize("output", LOOKALIKES)
@@ -61,7 +67,7 @@ def test_the_output_of_a_probe_does_not_follow_a_group_to_its_next_node(cell, ou
     entry = cell.entry()
     assert (entry.state, entry.owner, entry.is_unhealthy) == ("online", "n2", False)
     assert not {"GROUP-ILL", "GROUP-WELL"}.intersection(cell.codes())
-    stop, = of(effects.Deactivate, cell.done["n1"])
+    (stop,) = of(effects.Deactivate, cell.done["n1"])
     for cause in (entry.cause, stop.cause):
         assert replace(cause, detail="") == Cause(codes.FAILOVER, "n1", resource="ip0")
     assert (entry.failures[0].finding.resource, entry.failures[0].finding.monitor) == ("ip0", "")
@@ -82,11 +88,12 @@ def test_the_settings_of_a_monitor_count_only_for_what_it_has_found(ledger_forma
 def test_an_unhealthy_group_is_not_said_to_serve_again_when_it_waits_for_a_fence():
     unhealthy = GroupEntry("online", "n1", 1).because(Cause(codes.UNHEALTHY, "n1", resource="db", detail="refused"))
     waiting = unhealthy.because(Cause(codes.WAITS_FOR_FENCE, "n1"))
-    line, = told.lines(Ledger(groups={"web": unhealthy}), Ledger(groups={"web": waiting}))
+    (line,) = told.lines(Ledger(groups={"web": unhealthy}), Ledger(groups={"web": waiting}))
     assert (line.code, line.fields) == ("WAITS-FOR-FENCE", {"cause": {"code": "waits-for-fence", "node": "n1"}})
 
 
 # ---- the text of formats 1 and 2
+
 
 @pytest.mark.parametrize("line", (TOP / "test/data/legacy-reasons.txt").read_text(encoding="utf-8").splitlines())
 def test_the_text_of_earlier_versions_never_changes(line):
@@ -106,13 +113,17 @@ def test_every_code_has_a_frozen_text_a_sentence_and_a_row_in_the_manual():
     assert sorted(re.findall(r"`([a-z-]+)`", " ".join(one for one in first_cells if "sundog" not in one))) == CODES
 
 
-@pytest.mark.parametrize("text, owner, code", [
-    ("an operator drained n1: x; stays: y (ann)", "n2", codes.DRAINED),
-    ("its stop was given up: process 7 (vi a; stays: b)", "n1", codes.STOP_ABORTED),
-    ("failed on n1: db: x; stays: y", "n2", codes.FAILED),
-    ("ill on n1: db: x; stays: y", "n2", codes.FAILOVER),
-    ("ill on n1: db: x; stays: y", "n1", codes.UNHEALTHY),
-    ("n1 is off: n1 is not among its nodes any more", "n2", codes.NODE_OFF)])
+@pytest.mark.parametrize(
+    "text, owner, code",
+    [
+        ("an operator drained n1: x; stays: y (ann)", "n2", codes.DRAINED),
+        ("its stop was given up: process 7 (vi a; stays: b)", "n1", codes.STOP_ABORTED),
+        ("failed on n1: db: x; stays: y", "n2", codes.FAILED),
+        ("ill on n1: db: x; stays: y", "n2", codes.FAILOVER),
+        ("ill on n1: db: x; stays: y", "n1", codes.UNHEALTHY),
+        ("n1 is off: n1 is not among its nodes any more", "n2", codes.NODE_OFF),
+    ],
+)
 def test_foreign_text_that_an_earlier_version_has_stored_is_not_misread(text, owner, code):
     assert GroupEntry("online", owner, why=text).cause.code == code
 
@@ -138,8 +149,10 @@ def test_a_code_of_a_later_version_is_shown_with_its_detail():
 
 def test_long_details_are_cut_at_a_word_and_each_keeps_its_remedy():
     words = " ".join(f"word{number}" for number in range(99))
-    entry = GroupEntry().because(Cause(codes.NODE_OFF, "n1", detail=f"{words}; check the device"),
-                                 Cause(codes.CANNOT_START, "n2", detail=f"{words}; run 'zpool import'"))
+    entry = GroupEntry().because(
+        Cause(codes.NODE_OFF, "n1", detail=f"{words}; check the device"),
+        Cause(codes.CANNOT_START, "n2", detail=f"{words}; run 'zpool import'"),
+    )
     assert [one.detail.rpartition("; ")[2] for one in entry.causes] == ["check the device", "run 'zpool import'"]
     assert sum(len(one.detail) for one in entry.causes) <= 300
     for one in entry.causes:
@@ -149,9 +162,27 @@ def test_long_details_are_cut_at_a_word_and_each_keeps_its_remedy():
 # ---- nothing else searches a reason
 
 TEXTS = {"why", "reason", "reasons", "detail", "said", "text", "objection", "refusal", "remedy", "because"}
-SEARCHES = {"startswith", "endswith", "partition", "rpartition", "split", "rsplit", "splitlines", "find", "rfind",
-            "index", "count", "replace", "removeprefix", "removesuffix", "match", "fullmatch", "search", "findall",
-            "sub"}
+SEARCHES = {
+    "startswith",
+    "endswith",
+    "partition",
+    "rpartition",
+    "split",
+    "rsplit",
+    "splitlines",
+    "find",
+    "rfind",
+    "index",
+    "count",
+    "replace",
+    "removeprefix",
+    "removesuffix",
+    "match",
+    "fullmatch",
+    "search",
+    "findall",
+    "sub",
+}
 #: They read the text of earlier formats, or cut text to size.
 PARSERS = ("cause/legacy.py", "cause/cutting.py", "ledger/findings.py")
 
@@ -175,19 +206,35 @@ def searches_text(node):
     if isinstance(node, ast.Compare):
         left = node.left
         right = node.comparators[0]
-        return is_text(left) and is_wording(right) \
-            or is_text(right) and (is_wording(left) or isinstance(node.ops[0], (ast.In, ast.NotIn)))
+        return (
+            is_text(left)
+            and is_wording(right)
+            or is_text(right)
+            and (is_wording(left) or isinstance(node.ops[0], (ast.In, ast.NotIn)))
+        )
     return False
 
 
 def sets_a_sentence(node):
     """It would leave the stored cause as it was."""
-    return isinstance(node, ast.Call) and getattr(node.func, "id", "") == "replace" \
+    return (
+        isinstance(node, ast.Call)
+        and getattr(node.func, "id", "") == "replace"
         and any(one.arg == "why" for one in node.keywords)
+    )
 
 
-@pytest.mark.parametrize("line", ['entry.why.startswith("x")', '"x" in report.reason', "PATTERN.match(reason)",
-                                  'why in ("", REMOVED)', "one.reason == _FOUND", 'cause.detail.split(":")'])
+@pytest.mark.parametrize(
+    "line",
+    [
+        'entry.why.startswith("x")',
+        '"x" in report.reason',
+        "PATTERN.match(reason)",
+        'why in ("", REMOVED)',
+        "one.reason == _FOUND",
+        'cause.detail.split(":")',
+    ],
+)
 def test_the_check_finds_a_search(line):
     assert any(map(searches_text, ast.walk(ast.parse(line))))
 
@@ -195,6 +242,10 @@ def test_the_check_finds_a_search(line):
 def test_nothing_else_in_the_core_searches_a_reason():
     core = TOP / "lib/sundog/core"
     sources = {str(path.relative_to(core)): path.read_text(encoding="utf-8") for path in core.rglob("*.py")}
-    found = [f"{name}:{node.lineno}" for name in sources.keys() - PARSERS for node in ast.walk(ast.parse(sources[name]))
-             if searches_text(node) or (sets_a_sentence(node) and name != "ledger/ledger.py")]
+    found = [
+        f"{name}:{node.lineno}"
+        for name in sources.keys() - PARSERS
+        for node in ast.walk(ast.parse(sources[name]))
+        if searches_text(node) or (sets_a_sentence(node) and name != "ledger/ledger.py")
+    ]
     assert not found

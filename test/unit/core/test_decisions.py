@@ -1,4 +1,5 @@
 """The small decisions of the core: where a group goes, what holds it back, who gets a lease, a permit, a place."""
+
 from dataclasses import replace
 
 import pytest
@@ -36,7 +37,7 @@ SILENT = Cause(OTHER, detail="n1 was silent")
 NODES = ("n1", "n2", "n3")
 WEB = Group("web", NODES, (Resource("ip", "floating-ip", (), ()),))
 TIMING = Timing(2.0)
-FIRST = runs.following(0, booted=True)                 # incarnations of two boots
+FIRST = runs.following(0, booted=True)  # incarnations of two boots
 SECOND = runs.following(FIRST, booted=True)
 names = st.sampled_from(NODES)
 
@@ -54,8 +55,9 @@ def situations(draw: st.DrawFn) -> tuple[placement.Nodes, GroupEntry]:
     unfit = {node: {"web": "no pool"} for node in draw(st.sets(names))}
     failures = tuple(Failure(node, 1, "died") for node in draw(st.sets(names)))
     target = draw(st.none() | names)
-    return placement.Nodes(down, unfit, draw(st.booleans())), GroupEntry(epoch=draw(st.integers(0, 2)), target=target,
-                                                                          failures=failures)
+    return placement.Nodes(down, unfit, draw(st.booleans())), GroupEntry(
+        epoch=draw(st.integers(0, 2)), target=target, failures=failures
+    )
 
 
 @given(situations())
@@ -69,8 +71,9 @@ def test_a_group_goes_only_where_nothing_speaks_against_it(situation: tuple[plac
 def test_a_group_without_a_fit_standby_is_told_with_the_reason_of_each_other_node() -> None:
     runs = ledger(GroupEntry(state=ONLINE, owner="n1", epoch=1))
     unfit = {"n3": {"web": "no pool tank"}}
-    assert placement.alone([WEB], placement.Nodes({"n2": "it is away"}, unfit), runs) \
-        == {"web": "n2: it is away; n3: no pool tank"}
+    assert placement.alone([WEB], placement.Nodes({"n2": "it is away"}, unfit), runs) == {
+        "web": "n2: it is away; n3: no pool tank"
+    }
     assert placement.alone([WEB], placement.Nodes({}, unfit), runs) == {}
     assert placement.alone([replace(WEB, nodes=("n1",))], placement.Nodes(), runs) == {}, "it has none to be unfit"
 
@@ -83,11 +86,15 @@ def test_every_candidate_has_a_verdict_and_at_most_one_is_chosen(situation: tupl
     assert [one.node for one in found.candidates if one.verdict == "chosen"] == ([found.node] if found.node else [])
 
 
-@pytest.mark.parametrize(("entry", "verdicts"), [
-    (GroupEntry(ONLINE, "n2", 1, "b1"), ["fits", "chosen", "down"]),
-    (GroupEntry(ONLINE, "n3", 1, "b1"), ["fits", "fits", "down"]),
-    (GroupEntry(OFFLINE, "n2", 1, wanted=OFFLINE), ["fits", "fits", "down"]),
-    (GroupEntry(OFFLINE, "n2", 1), ["chosen", "fits", "down"])])
+@pytest.mark.parametrize(
+    ("entry", "verdicts"),
+    [
+        (GroupEntry(ONLINE, "n2", 1, "b1"), ["fits", "chosen", "down"]),
+        (GroupEntry(ONLINE, "n3", 1, "b1"), ["fits", "fits", "down"]),
+        (GroupEntry(OFFLINE, "n2", 1, wanted=OFFLINE), ["fits", "fits", "down"]),
+        (GroupEntry(OFFLINE, "n2", 1), ["chosen", "fits", "down"]),
+    ],
+)
 def test_beside_a_group_that_runs_no_other_node_is_called_chosen(entry: GroupEntry, verdicts: list[str]) -> None:
     found = placement.place(WEB, placement.Nodes({"n3": "down"}), ledger(entry))
     assert [one.verdict for one in placement.as_it_is(found.candidates, entry)] == verdicts
@@ -123,8 +130,11 @@ def test_the_last_failures_of_a_group_keep_their_reasons_cut_to_size() -> None:
     entry = GroupEntry()
     for node in ("n1", "n2", "n1", "n3"):
         entry = recovery.failed(entry, node, replace(DIED, detail=f"{node} died" + " again" * 100))
-    assert [(one.node, one.count, one.reason[:7]) for one in entry.failures] \
-        == [("n2", 1, ""), ("n1", 2, "n1 died"), ("n3", 1, "n3 died")]
+    assert [(one.node, one.count, one.reason[:7]) for one in entry.failures] == [
+        ("n2", 1, ""),
+        ("n1", 2, "n1 died"),
+        ("n3", 1, "n3 died"),
+    ]
     assert 80 < len(entry.failures[-1].reason) <= 100
     assert recovery.objection("web", "n2", entry) == "failed here once; cleared by 'sundog group clear web'"
 
@@ -150,14 +160,17 @@ def test_a_failure_is_forgotten_after_the_window_and_not_before() -> None:
 
 
 @given(st.floats(0, 1e6), st.floats(0, 2), st.floats(-2, 2))
-def test_no_lease_outlives_the_instant_at_which_a_later_leader_may_take_over(sent_at: float, delay: float,
-                                                                            later: float) -> None:
+def test_no_lease_outlives_the_instant_at_which_a_later_leader_may_take_over(
+    sent_at: float, delay: float, later: float
+) -> None:
     came_at = sent_at + delay
     probed_at = sent_at + delay + later
     until = lease.until(sent_at, TIMING.timeout_s, TIMING.guard_s)
     # A later leader learns of this one's last acknowledged probe.
-    assert not lease.is_due(came_at, probed_at) \
+    assert (
+        not lease.is_due(came_at, probed_at)
         or until <= takeover.due(float("-inf"), probed_at, TIMING.timeout_s) - TIMING.guard_s + 1e-6
+    )
     assert until <= takeover.due(came_at, float("-inf"), TIMING.timeout_s) - TIMING.guard_s + 1e-6
 
 
@@ -189,37 +202,59 @@ def test_the_owner_of_the_epoch_with_a_lease_gets_the_permit() -> None:
     assert permits.objection(9.9, "n1", "b1", OWNED, 10.0, False) is None
 
 
-@pytest.mark.parametrize(("node", "boot_id", "entry", "lease_until", "stopping"), [
-    ("n2", "b1", OWNED, 10.0, False), ("n1", "b2", OWNED, 10.0, False), ("n1", "b1", OWNED, None, False),
-    ("n1", "b1", OWNED, 9.9, False), ("n1", "b1", OWNED, 10.0, True),
-    ("n1", "b1", replace(OWNED, state=STOPPING), 10.0, False),
-    ("n1", "b1", replace(OWNED, state=OFFLINE), 10.0, False)])
-def test_anything_less_gets_none_and_hears_why(node: str, boot_id: str, entry: GroupEntry, lease_until: float,
-                                               stopping: bool) -> None:
+@pytest.mark.parametrize(
+    ("node", "boot_id", "entry", "lease_until", "stopping"),
+    [
+        ("n2", "b1", OWNED, 10.0, False),
+        ("n1", "b2", OWNED, 10.0, False),
+        ("n1", "b1", OWNED, None, False),
+        ("n1", "b1", OWNED, 9.9, False),
+        ("n1", "b1", OWNED, 10.0, True),
+        ("n1", "b1", replace(OWNED, state=STOPPING), 10.0, False),
+        ("n1", "b1", replace(OWNED, state=OFFLINE), 10.0, False),
+    ],
+)
+def test_anything_less_gets_none_and_hears_why(
+    node: str, boot_id: str, entry: GroupEntry, lease_until: float, stopping: bool
+) -> None:
     assert permits.objection(9.9, node, boot_id, entry, lease_until, stopping)
 
 
 # ---- moves
 
 
-@given(st.sampled_from([STARTING, ONLINE, STOPPING, STOP_FAILED]), st.booleans(), st.integers(2, 4),
-       st.sampled_from(["starting", "online", "stopping", "stopped", "failed", "stop-failed"]), st.booleans())
-def test_a_report_frees_a_group_only_when_its_owner_has_stopped_this_epoch(state: str, force: bool, epoch: int,
-                                                                          reported: str, current: bool) -> None:
+@given(
+    st.sampled_from([STARTING, ONLINE, STOPPING, STOP_FAILED]),
+    st.booleans(),
+    st.integers(2, 4),
+    st.sampled_from(["starting", "online", "stopping", "stopped", "failed", "stop-failed"]),
+    st.booleans(),
+)
+def test_a_report_frees_a_group_only_when_its_owner_has_stopped_this_epoch(
+    state: str, force: bool, epoch: int, reported: str, current: bool
+) -> None:
     entry = GroupEntry(state, "n1", 3, "b1", force)
     after = moves.after_report(entry, GroupReport("web", epoch, reported, "why"), current)
     assert (after.state == OFFLINE) == (reported == "stopped" and epoch == 3)
     assert (after.owner, after.epoch) == ("n1", 3)
-    ledger(entry).with_group("web", after)      # raises on an illegal change
+    ledger(entry).with_group("web", after)  # raises on an illegal change
 
 
-@pytest.mark.parametrize(("entry", "said"), [
-    (OWNED, "n1 was silent"),
-    (replace(OWNED, state=STOPPING, wanted=OFFLINE, why="its final action"), "its final action; n1 was silent"),
-    (replace(OWNED, state=STOP_FAILED, wanted=OFFLINE, why="it does not stop"),
-     "an operator took it offline; n1 was silent"),
-    (replace(OWNED, state=STOP_FAILED, wanted="stopped"),
-     "the cluster was stopped; 'sundog cluster start' starts it; n1 was silent")])
+@pytest.mark.parametrize(
+    ("entry", "said"),
+    [
+        (OWNED, "n1 was silent"),
+        (replace(OWNED, state=STOPPING, wanted=OFFLINE, why="its final action"), "its final action; n1 was silent"),
+        (
+            replace(OWNED, state=STOP_FAILED, wanted=OFFLINE, why="it does not stop"),
+            "an operator took it offline; n1 was silent",
+        ),
+        (
+            replace(OWNED, state=STOP_FAILED, wanted="stopped"),
+            "the cluster was stopped; 'sundog cluster start' starts it; n1 was silent",
+        ),
+    ],
+)
 def test_a_group_that_was_to_stop_says_so_when_its_owner_is_gone(entry: GroupEntry, said: str) -> None:
     assert moves.free(entry, SILENT).why == said
 
@@ -257,11 +292,15 @@ def test_a_move_to_a_node_that_is_down_is_refused_with_the_reason_and_changes_no
     assert not outcome.ok and outcome.ledger is before and "does not hear" in outcome.text and outcome.remedy
 
 
-@given(st.sampled_from([OFFLINE, STARTING, ONLINE, STOPPING, STOP_FAILED]),
-       st.sampled_from(["online", "offline", "move", "clear", "nonsense"]), st.sampled_from(["", *NODES, "n9"]),
-       st.booleans())
+@given(
+    st.sampled_from([OFFLINE, STARTING, ONLINE, STOPPING, STOP_FAILED]),
+    st.sampled_from(["online", "offline", "move", "clear", "nonsense"]),
+    st.sampled_from(["", *NODES, "n9"]),
+    st.booleans(),
+)
 def test_any_request_in_any_state_makes_a_legal_change_and_asking_again_changes_nothing_more(
-        state: str, op: str, node: str, failed: bool) -> None:
+    state: str, op: str, node: str, failed: bool
+) -> None:
     entry = GroupEntry(state, "n1", 3, "b1", failures=(Failure("n2", 1, "died"),) if failed else ())
     once = requests.carry_out(ask(op, node), ledger(entry), WEB, placement.Nodes({"n3": "down"}))
     twice = requests.carry_out(ask(op, node), once.ledger, WEB, placement.Nodes({"n3": "down"}))
@@ -272,8 +311,9 @@ def test_any_request_in_any_state_makes_a_legal_change_and_asking_again_changes_
 # ---- joining
 
 
-def heard(at: float, boot_id: str, *groups: GroupReport, hostid: str = "hn1", until: float = 0.0,
-          incarnation: int = SECOND) -> Membership:
+def heard(
+    at: float, boot_id: str, *groups: GroupReport, hostid: str = "hn1", until: float = 0.0, incarnation: int = SECOND
+) -> Membership:
     """n1's boot b1 is a member, last heard at 10 s; `boot_id` beats from `at` on."""
     peers = Membership(NODES, TIMING.timeout_s)
     peers.heard(10.0, "lan", "n1", "b1")
@@ -329,10 +369,13 @@ def test_two_hosts_of_one_hostid_are_never_both_members() -> None:
     assert isinstance(refusal, Refused) and refusal.fatal and "n2" in refusal.reason
 
 
-@pytest.mark.parametrize(("me", "elected_at", "said"), [
-    ("n1", 10.0, [Journal, Leave]), ("n1", 19.9, []), ("n3", 10.0, [Send]), ("n3", 19.9, [])])
+@pytest.mark.parametrize(
+    ("me", "elected_at", "said"),
+    [("n1", 10.0, [Journal, Leave]), ("n1", 19.9, []), ("n3", 10.0, [Send]), ("n3", 19.9, [])],
+)
 def test_who_is_refused_for_good_is_told_when_those_who_vote_are_in_and_a_leader_leaves(
-        me: str, elected_at: float, said: list[type]) -> None:
+    me: str, elected_at: float, said: list[type]
+) -> None:
     peers = heard(20.0, "b2", hostid="hn2")
     peers.heard(20.0, "lan", "n2", "b1")
     cluster = Cluster("shop", "key", {node: NodeSpec(node, ()) for node in NODES}, {}, {}, TIMING)
@@ -351,11 +394,23 @@ def test_a_pulse_on_a_disk_keeps_a_node_its_groups_but_says_nothing_of_its_boot(
 @pytest.mark.parametrize("removed", [False, True])
 def test_a_node_that_was_taken_out_of_the_configuration_proves_nothing_of_another(removed: bool) -> None:
     """The ledger names it for ever. n2 is deposed, and its fence required: nothing is taken from it by force."""
-    cluster = Cluster("shop", "key", {node: NodeSpec(node, ()) for node in NODES[:2]}, {}, {"web": WEB}, TIMING,
-                      recovery=Recovery(fencing="required"), fence={"n2": (FenceLevel("ipmi", None),)},
-                      arbiter=PingArbiter(("10.0.0.254",)))
-    before = replace(ledger(GroupEntry(epoch=1)), alone="n1", config_version=1,
-                     voters={"n1": "1", "n2": "1", voters.ARBITER: voters.PING})
+    cluster = Cluster(
+        "shop",
+        "key",
+        {node: NodeSpec(node, ()) for node in NODES[:2]},
+        {},
+        {"web": WEB},
+        TIMING,
+        recovery=Recovery(fencing="required"),
+        fence={"n2": (FenceLevel("ipmi", None),)},
+        arbiter=PingArbiter(("10.0.0.254",)),
+    )
+    before = replace(
+        ledger(GroupEntry(epoch=1)),
+        alone="n1",
+        config_version=1,
+        voters={"n1": "1", "n2": "1", voters.ARBITER: voters.PING},
+    )
     for node in ("n2", "n3") if removed else ("n2",):
         before = before.with_member(node, replace(before.members[node], joined=False))
     if not removed:
@@ -372,4 +427,7 @@ def test_each_node_keeps_its_name_and_the_end_of_its_reason_where_a_group_fits_n
     verdicts = {"n1": f"first {'x' * 400} export it", "n2": "down", "n3": f"third {'y' * 400} reset it"}
     why = placement.Placement(None, tuple(placement.Candidate(*one) for one in verdicts.items())).reasons
     assert len(why) == 300 and [(part[:9], part[-8:]) for part in why.split("; ")] == [
-        ("n1: first", "xport it"), ("n2: down", "n2: down"), ("n3: third", "reset it")]
+        ("n1: first", "xport it"),
+        ("n2: down", "n2: down"),
+        ("n3: third", "reset it"),
+    ]

@@ -1,4 +1,5 @@
 """Answers to questions reach the asking node as data, from a leader of either format."""
+
 import pytest
 
 from sundog.core.lead.requests import answered
@@ -11,11 +12,19 @@ from sundog.link.codec import pack_body, unpack_body
 
 
 @pytest.mark.parametrize("version", [formats.FIRST, formats.SECOND])
-@pytest.mark.parametrize(("question", "found", "text"), [
-    ("explain", Findings({"n2": "chosen", "n1": "it is away"}), "n2 chosen\nn1 it is away"),
-    ("standbys", Findings(), ""),
-    ("links", Findings(silent={"n1": {}, "n2": {"n1/lan": 2.5, "n3/lan": -1.0}}), "n1\nn2 n1/lan=2.5 n3/lan=-1"),
-    ("quorum", Findings(holders={"d1": (9.0, ""), "n1": (0.25, "abc")}, waits="why"), "why\nd1 9.000 \nn1 0.250 abc")])
+@pytest.mark.parametrize(
+    ("question", "found", "text"),
+    [
+        ("explain", Findings({"n2": "chosen", "n1": "it is away"}), "n2 chosen\nn1 it is away"),
+        ("standbys", Findings(), ""),
+        ("links", Findings(silent={"n1": {}, "n2": {"n1/lan": 2.5, "n3/lan": -1.0}}), "n1\nn2 n1/lan=2.5 n3/lan=-1"),
+        (
+            "quorum",
+            Findings(holders={"d1": (9.0, ""), "n1": (0.25, "abc")}, waits="why"),
+            "why\nd1 9.000 \nn1 0.250 abc",
+        ),
+    ],
+)
 def test_an_answer_arrives_whole_and_is_text_only_in_the_first_format(version, question, found, text):
     ask = Ask("n2:1", question)
     asking = Asking("n2", "1")

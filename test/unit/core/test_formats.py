@@ -1,4 +1,5 @@
 """A cluster whose hosts run two versions: each reads what the other writes, and nobody says too much too early."""
+
 from dataclasses import fields, is_dataclass, replace
 from typing import Any, Mapping
 
@@ -13,26 +14,55 @@ from sundog.link.codec import FrameError, pack, pack_body, unpack, unpack_body
 from unit.core.core_cell import NODES, Cell, of
 
 BALLOT = (4, "n1/a")
-LEDGER = Ledger(7, 1, "d1", {"n1": Member("b1", 100, "h1"), "n2": Member("b2", 100, "h2", False)},
-                {"web": GroupEntry(STARTING, "n1", 3, "b1", True, "n2 is off", failures=(Failure("n2", 1, "ip: down"),),
-                                   holds=("pool tank",))}, {"n1": "a", "n2": "b"}, carried_out=("n1:5",))
+LEDGER = Ledger(
+    7,
+    1,
+    "d1",
+    {"n1": Member("b1", 100, "h1"), "n2": Member("b2", 100, "h2", False)},
+    {
+        "web": GroupEntry(
+            STARTING, "n1", 3, "b1", True, "n2 is off", failures=(Failure("n2", 1, "ip: down"),), holds=("pool tank",)
+        )
+    },
+    {"n1": "a", "n2": "b"},
+    carried_out=("n1:5",),
+)
 BLOCK = Block("n1", BALLOT, BALLOT, LEDGER, 7, 12, 7, True, 12, 2.0, 2.0)
-BEAT = Heartbeat(9, 1.5, 7, "h1", (GroupReport("web", 3, "online"),), {"db": "no pool", "/format": "2"}, "d1",
-                 silent={"n2/lan": 1.5}, ballot=BALLOT)
+BEAT = Heartbeat(
+    9,
+    1.5,
+    7,
+    "h1",
+    (GroupReport("web", 3, "online"),),
+    {"db": "no pool", "/format": "2"},
+    "d1",
+    silent={"n2/lan": 1.5},
+    ballot=BALLOT,
+)
 
 #: As the first release writes the values above (commit 686187b).
 OLD_LEDGER = (
     '[7,1,"d1",{"n1":["b1",100,"h1",true],"n2":["b2",100,"h2",false]},{"web":["starting","n1",3,"b1",true,"n2 is off",'
-    '"online",null,[["n2",1,"ip: down"]],["pool tank"],false]},{"n1":"a","n2":"b"},{},{},"",["n1:5"]]')
+    '"online",null,[["n2",1,"ip: down"]],["pool tank"],false]},{"n1":"a","n2":"b"},{},{},"",["n1:5"]]'
+)
 OLD_BLOCK = f'["n1",[4,"n1/a"],[4,"n1/a"],{OLD_LEDGER},7,12,7,true,12,2.0,2.0]'
-OLD_BEAT = ('j["Heartbeat",[9,1.5,7,"h1",[["web",3,"online",""]],{"db":"no pool","/format":"2"},"d1","",'
-            '{"n2/lan":1.5},[],[4,"n1/a"],0]]')
+OLD_BEAT = (
+    'j["Heartbeat",[9,1.5,7,"h1",[["web",3,"online",""]],{"db":"no pool","/format":"2"},"d1","",'
+    '{"n2/lan":1.5},[],[4,"n1/a"],0]]'
+)
 
 
-@pytest.mark.parametrize("body, old", [
-    (BEAT, OLD_BEAT),
-    (LedgerIs(LEDGER, BALLOT), f'j["LedgerIs",[{OLD_LEDGER},[4,"n1/a"]]]'),
-    (Blocks(3, True, (BLOCK,), leader_age_s=0.5, life="b"), f'j["Blocks",[3,true,[{OLD_BLOCK}],false,0.0,0.5,"b"]]')])
+@pytest.mark.parametrize(
+    "body, old",
+    [
+        (BEAT, OLD_BEAT),
+        (LedgerIs(LEDGER, BALLOT), f'j["LedgerIs",[{OLD_LEDGER},[4,"n1/a"]]]'),
+        (
+            Blocks(3, True, (BLOCK,), leader_age_s=0.5, life="b"),
+            f'j["Blocks",[3,true,[{OLD_BLOCK}],false,0.0,0.5,"b"]]',
+        ),
+    ],
+)
 def test_both_versions_say_the_same_with_the_same_bytes(body: Any, old: str) -> None:
     assert unpack_body(old.encode()) == body
     assert pack_body(body) == old.encode()
@@ -56,23 +86,29 @@ def test_what_was_added_travels_when_it_says_something_and_no_further_than_it_is
 def test_a_failure_has_no_more_than_the_format_in_use_allows() -> None:
     finding = Cause(RESOURCE_FAILED, resource="ip", detail="down")
     entry = GroupEntry(failures=(Failure("n2", 1, "reworded", True, "host-fault", finding, 4),), repairs={"n1": 1})
-    for known, failure in ((formats.FIRST, Failure("n2", 1, "ip: down")),
-                           (formats.SECOND, Failure("n2", 1, "ip: down", True))):
+    for known, failure in (
+        (formats.FIRST, Failure("n2", 1, "ip: down")),
+        (formats.SECOND, Failure("n2", 1, "ip: down", True)),
+    ):
         assert Ledger(groups={"web": entry}, format=known).allowed().groups == {"web": GroupEntry(failures=(failure,))}
 
 
-@pytest.mark.parametrize("said, known", [({}, 1), (formats.SHOWN, formats.NEWEST), ({"/format": "odd"}, 1),
-                                         ({"/format": "²"}, 1), ({"/format": "17"}, 17)])
+@pytest.mark.parametrize(
+    "said, known",
+    [({}, 1), (formats.SHOWN, formats.NEWEST), ({"/format": "odd"}, 1), ({"/format": "²"}, 1), ({"/format": "17"}, 17)],
+)
 def test_a_node_shows_what_it_knows_in_words_that_an_earlier_version_passes_over(
-        said: Mapping[str, str], known: int) -> None:
+    said: Mapping[str, str], known: int
+) -> None:
     assert formats.shown(said) == known
 
 
 def is_of_the_first(value: Any) -> bool:
     """Can the first release read it?"""
     if is_dataclass(value):
-        return formats.reduced(value, formats.FIRST) is value \
-            and all(is_of_the_first(getattr(value, field.name)) for field in fields(value))
+        return formats.reduced(value, formats.FIRST) is value and all(
+            is_of_the_first(getattr(value, field.name)) for field in fields(value)
+        )
     inner = value.values() if isinstance(value, Mapping) else value if isinstance(value, tuple) else ()
     return all(map(is_of_the_first, inner))
 

@@ -1,4 +1,5 @@
 """Stops that are not worth any price: the group goes on where it is when somebody uses it."""
+
 from dataclasses import replace
 
 import pytest
@@ -47,7 +48,7 @@ def test_a_group_that_somebody_uses_goes_on_and_its_reason_names_him(op: str) ->
     site.ends(kept=True)
     assert (site.web.state, site.web.wanted, site.web.owner, site.web.epoch) == ("online", "online", "n1", 1)
     assert site.web.why == f"its stop was given up: {ANN}" and not site.web.gentle
-    assert site.run(2.0).stops() == [True]              # nobody tries again by himself
+    assert site.run(2.0).stops() == [True]  # nobody tries again by himself
     site.asks(op).ends(ok=True)
     assert site.stops() == [True, True] and site.web.state == ("starting" if op == "move" else "offline")
 
@@ -85,7 +86,7 @@ def test_who_insists_has_it_stopped_all_the_same(op: str) -> None:
     assert Site().asks(op).stops() == [False]
     site = Site().asks(op.partition("-")[0]).asks(op)
     assert site.stops() == [True, False]
-    assert site.ends(kept=True).web.state == "stopping"         # that was the answer to the first order
+    assert site.ends(kept=True).web.state == "stopping"  # that was the answer to the first order
 
 
 def test_what_has_stopped_may_start_again_while_a_gentle_stop_lasts_and_not_while_another_does() -> None:
@@ -127,7 +128,8 @@ def test_a_failback_that_was_held_up_is_not_tried_again_at_once(monkeypatch: pyt
 
 @pytest.mark.parametrize("op", ["move", "online"])
 def test_what_an_operator_puts_elsewhere_goes_home_when_that_node_has_been_away(
-        op: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    op: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     groups = {"web": Group("web", NODES, CLUSTER.groups["web"].resources, "automatic")}
     monkeypatch.setattr(Site, "cluster", replace(CLUSTER, groups=groups))
     site = Site()

@@ -1,4 +1,5 @@
 """A pool is known by its GUID from its first start on, wherever its group goes, until an operator says otherwise."""
+
 from dataclasses import replace
 from typing import Mapping
 
@@ -82,7 +83,12 @@ def test_where_a_program_is_that_a_group_runs_is_known_as_it_was_told_last() -> 
 def test_a_pool_that_goes_to_another_group_is_known_there() -> None:
     groups: dict[str, Group] = {"old": replace(WEB, name="old", resources=()), "web": WEB}
     cluster = replace(CLUSTER, groups=groups)
-    before = Ledger(config_digest=cluster.digest, groups={
-        "old": GroupEntry(epoch=3, holds=("pool tank",), known=TANK, changed=True), "web": GroupEntry(changed=True)})
+    before = Ledger(
+        config_digest=cluster.digest,
+        groups={
+            "old": GroupEntry(epoch=3, holds=("pool tank",), known=TANK, changed=True),
+            "web": GroupEntry(changed=True),
+        },
+    )
     after = holdings.followed(cluster, before, True).groups
     assert (after["old"].known, after["web"].known) == ({}, TANK)

@@ -1,4 +1,5 @@
 """Rule 12: two clocks compared, and what a node that doubts its clock does."""
+
 from sundog.config.model import Timing
 from sundog.core.ledger.frames import Grant
 from sundog.core.member.clocks import Clocks

@@ -1,4 +1,5 @@
 """The ledger of 500 groups on 32 hosts fits into frames and into the slot of a vote disk."""
+
 from dataclasses import replace
 
 import pytest
@@ -25,21 +26,43 @@ def after_loss():
     return cluster, forecast.settled(cluster, large.without(ledger, lost), lost)
 
 
-@pytest.mark.parametrize("detail", [
-    "cannot import '{0}': one or more devices is unavailable",
-    "/{0}, where pool {0} is to be mounted, is not empty on this host: it has notes, old; "
-    "look at it and move it away: ls -la /{0}"])
+@pytest.mark.parametrize(
+    "detail",
+    [
+        "cannot import '{0}': one or more devices is unavailable",
+        "/{0}, where pool {0} is to be mounted, is not empty on this host: it has notes, old; "
+        "look at it and move it away: ls -la /{0}",
+    ],
+)
 def test_it_fits_after_every_group_has_failed_once_and_15_hosts_are_lost(after_loss, detail, tmp_path):
     cluster, ledger = after_loss
-    ledger = replace(ledger, groups={
-        name: recovery.failed(entry, entry.owner, Cause(
-            RESOURCE_FAILED, resource="data", detail=detail.format(name)))
-        for name, entry in ledger.groups.items()})
-    ledger = replace(ledger, groups={
-        name: replace(entry, repairs={entry.owner: 1}, failures=(replace(
-            entry.failures[0], cause=causes.PREFLIGHT, config_version=12,
-            definition=repairs.definition(cluster, cluster.groups[name], "data")),))
-        for name, entry in ledger.groups.items()})
+    ledger = replace(
+        ledger,
+        groups={
+            name: recovery.failed(
+                entry, entry.owner, Cause(RESOURCE_FAILED, resource="data", detail=detail.format(name))
+            )
+            for name, entry in ledger.groups.items()
+        },
+    )
+    ledger = replace(
+        ledger,
+        groups={
+            name: replace(
+                entry,
+                repairs={entry.owner: 1},
+                failures=(
+                    replace(
+                        entry.failures[0],
+                        cause=causes.PREFLIGHT,
+                        config_version=12,
+                        definition=repairs.definition(cluster, cluster.groups[name], "data"),
+                    ),
+                ),
+            )
+            for name, entry in ledger.groups.items()
+        },
+    )
     ledger = recovery.within_room(ledger)
     failures = [entry.failures[0] for entry in ledger.groups.values()]
     assert {one.resource for one in failures} == {"data"}
@@ -61,6 +84,10 @@ def test_a_ledger_is_packed_once_for_all_nodes_and_anew_when_anything_differs():
     one = Ledger(1)
     two = Ledger(2)
     assert packer.pack(LedgerIs(one, (1, "n1"))) is packer.pack(LedgerIs(one, (1, "n1")))
-    for body in (LedgerIs(two, (1, "n1")), LedgerIs(two, (2, "n1")), Write(1, Block("n1", ledger=one)),
-                 Write(2, Block("n1", ledger=one))):
+    for body in (
+        LedgerIs(two, (1, "n1")),
+        LedgerIs(two, (2, "n1")),
+        Write(1, Block("n1", ledger=one)),
+        Write(2, Block("n1", ledger=one)),
+    ):
         assert unpack_body(packer.pack(body)) == body

@@ -1,4 +1,5 @@
 """Nodes that come and go: who is out, or was never in, begins no second cluster and keeps nothing that others take."""
+
 from dataclasses import replace
 
 import pytest
@@ -17,11 +18,23 @@ LIVES = {"n1": "a", "n2": "a"}
 ALL = (*NODES, "n4")
 
 
-def told(ask: Ask, nodes: tuple[str, ...] = NODES, now: float = 20.0, away: str = "", newest: int = formats.SECOND,
-         state: str = "stopped") -> Told:
+def told(
+    ask: Ask,
+    nodes: tuple[str, ...] = NODES,
+    now: float = 20.0,
+    away: str = "",
+    newest: int = formats.SECOND,
+    state: str = "stopped",
+) -> Told:
     """What the leader n1 answers. n1 and n2 vote; n3 says that web is in this `state` there, or is `away`."""
-    ledger = Ledger(1, 1, CLUSTER.digest, {node: Member("b1", 4096, f"h{node}", node != away) for node in NODES},
-                    voters=LIVES, format=newest)
+    ledger = Ledger(
+        1,
+        1,
+        CLUSTER.digest,
+        {node: Member("b1", 4096, f"h{node}", node != away) for node in NODES},
+        voters=LIVES,
+        format=newest,
+    )
     peers = Membership(nodes, CLUSTER.timing.timeout_s)
     for node in NODES:
         if node != away:
@@ -38,10 +51,13 @@ def asks(*nodes: str, names: tuple[str, ...] = ("n1", "n2")) -> Ask:
     return Ask("n1:1", requests.MEMBERS if nodes else requests.APPLY, "", ",".join(nodes), "new", names, CLUSTER.digest)
 
 
-@pytest.mark.parametrize("nodes, names, ok", [
-    (ALL, ("disk1",), False), (ALL, ("disk1", "n1"), True), (ALL, (), True), (NODES, ("disk1",), True)])
+@pytest.mark.parametrize(
+    "nodes, names, ok",
+    [(ALL, ("disk1",), False), (ALL, ("disk1", "n1"), True), (ALL, (), True), (NODES, ("disk1",), True)],
+)
 def test_not_all_who_vote_are_replaced_while_a_node_has_yet_to_start_for_the_first_time(
-        nodes: tuple[str, ...], names: tuple[str, ...], ok: bool) -> None:
+    nodes: tuple[str, ...], names: tuple[str, ...], ok: bool
+) -> None:
     """It would find none that knows of a ledger, and begin a cluster with them."""
     answer = told(asks(names=names), nodes)
     assert (answer.ok, "second cluster" in answer.text) == (ok, not ok)

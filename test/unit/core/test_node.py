@@ -1,4 +1,5 @@
 """One node's machine, step by step: what it asks for, in which order, and that nothing a peer says upsets it."""
+
 from dataclasses import replace
 
 import pytest
@@ -122,23 +123,54 @@ texts = st.sampled_from(["", "web", "n1", "x"])
 numbers = st.integers(-1, 9)
 ballots = st.tuples(st.integers(0, 9), names)
 seconds = st.floats(-10, 10)
-reports = st.lists(st.builds(frames.GroupReport, texts, numbers, st.sampled_from(
-    ["starting", "online", "stopping", "stopped", "failed", "stop-failed", "odd"]), texts), max_size=2).map(tuple)
-entries = st.builds(GroupEntry, st.sampled_from(["offline", "starting", "online", "stopping", "stop-failed"]),
-                    st.none() | names, numbers, texts, st.booleans(), texts)
-ledgers = st.builds(Ledger, st.integers(0, 50), st.integers(0, 3), st.just(CLUSTER.digest),
-                    st.dictionaries(names, st.builds(Member, texts, numbers, texts, st.booleans())),
-                    st.dictionaries(texts, entries))
+reports = st.lists(
+    st.builds(
+        frames.GroupReport,
+        texts,
+        numbers,
+        st.sampled_from(["starting", "online", "stopping", "stopped", "failed", "stop-failed", "odd"]),
+        texts,
+    ),
+    max_size=2,
+).map(tuple)
+entries = st.builds(
+    GroupEntry,
+    st.sampled_from(["offline", "starting", "online", "stopping", "stop-failed"]),
+    st.none() | names,
+    numbers,
+    texts,
+    st.booleans(),
+    texts,
+)
+ledgers = st.builds(
+    Ledger,
+    st.integers(0, 50),
+    st.integers(0, 3),
+    st.just(CLUSTER.digest),
+    st.dictionaries(names, st.builds(Member, texts, numbers, texts, st.booleans())),
+    st.dictionaries(texts, entries),
+)
 blocks = st.builds(frames.Block, names, ballots, ballots, st.none() | ledgers, numbers, numbers, numbers, st.booleans())
 bodies = st.one_of(
     st.builds(frames.Heartbeat, numbers, seconds, numbers, texts, reports, st.none() | st.dictionaries(texts, texts)),
     st.builds(frames.Grant, numbers, seconds, ballots, numbers),
-    st.builds(frames.Refused, texts, texts, st.booleans(), texts), st.builds(frames.Elected, ballots, numbers),
-    st.builds(frames.LedgerIs, ledgers, ballots), st.builds(frames.Write, numbers, blocks),
-    st.builds(frames.Blocks, numbers, st.booleans(), st.lists(blocks, max_size=2).map(tuple), st.booleans(), seconds,
-              st.none() | seconds),
+    st.builds(frames.Refused, texts, texts, st.booleans(), texts),
+    st.builds(frames.Elected, ballots, numbers),
+    st.builds(frames.LedgerIs, ledgers, ballots),
+    st.builds(frames.Write, numbers, blocks),
+    st.builds(
+        frames.Blocks,
+        numbers,
+        st.booleans(),
+        st.lists(blocks, max_size=2).map(tuple),
+        st.booleans(),
+        seconds,
+        st.none() | seconds,
+    ),
     st.builds(frames.Ask, texts, st.sampled_from(["online", "offline", "move", "clear", "apply", "odd"]), texts, texts),
-    st.builds(frames.Told, texts, st.booleans(), texts, texts), st.none())
+    st.builds(frames.Told, texts, st.booleans(), texts, texts),
+    st.none(),
+)
 
 
 @settings(max_examples=80)
@@ -152,11 +184,21 @@ def test_nothing_that_a_peer_says_makes_the_machine_raise(said: list[tuple[str, 
         cell.now += 0.1
 
 
-@pytest.mark.parametrize("event", [
-    events.Activated("odd", 1, True), events.Deactivated("web", 9, False, "x"), events.GroupFailed("odd", "x", "y"),
-    events.OperatorDisabled("odd"), events.OperatorEnabled("odd"), events.DiskAnswered("odd", 1, ()),
-    events.FenceDone("n2", "b", False, "no"), events.Preflight({"odd": "x"}), events.PermitAsked(1, "odd", "x"),
-    events.Requested("n1:9", "odd", "odd")])
+@pytest.mark.parametrize(
+    "event",
+    [
+        events.Activated("odd", 1, True),
+        events.Deactivated("web", 9, False, "x"),
+        events.GroupFailed("odd", "x", "y"),
+        events.OperatorDisabled("odd"),
+        events.OperatorEnabled("odd"),
+        events.DiskAnswered("odd", 1, ()),
+        events.FenceDone("n2", "b", False, "no"),
+        events.Preflight({"odd": "x"}),
+        events.PermitAsked(1, "odd", "x"),
+        events.Requested("n1:9", "odd", "odd"),
+    ],
+)
 def test_an_event_about_something_unknown_is_taken_calmly(event: events.Event) -> None:
     cell = Cell().settled()
     for name in NODES:
@@ -177,15 +219,20 @@ def test_the_copy_of_a_frame_does_not_hold_up_what_is_due() -> None:
     assert of(effects.Send, cell.happen("n2", Heard("other", "n1", "boot-n1", 1, None)))
 
 
-@pytest.mark.parametrize("voting, count, holders, told", [
-    (2, 4, {}, {"n1", "n2"}),
-    (1, 4, {"d1": DiskHolder("d1", "x"), "d2": DiskHolder("d2", "y")}, {"n1", "n2", "n3"}),
-    (7, 9, {}, {f"n{number}" for number in range(1, 8)})])
+@pytest.mark.parametrize(
+    "voting, count, holders, told",
+    [
+        (2, 4, {}, {"n1", "n2"}),
+        (1, 4, {"d1": DiskHolder("d1", "x"), "d2": DiskHolder("d2", "y")}, {"n1", "n2", "n3"}),
+        (7, 9, {}, {f"n{number}" for number in range(1, 8)}),
+    ],
+)
 def test_without_a_leader_a_node_beats_to_those_who_may_lead_three_at_a_time(
-        voting: int, count: int, holders: dict[str, DiskHolder], told: set[str]) -> None:
+    voting: int, count: int, holders: dict[str, DiskHolder], told: set[str]
+) -> None:
     nodes = {f"n{number}": NodeSpec(f"n{number}", (), int(number <= voting)) for number in range(1, count + 1)}
     node = Node(replace(CLUSTER, nodes=nodes, holders=holders), f"n{count}", Boot("boot", 1, "host"), Stored())
-    node.step(0.0, events.Tick())                       # the first has two: what it reports is news
+    node.step(0.0, events.Tick())  # the first has two: what it reports is news
     turns: list[list[str]] = []
     now = node.wake_at(0.0)
     while len(turns) < 3:
@@ -207,8 +254,8 @@ def stands_after_s(name: str, voting: int, count: int) -> float:
 
 
 def test_nodes_stand_one_after_the_other_and_those_without_a_vote_once_leases_are_over() -> None:
-    assert [stands_after_s(f"n{number}", 3, 5) for number in range(1, 6)] == pytest.approx([.05, .1, .15, 2.15, 2.2])
-    assert stands_after_s("n9", 32, 32) == pytest.approx(0.5)      # the last by name
+    assert [stands_after_s(f"n{number}", 3, 5) for number in range(1, 6)] == pytest.approx([0.05, 0.1, 0.15, 2.15, 2.2])
+    assert stands_after_s("n9", 32, 32) == pytest.approx(0.5)  # the last by name
 
 
 def test_a_boot_that_another_has_replaced_is_known_by_the_ledger_that_was_stored_too() -> None:
@@ -225,8 +272,9 @@ def test_a_node_without_a_vote_that_led_last_waits_its_turn_after_a_restart_too(
     """As soon as it hears a candidate it would stand against it, and neither would be elected in time."""
     ballot = (5, "n3/n3.1")
     ledger = Ledger(version=7, voters={"n1": "n1.1", "n2": "n2.1"})
-    stored = Stored(life="n3.1", highest=ballot, ledger=ledger,
-                    blocks={"n3": frames.Block("n3", ballot, ballot, ledger, 7)})
+    stored = Stored(
+        life="n3.1", highest=ballot, ledger=ledger, blocks={"n3": frames.Block("n3", ballot, ballot, ledger, 7)}
+    )
     cluster = replace(CLUSTER, nodes={**CLUSTER.nodes, "n3": NodeSpec("n3", (), votes=0)})
     node = Node(cluster, "n3", Boot("boot-n3", 2, "host-n3"), stored)
     node.step(0.0, events.Adopted({}))

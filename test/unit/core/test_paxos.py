@@ -1,4 +1,5 @@
 """Agreement: whatever is lost, delayed, reordered or doubled, no version of the ledger is chosen with two values."""
+
 from dataclasses import replace
 from random import Random
 from typing import Optional
@@ -24,8 +25,15 @@ class Voters:
 
     def __init__(self, nodes: int, disks: int) -> None:
         names = [f"n{number}" for number in range(1, nodes + 1)]
-        self.cluster = Cluster("shop", "key", {name: NodeSpec(name, ()) for name in names}, {}, {}, TIMING,
-                               {f"disk{n}": DiskHolder(f"disk{n}", "/dev/rdsk/x") for n in range(disks)})
+        self.cluster = Cluster(
+            "shop",
+            "key",
+            {name: NodeSpec(name, ()) for name in names},
+            {},
+            {},
+            TIMING,
+            {f"disk{n}": DiskHolder(f"disk{n}", "/dev/rdsk/x") for n in range(disks)},
+        )
         self.now = 0.0
         self.out: dict[str, list[Effect]] = {name: [] for name in names}
         self.stored = {name: Stored(life=f"{name}.1") for name in names}
@@ -36,13 +44,19 @@ class Voters:
         self.chosen: dict[int, Ledger] = {0: Ledger()}
         self.proposed: list[Ledger] = []
         self.forgotten = 1
-        self.chance: Optional[Random] = None            # where voters change: what decides how
+        self.chance: Optional[Random] = None  # where voters change: what decides how
         self.proposals = 0
 
     def started(self, name: str, incarnation: int) -> Voting:
         self.out[name] = []
-        voting = Voting(self.cluster, name, Boot(f"boot-{name}", incarnation, name), self.stored[name],
-                        Membership(self.cluster.nodes, 2.0), self.out[name])
+        voting = Voting(
+            self.cluster,
+            name,
+            Boot(f"boot-{name}", incarnation, name),
+            self.stored[name],
+            Membership(self.cluster.nodes, 2.0),
+            self.out[name],
+        )
         voting.start(self.now)
         return voting
 
@@ -55,8 +69,9 @@ class Voters:
             if known.version > voting.roll.ledger.version:
                 voting.roll.learned(known)
             voting.chosen = None
-        self.stored[name] = replace(self.stored[name], blocks=voting.blocks, highest=voting.highest,
-                                    ledger=voting.roll.ledger)
+        self.stored[name] = replace(
+            self.stored[name], blocks=voting.blocks, highest=voting.highest, ledger=voting.roll.ledger
+        )
         leaders = [one for one, other in self.voting.items() if other.leading(self.now)]
         assert len(leaders) <= 1, f"{leaders} lead at once"
         self.under_way += [(name, effect) for effect in self.out[name]]
@@ -94,11 +109,16 @@ class Voters:
     def forget(self, name: str) -> None:
         """A node loses its vote file, or a disk is labelled anew, while majorities of all that is proposed do not."""
         newest = max(self.chosen)
-        sets = [one for ledger in self.proposed for one in (ledger.voters, ledger.next_voters)
-                if one and ledger.version >= newest]
+        sets = [
+            one
+            for ledger in self.proposed
+            for one in (ledger.voters, ledger.next_voters)
+            if one and ledger.version >= newest
+        ]
         if not self.chosen[newest].voters or any(
-                2 * sum(self.lives[other] == life and other != name for other, life in one.items()) <= len(one)
-                for one in sets):
+            2 * sum(self.lives[other] == life and other != name for other, life in one.items()) <= len(one)
+            for one in sets
+        ):
             return
         self.forgotten += 1
         self.lives[name] = f"{name}.{self.forgotten}+"
@@ -111,8 +131,9 @@ class Voters:
     def crash(self, name: str) -> None:
         """Only what was stored is left; what was sent may still arrive, answers to it are not let through."""
         old = self.voting[name]
-        self.under_way = [one for one in self.under_way
-                          if not (one[1].to == name if isinstance(one[1], Send) else one[0] == name)]
+        self.under_way = [
+            one for one in self.under_way if not (one[1].to == name if isinstance(one[1], Send) else one[0] == name)
+        ]
         self.voting[name] = self.started(name, old.writer.counter // 1_000_000 + 1)
 
     def deliver(self, which: int, lose: bool, keep: bool) -> None:
@@ -121,8 +142,11 @@ class Voters:
         sender, effect = self.under_way[which % len(self.under_way)]
         if isinstance(effect, WriteDisk):
             # A disk does what one writer asks of it in the order asked, once.
-            sender, effect = next(one for one in self.under_way if one[0] == sender and isinstance(one[1], WriteDisk)
-                                  and one[1].holder == effect.holder)
+            sender, effect = next(
+                one
+                for one in self.under_way
+                if one[0] == sender and isinstance(one[1], WriteDisk) and one[1].holder == effect.holder
+            )
         if not keep or isinstance(effect, WriteDisk):
             self.under_way.remove((sender, effect))
         if lose:
@@ -132,8 +156,9 @@ class Voters:
             if effect.block is not None:
                 slots[sender] = merged(slots.get(sender), effect.block)
             blocks = tuple(slots.values())
-            self.voting[sender].disk_answered(self.now, DiskAnswered(effect.holder, effect.request, blocks,
-                                                                     life=self.lives[effect.holder]))
+            self.voting[sender].disk_answered(
+                self.now, DiskAnswered(effect.holder, effect.request, blocks, life=self.lives[effect.holder])
+            )
             self.after(sender)
         elif isinstance(effect, Send):
             voting = self.voting[effect.to]
@@ -162,7 +187,8 @@ def test_no_interleaving_chooses_two_values_for_a_version(seed: int, disks: int,
 @settings(max_examples=25)
 @given(st.integers(0, 2**32), st.integers(0, 2), st.sampled_from([0.0, 0.1, 0.4]), st.sampled_from([3, 12, 40]))
 def test_no_interleaving_with_changing_and_forgetting_voters_forks_or_makes_two_leaders(
-        seed: int, disks: int, loss: float, haste: int) -> None:
+    seed: int, disks: int, loss: float, haste: int
+) -> None:
     """Any legal change at any time, and any loss of memory that leaves majorities of all that is proposed."""
     chance = Random(seed)
     voters = Voters(4, disks)
@@ -284,8 +310,12 @@ def test_a_holder_that_refused_before_it_gave_its_promise_is_none_that_a_majorit
 
     def asked(holder: str) -> int:
         """The number of the last write to it."""
-        return next(one.body.request for sender, one in reversed(voters.under_way)
-                    if sender == "n1" and isinstance(one, Send) and one.to == holder and isinstance(one.body, Write))
+        return next(
+            one.body.request
+            for sender, one in reversed(voters.under_way)
+            if sender == "n1" and isinstance(one, Send) and one.to == holder and isinstance(one.body, Write)
+        )
+
     voters.beat("n1")
     candidate.answered(voters.now, "n2", Blocks(asked("n2"), False, (), refused_for_s=0.05, life="n2.1"))
     voters.beat("n1")

@@ -1,4 +1,5 @@
 """The laws of placement and of balancing, on clusters drawn by chance."""
+
 from dataclasses import replace
 
 from hypothesis import HealthCheck, assume, given, settings
@@ -26,18 +27,31 @@ def failures(draw):
     groups = {}
     for number in range(draw(st.integers(2, 12))):
         groups[f"g{number}"] = {
-            "nodes": chance.sample(NODES, chance.randint(2, 4)), "place": chance.choice(("order", "spread", "ready")),
+            "nodes": chance.sample(NODES, chance.randint(2, 4)),
+            "place": chance.choice(("order", "spread", "ready")),
             "uses": {unit: chance.randint(1, 3) for unit in ("cpu", "seats") if chance.random() < 0.7},
             "priority": chance.randint(0, 3),
-            **{key: [chance.choice(list(groups))] for key in ("together", "apart", "after")
-               if groups and chance.random() < 0.15}}
+            **{
+                key: [chance.choice(list(groups))]
+                for key in ("together", "apart", "after")
+                if groups and chance.random() < 0.15
+            },
+        }
     cluster = with_rules(BARE, groups, {"cpu": chance.randint(3, 6), "seats": 5})
     assume(not any(set(one.rules.together) & set(one.rules.apart) for one in cluster.groups.values()))
     ledger = forecast.settled(cluster)
     dead = dict.fromkeys(chance.sample(NODES, chance.randint(1, 2)), "dead")
-    return cluster, dead, ledger.with_groups({name: moves.free(entry, Cause(NODE_SILENT))
-                                              for name, entry in ledger.groups.items()
-                                              if entry.state == ONLINE and entry.owner in dead})
+    return (
+        cluster,
+        dead,
+        ledger.with_groups(
+            {
+                name: moves.free(entry, Cause(NODE_SILENT))
+                for name, entry in ledger.groups.items()
+                if entry.state == ONLINE and entry.owner in dead
+            }
+        ),
+    )
 
 
 def hosts(ledger):
@@ -45,8 +59,11 @@ def hosts(ledger):
 
 
 def breaches(cluster, ledger):
-    return [name for name, node in hosts(ledger).items()
-            if node not in cluster.groups[name].nodes or rules.broken(cluster, ledger, name, node)]
+    return [
+        name
+        for name, node in hosts(ledger).items()
+        if node not in cluster.groups[name].nodes or rules.broken(cluster, ledger, name, node)
+    ]
 
 
 @law
@@ -77,9 +94,11 @@ def test_a_group_stops_only_for_a_partner_or_a_higher_priority_that_waits_for_it
         own = cluster.groups[name].rules
         entry = decisions[name].entry
         assert entry.state == STOPPING
-        assert any(name in decisions[other.name].entry.waits_for
-                   and (other.name in own.together or other.rules.priority > own.priority)
-                   for other in decide.due(cluster, ledger))
+        assert any(
+            name in decisions[other.name].entry.waits_for
+            and (other.name in own.together or other.rules.priority > own.priority)
+            for other in decide.due(cluster, ledger)
+        )
 
 
 @law
@@ -98,8 +117,14 @@ def test_a_group_is_homeless_only_if_it_would_not_fit_without_all_lower_prioriti
     after, reasons = forecast.played(cluster, Nodes(dead), ledger)
     assert all(reasons[group.name] for group in decide.due(cluster, ledger))
     for group in decide.due(cluster, after):
-        equals = replace(after, groups={name: entry for name, entry in after.groups.items()
-                                        if cluster.groups[name].rules.priority >= group.rules.priority})
+        equals = replace(
+            after,
+            groups={
+                name: entry
+                for name, entry in after.groups.items()
+                if cluster.groups[name].rules.priority >= group.rules.priority
+            },
+        )
         assert set(rules.open_nodes(cluster, equals, group.name)) <= dead.keys()
 
 
@@ -111,8 +136,9 @@ def test_each_move_of_a_balance_keeps_the_rules_and_never_raises_the_peak(failur
     planned, after = balance.plan(cluster, Nodes(), ledger)
     for move in planned:
         peak = max(Load(cluster).follow(ledger.groups).shares.values())
-        ledger = ledger.with_groups({name: replace(ledger.groups[name], owner=move.target)
-                                     for name in (move.group, *move.partners)})
+        ledger = ledger.with_groups(
+            {name: replace(ledger.groups[name], owner=move.target) for name in (move.group, *move.partners)}
+        )
         assert not breaches(cluster, ledger) and max(Load(cluster).follow(ledger.groups).shares.values()) <= peak
     assert ledger == after and len({move.group for move in planned}) == len(planned)
 
@@ -137,7 +163,8 @@ def test_ready_avoids_a_node_with_faults_where_spread_takes_the_emptiest():
 
 
 def test_a_group_that_could_displace_another_is_not_without_a_standby():
-    cluster = with_rules(BARE, {"db": {"nodes": ["n1", "n2"], "priority": 1},
-                                "test": {"nodes": ["n1", "n2"], "apart": ["db"]}}, {})
+    cluster = with_rules(
+        BARE, {"db": {"nodes": ["n1", "n2"], "priority": 1}, "test": {"nodes": ["n1", "n2"], "apart": ["db"]}}, {}
+    )
     alone = placement.alone(cluster.groups.values(), Nodes(load=Load(cluster)), forecast.settled(cluster))
     assert list(alone) == ["test"]

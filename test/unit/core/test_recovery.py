@@ -1,4 +1,5 @@
 """What is done about resources that are ill: restarts that age, one move, and no last working copy given up."""
+
 from dataclasses import replace
 
 import pytest
@@ -58,7 +59,7 @@ def test_the_leader_hears_of_it_when_restarts_do_not_help_and_until_it_is_well()
     in_vain(ills, 0.0)
     assert care(ills, 1.0) == Care("db", found(SILENT))
     ills.restarted(2.0, Restarted("web", 1, "db", True), WEB)
-    assert care(ills, 2.0) == Care()                    # whether that has helped is not known yet
+    assert care(ills, 2.0) == Care()  # whether that has helped is not known yet
     ills.fell_ill(ill("db"))
     assert care(ills, 3.0).cure == MOVE
     assert care(ills, 602.0).cure == WAIT
@@ -71,7 +72,7 @@ def test_the_leader_hears_of_it_when_restarts_do_not_help_and_until_it_is_well()
 def test_what_was_restarted_is_well_if_nobody_says_otherwise_for_long() -> None:
     ills = Ills(2.0)
     ills.gave_up(0.0, GroupFailed("web", "db", "the process died"))
-    assert care(ills, 0.0) == Care(finding=found("the process died"), cure=RESTART)     # a better place comes first
+    assert care(ills, 0.0) == Care(finding=found("the process died"), cure=RESTART)  # a better place comes first
     assert care(ills, 0.1, stays=True).restart == "db"
     ills.restarted(1.0, Restarted("web", 1, "db", True), WEB)
     assert care(ills, 80.9).cure == WAIT and care(ills, 81.0) == Care()
@@ -131,7 +132,7 @@ def test_what_an_ill_resource_needs_is_cured_first_and_one_at_a_time() -> None:
     ills.restarted(1.0, Restarted("web", 1, "ip", True), WEB)
     assert care(ills, 1.0).restart == "pool"
     ills.restarted(2.0, Restarted("web", 1, "pool", True), WEB)
-    assert care(ills, 2.0) == Care()                    # db was restarted with it
+    assert care(ills, 2.0) == Care()  # db was restarted with it
     ills.fell_ill(ill("pool", RESET))
     assert care(ills, 3.0).cure == RESET
 
@@ -172,12 +173,17 @@ def test_when_a_fault_outside_is_over_the_health_check_gets_time_and_then_all_re
 class Site(Cell):
     """Starts, stops and restarts succeed at once, but for starts on hosts in `bad`; what is ill stays so."""
 
-    def __init__(self, *resources: Resource, nodes: tuple[str, ...] = NODES, on_stop_failed: str = "fence",
-                 window_s: float = 3600.0) -> None:
+    def __init__(
+        self,
+        *resources: Resource,
+        nodes: tuple[str, ...] = NODES,
+        on_stop_failed: str = "fence",
+        window_s: float = 3600.0,
+    ) -> None:
         self.bad: set[str] = set()
         groups = {"web": Group("web", nodes, resources or WEB.resources), "mail": Group("mail", ("n1", "n3"), ())}
         self.cluster = replace(CLUSTER, groups=groups, recovery=Recovery(window_s, on_stop_failed))
-        self.sick: dict[str, str] = {}                  # resource -> cure
+        self.sick: dict[str, str] = {}  # resource -> cure
         super().__init__()
         self.run(3.0)
 
@@ -216,8 +222,12 @@ class Site(Cell):
 
     def made(self, kind: type, group: str = "web") -> list[str]:
         """On which nodes, in order."""
-        return [name for name in NODES for one in self.done[name]
-                if isinstance(one, kind) and getattr(one, "group", "") == group]
+        return [
+            name
+            for name in NODES
+            for one in self.done[name]
+            if isinstance(one, kind) and getattr(one, "group", "") == group
+        ]
 
 
 def test_a_group_whose_restarts_do_not_help_moves_once_and_stays_where_it_is_ill_too() -> None:

@@ -1,4 +1,5 @@
 """A suspended resource or monitor leads to nothing; a single host has no deadline but that of its own reset."""
+
 from dataclasses import replace
 
 import pytest
@@ -11,14 +12,28 @@ from unit.core.test_upkeep import Site
 
 
 class Shop(Site):
-    cluster = replace(CLUSTER, groups={"web": Group(
-        "web", NODES, (Resource("db", "exec", (), ()), Resource("log", "exec", (), ())),
-        monitors=(Monitor("sql", "tcp", (), "db"),))})
+    cluster = replace(
+        CLUSTER,
+        groups={
+            "web": Group(
+                "web",
+                NODES,
+                (Resource("db", "exec", (), ()), Resource("log", "exec", (), ())),
+                monitors=(Monitor("sql", "tcp", (), "db"),),
+            )
+        },
+    )
 
 
 class Single(Site):
-    cluster = replace(CLUSTER, single=True, nodes={"n1": NodeSpec("n1", ())}, groups={"web": Group(
-        "web", ("n1",), (Resource("db", "exec", (), (), steps=Steps(restarts=0, final="reset-host")),))})
+    cluster = replace(
+        CLUSTER,
+        single=True,
+        nodes={"n1": NodeSpec("n1", ())},
+        groups={
+            "web": Group("web", ("n1",), (Resource("db", "exec", (), (), steps=Steps(restarts=0, final="reset-host")),))
+        },
+    )
 
     def boot(self, name):
         if name == "n1":

@@ -1,4 +1,5 @@
 """Which devices of a pool are current, which may be imported, and how the ledger keeps that."""
+
 from dataclasses import replace
 
 import pytest
@@ -15,7 +16,7 @@ from sundog.core.member.membership import Beat
 from sundog.link.codec import pack, unpack
 from unit.core import large
 
-A, B, C, D = (10 ** 18 + number for number in (1, 2, 3, 4))
+A, B, C, D = (10**18 + number for number in (1, 2, 3, 4))
 MIRROR = Vdev(9, (Vdev(A), Vdev(B)))
 THREE_WAY = Vdev(9, (Vdev(A), Vdev(B), Vdev(C)))
 RAIDZ2 = Vdev(9, tuple(map(Vdev, (A, B, C, D))), 2)
@@ -24,8 +25,16 @@ SECOND = Vdev(7, (Vdev(C), Vdev(D)))
 
 
 def label(guid, tree=MIRROR, txg=10, vdev=0, history=0):
-    return Label(f"disk{guid % 10}", "tank", "1", guid, vdev, tree,
-                 frozenset((one, history) for one in range(txg - 5, txg + 1)), txg)
+    return Label(
+        f"disk{guid % 10}",
+        "tank",
+        "1",
+        guid,
+        vdev,
+        tree,
+        frozenset((one, history) for one in range(txg - 5, txg + 1)),
+        txg,
+    )
 
 
 def tags(*vdevs):
@@ -36,11 +45,23 @@ def guids(labels):
     return [one.guid for one in labels]
 
 
-@pytest.mark.parametrize("tree, current, visible, stale", [
-    (MIRROR, [A], [B], [B]), (MIRROR, [A], [A], []), (MIRROR, [A], [A, B], []), (MIRROR, [A, B], [B], []),
-    (THREE_WAY, [A], [B, C], [B, C]), (THREE_WAY, [A, C], [B, C], []),
-    (RAIDZ2, [A, B], [C, D], [C, D]), (RAIDZ2, [A, B], [A, C, D], [C, D]), (RAIDZ2, [A, B, C], [B, C, D], []),
-    (WITH_SPARE, [A, C], [C], []), (WITH_SPARE, [A], [B, C], [B, C]), (WITH_SPARE, [A, C], [B], [B])])
+@pytest.mark.parametrize(
+    "tree, current, visible, stale",
+    [
+        (MIRROR, [A], [B], [B]),
+        (MIRROR, [A], [A], []),
+        (MIRROR, [A], [A, B], []),
+        (MIRROR, [A, B], [B], []),
+        (THREE_WAY, [A], [B, C], [B, C]),
+        (THREE_WAY, [A, C], [B, C], []),
+        (RAIDZ2, [A, B], [C, D], [C, D]),
+        (RAIDZ2, [A, B], [A, C, D], [C, D]),
+        (RAIDZ2, [A, B, C], [B, C, D], []),
+        (WITH_SPARE, [A, C], [C], []),
+        (WITH_SPARE, [A], [B, C], [B, C]),
+        (WITH_SPARE, [A, C], [B], [B]),
+    ],
+)
 def test_current_devices_must_cover_the_vdev(tree, current, visible, stale):
     assert guids(staleness.judge(tags(current), [label(guid, tree) for guid in visible]).stale) == stale
 
@@ -66,16 +87,20 @@ def test_a_member_that_zfs_would_prefer_is_refused_only_if_it_has_another_histor
     assert not staleness.judge(tags([A]), [label(A), label(B, txg=8, history=1)]).diverged
 
 
-@pytest.mark.parametrize("previous, states, current", [
-    ([A, B], {A: {}}, [A]),
-    ([A, B], {A: {}, B: {"has_errors": True}}, [A]),
-    ([A], {A: {}, B: {"is_settled": False}}, [A]),
-    ([A], {A: {}, B: {}}, [A, B]),
-    ([A], {B: {"is_settled": False}}, [B]),
-    ([A], {A: {"has_errors": True}, B: {"is_settled": False}}, [A]),
-    ([B], {A: {"has_errors": True}, B: {"has_errors": True, "is_failing": True}}, [A]),
-    ([A, B], {guid: {"has_errors": True, "is_failing": True} for guid in (A, B)}, [A, B]),
-    ([A], {}, [A])])
+@pytest.mark.parametrize(
+    "previous, states, current",
+    [
+        ([A, B], {A: {}}, [A]),
+        ([A, B], {A: {}, B: {"has_errors": True}}, [A]),
+        ([A], {A: {}, B: {"is_settled": False}}, [A]),
+        ([A], {A: {}, B: {}}, [A, B]),
+        ([A], {B: {"is_settled": False}}, [B]),
+        ([A], {A: {"has_errors": True}, B: {"is_settled": False}}, [A]),
+        ([B], {A: {"has_errors": True}, B: {"has_errors": True, "is_failing": True}}, [A]),
+        ([A, B], {guid: {"has_errors": True, "is_failing": True} for guid in (A, B)}, [A, B]),
+        ([A], {}, [A]),
+    ],
+)
 def test_the_owner_records_where_its_writes_are(previous, states, current):
     found = [DeviceState(label(guid), **state) for guid, state in states.items()]
     assert staleness.current_devices(tags(previous), found) == tags(current)
@@ -89,7 +114,8 @@ def test_only_the_owner_of_this_epoch_is_believed_and_only_about_its_own_pools()
     new = {"pool tank": PoolDevices(tags([A, B])), "pool other": RECORD}
     assert mirrors.recorded(ENTRY, GroupReport("db", 2, "online", devices=new), Ledger()) == ENTRY
     assert mirrors.recorded(ENTRY, GroupReport("db", 3, "stopped", devices=new), Ledger()).devices == {
-        "pool tank": new["pool tank"]}
+        "pool tank": new["pool tank"]
+    }
 
 
 def test_a_full_ledger_takes_no_further_pool_but_keeps_its_records_up_to_date():
@@ -116,8 +142,10 @@ def test_the_record_follows_a_pool_to_another_group():
     cluster = large.cluster()
     name = next(iter(cluster.groups))
     thing = f"pool {name}"
-    ledger = Ledger(config_digest=cluster.digest, groups={
-        "old": GroupEntry(epoch=1, holds=(thing,), devices={thing: RECORD}), name: GroupEntry(changed=True)})
+    ledger = Ledger(
+        config_digest=cluster.digest,
+        groups={"old": GroupEntry(epoch=1, holds=(thing,), devices={thing: RECORD}), name: GroupEntry(changed=True)},
+    )
     groups = holdings.followed(cluster, ledger, True).groups
     assert (groups["old"].devices, groups[name].devices) == ({}, {thing: RECORD})
 
@@ -127,8 +155,9 @@ def test_the_last_record_and_the_guid_follow_a_pool_out_of_a_group_that_runs_on(
     cluster = large.cluster()
     giver, taker = list(cluster.groups.values())[:2]
     thing = f"pool {taker.name}"
-    running = GroupEntry(state="online", owner="n1", epoch=1, holds=(*giver.holds, thing), known={thing: "42"},
-                         devices={thing: RECORD})
+    running = GroupEntry(
+        state="online", owner="n1", epoch=1, holds=(*giver.holds, thing), known={thing: "42"}, devices={thing: RECORD}
+    )
     waiting = GroupEntry(changed=True, **{name: {thing: value} for name, value in copied.items()})
     ledger = Ledger(config_digest=cluster.digest, groups={giver.name: running, taker.name: waiting})
     beat = Beat("boot", 1, 1, ledger.version, "", {}, {}, cluster.digest, "", {})
@@ -142,8 +171,10 @@ def test_a_consent_is_bound_to_its_epoch_and_node_and_ends_when_the_group_is_tak
     group = next(iter(large.cluster().groups.values()))
     ledger = Ledger(groups={group.name: replace(ENTRY, state="offline")})
     ask = Ask("1", consent.ACCEPT_LOSS, group.name, "n2", "3", extends={"pool tank": tags([B])})
-    for refused in (consent.carry_out(replace(ask, digest="2"), ledger, group, Nodes()),
-                    consent.carry_out(ask, ledger, group, Nodes({"n2": "it is drained"}))):
+    for refused in (
+        consent.carry_out(replace(ask, digest="2"), ledger, group, Nodes()),
+        consent.carry_out(ask, ledger, group, Nodes({"n2": "it is drained"})),
+    ):
         assert not refused.ok and refused.ledger is ledger
     entry = consent.carry_out(ask, ledger, group, Nodes()).ledger.groups[group.name]
     assert devices.from_known(mirrors.known(entry), "pool tank") == PoolDevices(tags([A]), 0, tags([B]))

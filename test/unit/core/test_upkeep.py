@@ -1,4 +1,5 @@
 """Maintenance: a drained host is emptied and stays empty; what is suspended runs on, and nothing is done about it."""
+
 from dataclasses import replace
 
 from sundog.config.model import Group, Resource
@@ -20,6 +21,7 @@ def group(name: str, size: int) -> Group:
 
 class Site(Cell):
     """Three groups of other sizes, all of which start on n1; starts and stops succeed at once."""
+
     cluster = replace(CLUSTER, groups={one.name: one for one in (group("big", 3), group("web", 1), group("mid", 2))})
 
     def __init__(self) -> None:
@@ -36,8 +38,9 @@ class Site(Cell):
             self.happen(name, events.Deactivated(stop.group, stop.epoch, True))
         return wanted
 
-    def ask(self, op: str, group: str = "", node: str = "", entry: Upkeep = PATCHING,
-            digest: str = "") -> tuple[bool, str]:
+    def ask(
+        self, op: str, group: str = "", node: str = "", entry: Upkeep = PATCHING, digest: str = ""
+    ) -> tuple[bool, str]:
         self.count += 1
         ask = f"n2:{self.count}"
         words = upkeep.words(entry) if op == upkeep.SUSPEND else ()
@@ -80,7 +83,7 @@ def test_a_drained_node_is_emptied_the_largest_group_last_and_stays_so_until_it_
     cell.dies("n1").boot("n1")
     cell.run(3.0)
     assert cell.ask("move", "web", "n1")[0] is False
-    cell.dies("n3")                                     # n1 and n2 are left, and n2 has all of it
+    cell.dies("n3")  # n1 and n2 are left, and n2 has all of it
     assert [entry.owner for entry in cell.nodes["n2"].ledger.groups.values()] == ["n2"] * 3
     assert cell.ask(upkeep.RESUME, node="n1") == (True, "node n1 is in service again")
     assert cell.ask("move", "web", "n1")[0]
@@ -137,8 +140,9 @@ def test_nothing_is_suspended_in_the_middle_of_a_move() -> None:
     cell.happen("n1", events.Requested("n1:9", "move", "web", "n2"))
     moving = replace(cell.entry(), state="stopping", target="n2")
     ledger = cell.nodes["n2"].ledger.with_group("web", moving)
-    said = upkeep.carry_out(upkeep.Ask("x", upkeep.SUSPEND, voters=upkeep.words(PATCHING)), cell.cluster, ledger,
-                            upkeep.placement.Nodes())
+    said = upkeep.carry_out(
+        upkeep.Ask("x", upkeep.SUSPEND, voters=upkeep.words(PATCHING)), cell.cluster, ledger, upkeep.placement.Nodes()
+    )
     assert not said.ok and said.text.startswith("web: on its way") and said.ledger is ledger
 
 
@@ -154,6 +158,7 @@ def test_the_end_of_one_suspension_does_not_end_the_next() -> None:
 def test_the_ledger_travels_with_it_and_no_host_of_the_first_release_is_asked_to_read_it() -> None:
     ledger = Ledger(format=formats.SECOND, upkeep={"node n1": PATCHING})
     assert unpack(Ledger, pack(ledger)) == ledger
-    said = upkeep.carry_out(upkeep.Ask("x", upkeep.SUSPEND, voters=upkeep.words(PATCHING)), CLUSTER, Ledger(),
-                            upkeep.placement.Nodes())
+    said = upkeep.carry_out(
+        upkeep.Ask("x", upkeep.SUSPEND, voters=upkeep.words(PATCHING)), CLUSTER, Ledger(), upkeep.placement.Nodes()
+    )
     assert not said.ok and said.ledger.upkeep == {}

@@ -1,4 +1,5 @@
 """Who votes: what counts as a majority of which sets, and by which steps the leader changes them."""
+
 from dataclasses import replace
 
 from hypothesis import given
@@ -47,14 +48,20 @@ def test_a_candidate_needs_the_sets_of_the_newest_ledger_that_it_has_found() -> 
     assert required((Block("n3", (9, "n3")),), {"x": voters.ANY}) == ({"x": voters.ANY},)
 
 
-@given(st.dictionaries(st.sampled_from("abcdefg"), st.integers(0, 9)),
-       st.lists(st.sets(st.sampled_from("abcdefg"), min_size=1), min_size=1, max_size=2))
+@given(
+    st.dictionaries(st.sampled_from("abcdefg"), st.integers(0, 9)),
+    st.lists(st.sets(st.sampled_from("abcdefg"), min_size=1), min_size=1, max_size=2),
+)
 def test_what_is_reached_is_the_highest_that_a_majority_of_each_set_has(
-        values: dict[str, int], sets: list[set[str]]) -> None:
+    values: dict[str, int], sets: list[set[str]]
+) -> None:
     answers = {name: ("1", value) for name, value in values.items()}
     found = voters.reached([dict.fromkeys(one, "1") for one in sets], answers)
-    least = [value for value in range(10) if all(
-        2 * sum(values.get(name, -1) >= value for name in one) > len(one) for one in sets)]
+    least = [
+        value
+        for value in range(10)
+        if all(2 * sum(values.get(name, -1) >= value for name in one) > len(one) for one in sets)
+    ]
     assert found == (max(least) if least else None)
 
 
@@ -120,7 +127,7 @@ def test_another_boot_that_counts_no_further_than_the_admitted_one_is_put_back()
     ledger = LEDGER.with_member("n1", Member("boot2", admitted, "host"))
     assert not join.is_restored("n1", "boot3", incarnation.following(admitted, booted=True), ledger)
     put_back = incarnation.following(backed_up, booted=True)
-    for _ in range(9):                                  # its daemon may be started as often as it likes
+    for _ in range(9):  # its daemon may be started as often as it likes
         assert join.is_restored("n1", "boot3", put_back, ledger)
         put_back = incarnation.following(put_back, booted=False)
     assert not join.is_restored("n1", "boot2", admitted, ledger) and not join.is_restored("n2", "boot", 1, ledger)

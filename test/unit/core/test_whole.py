@@ -1,4 +1,5 @@
 """A cluster that is stopped: all groups together, and none before it is started."""
+
 from dataclasses import replace
 
 from sundog.config.model import Group, Resource
@@ -18,13 +19,14 @@ def entry(cell: Cell, name: str = "n1", group: str = "web") -> GroupEntry:
 
 
 def orders(cell: Cell, kind: type) -> list[object]:
-    return [one for name in NODES for one in of(kind, cell.done[name])]                     # type: ignore[type-var]
+    return [one for name in NODES for one in of(kind, cell.done[name])]  # type: ignore[type-var]
 
 
 def test_what_runs_is_stopped_and_stays_so_until_the_cluster_is_started() -> None:
     cell = Cell().settled()
-    answers = of(effects.AnswerRequest, cell.happen("n2", events.Requested("n2:1", whole.STOP))) or \
-        of(effects.AnswerRequest, cell.run(0.5).done["n2"])
+    answers = of(effects.AnswerRequest, cell.happen("n2", events.Requested("n2:1", whole.STOP))) or of(
+        effects.AnswerRequest, cell.run(0.5).done["n2"]
+    )
     assert [one.text for one in answers] == ["stops web on n1"]
     cell.happen("n1", events.Deactivated("web", 1, True))
     for name in NODES:
@@ -43,7 +45,9 @@ def test_what_an_operator_had_taken_offline_stays_so_when_the_cluster_starts() -
 
 def test_a_group_that_is_new_in_a_stopped_cluster_waits_with_the_others() -> None:
     ledger = asked(whole.STOP, Ledger())
-    new = replace(CLUSTER, groups={"web": CLUSTER.groups["web"],
-                                   "db": Group("db", NODES, (Resource("ip", "floating-ip", (), ()),))})
+    new = replace(
+        CLUSTER,
+        groups={"web": CLUSTER.groups["web"], "db": Group("db", NODES, (Resource("ip", "floating-ip", (), ()),))},
+    )
     assert whole.followed(new, ledger).groups["db"].wanted == whole.STOPPED
     assert whole.followed(new, asked(whole.START, ledger)).groups.keys() == {"web"}

@@ -35,13 +35,17 @@ class Site(Cell):
         return self.nodes["n3"].ledger.groups["web"]
 
 
-@pytest.mark.parametrize("ops, state, why", [
-    ((), "online", "first start"),
-    (("offline",), "offline", "an operator took it offline"),
-    (("offline", "online"), "online", "an operator asked for it"),
-    (("move n2",), "online", "an operator moved it from n1"),
-    (("leave",), "online", "the coordinator of n1 ends"),
-    (("leave-gently",), "online", "the coordinator of n1 ends")])
+@pytest.mark.parametrize(
+    "ops, state, why",
+    [
+        ((), "online", "first start"),
+        (("offline",), "offline", "an operator took it offline"),
+        (("offline", "online"), "online", "an operator asked for it"),
+        (("move n2",), "online", "an operator moved it from n1"),
+        (("leave",), "online", "the coordinator of n1 ends"),
+        (("leave-gently",), "online", "the coordinator of n1 ends"),
+    ],
+)
 def test_every_state_has_its_own_reason(ops: tuple[str, ...], state: str, why: str) -> None:
     site = Site().settled()
     site.asks(*ops)
@@ -58,11 +62,15 @@ def test_what_kept_a_group_from_starting_is_forgotten_when_it_starts() -> None:
     assert (site.web.state, site.web.why) == ("online", "n2 can run it now")
 
 
-@pytest.mark.parametrize("op, unfit, owner, why", [
-    ("move", ("n2",), "n1", "it cannot start on n2: /tank is not empty"),
-    ("move", ("n1", "n2"), "n3", "it cannot start on n2: /tank is not empty"),
-    ("online", ("n2",), "n1", "it cannot start on n2: /tank is not empty"),
-    ("leave", ("n1", "n2"), "n3", "the coordinator of n1 ends; it cannot start on n2: /tank is not empty")])
+@pytest.mark.parametrize(
+    "op, unfit, owner, why",
+    [
+        ("move", ("n2",), "n1", "it cannot start on n2: /tank is not empty"),
+        ("move", ("n1", "n2"), "n3", "it cannot start on n2: /tank is not empty"),
+        ("online", ("n2",), "n1", "it cannot start on n2: /tank is not empty"),
+        ("leave", ("n1", "n2"), "n3", "the coordinator of n1 ends; it cannot start on n2: /tank is not empty"),
+    ],
+)
 def test_a_move_whose_target_becomes_unfit_during_the_stop_keeps_the_cause(op, unfit, owner, why) -> None:
     site = Site().settled()
     site.happen("n3", Requested("n3:1", op, "web", "n2"))

@@ -1,4 +1,5 @@
 """An expected error of work that nobody waits for any more does not end the coordinator. A defect does."""
+
 import asyncio
 import gc
 import threading
@@ -12,12 +13,17 @@ from sundog.daemon.groups.attend import Attendant, Questions
 from sundog.daemon.tasks import Tasks
 from sundog.errors import NotPermitted, SundogError
 
-EXPECTED = [ConnectionResetError, asyncio.TimeoutError, partial(asyncio.IncompleteReadError, b"", 4),
-            partial(NotPermitted, "no leader")]
+EXPECTED = [
+    ConnectionResetError,
+    asyncio.TimeoutError,
+    partial(asyncio.IncompleteReadError, b"", 4),
+    partial(NotPermitted, "no leader"),
+]
 
 
 def crash_after(scene):
     """Run the scene under the coordinator's exception handler. Return the error that ends the coordinator, if any."""
+
     async def run():
         coordinator = SimpleNamespace(crash=None, over=asyncio.Event())
         asyncio.get_running_loop().set_exception_handler(partial(main.Run._crashed, coordinator))
@@ -26,6 +32,7 @@ def crash_after(scene):
         gc.collect()
         assert coordinator.over.is_set() == (coordinator.crash is not None)
         return coordinator.crash
+
     return asyncio.run(run())
 
 
@@ -57,6 +64,7 @@ def test_any_error_of_a_task_that_the_coordinator_needs_ends_it():
         tasks = Tasks(asyncio.get_running_loop(), "a task of the daemon")
         tasks.begin(fail(ConnectionResetError))
         await tasks.over()
+
     assert isinstance(crash_after(scene), ConnectionResetError)
 
 
@@ -80,4 +88,5 @@ def test_a_command_may_fail_after_the_stop_that_asked_for_it_was_replaced():
         may_fail.set()
         threads.pop().join()
         await asyncio.sleep(0)
+
     assert crash_after(scene) is None

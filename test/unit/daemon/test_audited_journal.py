@@ -1,4 +1,5 @@
 """Nothing that users do pushes the cluster's lines out of the journal, and the reverse; and no clock hides a line."""
+
 import json
 import tracemalloc
 
@@ -25,6 +26,7 @@ def opened(tmp_path):
             journal.close()
         made.append(AuditedJournal(str(tmp_path / "journal"), lambda text: None, largest=8000))
         return made[-1]
+
     yield again
     made[-1].close()
 
@@ -33,8 +35,10 @@ def texts(found):
     return [entry["text"] for entry in found]
 
 
-@pytest.mark.parametrize(("code", "fields"), [("NOTE", {}), ("DENIED", {}), ("LOGIN-FAILED", {}), ("LOGIN", {}),
-                                              ("CONSOLE-ACTION", {"refused": True})])
+@pytest.mark.parametrize(
+    ("code", "fields"),
+    [("NOTE", {}), ("DENIED", {}), ("LOGIN-FAILED", {}), ("LOGIN", {}), ("CONSOLE-ACTION", {"refused": True})],
+)
 def test_a_flood_of_users_lines_pushes_out_neither_events_nor_audit_lines(opened, tmp_path, code, fields):
     journal = opened()
     journal.add("TAKEOVER", "warning", "event")
@@ -65,8 +69,11 @@ def test_text_and_fields_are_cleaned_on_their_way_into_the_journal(opened):
     assert len(entry["text"]) <= 4000 and (entry["group"], entry["fields"]) == ("g ", {"cause": {"said": ["red"]}})
 
 
-@pytest.mark.parametrize("damage", [b"x" * (3 << 20), b"[" * 100_000, bytes(range(256)) * 9, b'{"code": []}'],
-                         ids=["endless", "nested", "binary", "types"])
+@pytest.mark.parametrize(
+    "damage",
+    [b"x" * (3 << 20), b"[" * 100_000, bytes(range(256)) * 9, b'{"code": []}'],
+    ids=["endless", "nested", "binary", "types"],
+)
 def test_a_coordinator_starts_on_a_damaged_journal_and_its_next_line_is_whole(opened, tmp_path, damage):
     for name in ("journal", "journal.1", "audit"):
         (tmp_path / name).write_bytes(damage)
@@ -106,8 +113,17 @@ def test_each_user_has_an_allowance_that_only_time_refills():
 
 
 def line(host, seq, at, set_back_s=0):
-    return {"time": clocks.time_of(START + at - set_back_s), "code": "NOTE", "severity": "notice", "group": "",
-            "node": host, "text": f"{host} at {at}", "at": float(at), "seq": seq, "host": host}
+    return {
+        "time": clocks.time_of(START + at - set_back_s),
+        "code": "NOTE",
+        "severity": "notice",
+        "group": "",
+        "node": host,
+        "text": f"{host} at {at}",
+        "at": float(at),
+        "seq": seq,
+        "host": host,
+    }
 
 
 STEPPED = [line("n1", 1, 100), line("n1", 2, 200), line("n1", 3, 400, HOURS_3), line("n1", 4, 600, HOURS_3)]
@@ -127,8 +143,10 @@ def test_the_drift_of_a_quiet_month_is_no_step_of_the_clock():
 @pytest.mark.parametrize("n2_set_back_s", [0, HOURS_3])
 def test_the_merged_log_is_in_true_order_after_clocks_were_set_back(n2_set_back_s):
     of_n2 = [line("n2", 1, 150), line("n2", 2, 500, n2_set_back_s)]
-    answers = {"n1": {"ok": True, "entries": STEPPED, "clock": START + 700 - HOURS_3, "at": 700.0},
-               "n2": {"ok": True, "entries": of_n2, "clock": START + 700 - n2_set_back_s, "at": 700.0}}
+    answers = {
+        "n1": {"ok": True, "entries": STEPPED, "clock": START + 700 - HOURS_3, "at": 700.0},
+        "n2": {"ok": True, "entries": of_n2, "clock": START + 700 - n2_set_back_s, "at": 700.0},
+    }
     assert [entry["at"] for entry in entries.of_cluster(answers, 9, 9)["entries"]] == [100, 150, 200, 400, 500, 600]
 
 

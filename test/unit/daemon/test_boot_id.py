@@ -1,4 +1,5 @@
 """The id of a boot is made once, whole, by whoever asks first."""
+
 import os
 from pathlib import Path
 

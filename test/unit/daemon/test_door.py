@@ -1,4 +1,5 @@
 """Connections and descriptors: what strangers may cost, and that their lack ends nobody."""
+
 import asyncio
 import os
 import resource
@@ -23,8 +24,9 @@ print(*resource.getrlimit(resource.RLIMIT_NOFILE))
 
 @pytest.mark.parametrize("hard", [64, 512])
 def test_a_process_may_open_what_its_hard_limit_allows(hard: int) -> None:
-    done = subprocess.run([sys.executable, "-c", RAISED, str(hard)], stdout=subprocess.PIPE, text=True, check=True,
-                          timeout=30)
+    done = subprocess.run(
+        [sys.executable, "-c", RAISED, str(hard)], stdout=subprocess.PIPE, text=True, check=True, timeout=30
+    )
     assert done.stdout.split() == [str(hard), str(hard)]
 
 
@@ -32,8 +34,10 @@ def test_a_door_is_full_of_those_who_have_proven_nothing() -> None:
     async def scene() -> None:
         door = Door()
         proof = asyncio.get_running_loop().create_future()
-        waiting = [asyncio.ensure_future(door.proven(f"10.0.0.{one % 8}", asyncio.shield(proof)))
-                   for one in range(MOST_UNPROVEN)]
+        waiting = [
+            asyncio.ensure_future(door.proven(f"10.0.0.{one % 8}", asyncio.shield(proof)))
+            for one in range(MOST_UNPROVEN)
+        ]
         await asyncio.sleep(0)
         assert door.full("10.0.0.9")
         waiting[0].cancel()
@@ -42,6 +46,7 @@ def test_a_door_is_full_of_those_who_have_proven_nothing() -> None:
         proof.set_result(7)
         assert await asyncio.gather(*waiting[1:]) == [7] * (MOST_UNPROVEN - 1)
         assert not door.full("10.0.0.9")
+
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
@@ -55,6 +60,7 @@ def test_one_address_cannot_keep_all_others_out() -> None:
         proof.set_result(7)
         await asyncio.wait(waiting)
         assert not door.full("10.0.0.1")
+
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
@@ -84,14 +90,19 @@ def test_what_the_event_loop_tells_of_an_accept_without_descriptors_is_known_by_
         # asyncio has a timer for each refusal, which takes a server for open.
         await asyncio.sleep(0.3)
         server.close()
+
     asyncio.run(asyncio.wait_for(scene(), 20))
     assert [one for one in told if not could_not_accept(one)] == []
 
 
-@pytest.mark.parametrize("context", [
-    {"message": "a task of the daemon", "exception": OSError(24, "Too many open files")},
-    {"message": "socket.accept() out of system resource", "exception": ValueError("a defect"), "socket": None},
-    {"message": "a task of the daemon", "exception": OSError(24, "Too many open files"), "socket": None},
-    {"message": "no exception at all"}])
+@pytest.mark.parametrize(
+    "context",
+    [
+        {"message": "a task of the daemon", "exception": OSError(24, "Too many open files")},
+        {"message": "socket.accept() out of system resource", "exception": ValueError("a defect"), "socket": None},
+        {"message": "a task of the daemon", "exception": OSError(24, "Too many open files"), "socket": None},
+        {"message": "no exception at all"},
+    ],
+)
 def test_everything_else_is_a_defect(context: dict[str, Any]) -> None:
     assert not could_not_accept(context)

@@ -1,4 +1,5 @@
 """The daemon's way with fence devices: in their order, never stalled by one that hangs, one answer for one order."""
+
 import asyncio
 import errno
 import threading
@@ -35,6 +36,7 @@ def test_levels_are_tried_in_turn_and_the_answer_names_the_boot() -> None:
         assert world.power["n1"] == ON, "after: start"
         assert any("FENCE-LEVEL n1 n1, level 1: 10.0.0.1 does not answer" in line for line in world.journal)
         fencer.close()
+
     run(scenario)
 
 
@@ -49,6 +51,7 @@ def test_stay_off_stays_off_and_a_node_that_was_off_is_not_switched_on() -> None
         await asyncio.gather(*world.tasks)
         assert world.power == {"n1": OFF, "n2": OFF}
         fencer.close()
+
     run(scenario)
 
 
@@ -63,6 +66,7 @@ def test_all_levels_failing_says_what_each_answered() -> None:
         fencer.fence(Fence("n2", "b", "x"))
         assert (await world.done.get()).reason == "no fence device is configured"
         fencer.close()
+
     run(scenario)
 
 
@@ -81,6 +85,7 @@ def test_a_device_that_hangs_delays_no_other_and_ends_by_its_deadline(monkeypatc
         assert (second.node, second.ok) == ("n1", False) and "hangs" in second.reason
         world.go.set()
         fencer.close()
+
     run(scenario)
 
 
@@ -94,11 +99,13 @@ def test_a_need_that_is_over_ends_it_before_the_next_level() -> None:
         done = await world.done.get()
         assert not done.ok and done.reason.endswith("it is not needed any more") and world.asked == ["10.0.0.1"]
         fencer.close()
+
     run(scenario)
 
 
 def test_a_node_that_came_back_while_its_device_was_read_is_not_switched_off() -> None:
     """A board may take its whole time for a reading."""
+
     async def scenario() -> None:
         world = World(n1=(level("10.0.0.1"),))
         world.hung = ["10.0.0.1"]
@@ -111,6 +118,7 @@ def test_a_node_that_came_back_while_its_device_was_read_is_not_switched_off() -
         done = await world.done.get()
         assert not done.ok and "it is not needed any more" in done.reason and not world.power
         fencer.close()
+
     run(scenario)
 
 
@@ -127,6 +135,7 @@ def test_a_test_reads_and_changes_nothing_and_remembers() -> None:
         assert (await fencer.test("n2"))["n2"][0]["error"] == ""
         assert world.journal[-1].startswith("FENCE-REACHABLE n2")
         fencer.close()
+
     run(scenario)
 
 
@@ -143,6 +152,7 @@ def test_a_device_that_does_not_tell_on_from_off_fails_its_test() -> None:
         assert (await fencer.test())["n1"][0]["error"] == ""
         assert world.journal[-1].startswith("FENCE-REACHABLE n1")
         fencer.close()
+
     run(scenario)
 
 
@@ -161,17 +171,28 @@ def test_an_agent_that_cannot_be_started_is_passed_over(tmp_path: Path, monkeypa
         fencer.fence(Fence("n1", "b", "x"))
         assert (await world.done.get()).ok and world.power["n1"] == OFF
         await asyncio.gather(*world.tasks)
-        assert any(line.startswith("FENCE-LEVEL n1 n1, level 1: fence_x: ") and "cannot be run" in line
-                   for line in world.journal), world.journal
+        assert any(
+            line.startswith("FENCE-LEVEL n1 n1, level 1: fence_x: ") and "cannot be run" in line
+            for line in world.journal
+        ), world.journal
         fencer.close()
+
     run(scenario)
 
 
 FULL = OSError(errno.EAGAIN, "Resource temporarily unavailable")
 
 
-@pytest.mark.parametrize("error", [FULL, SundogError("no such command", "install it"), RuntimeError("it is over"),
-                                   MemoryError(), AttributeError("'list' object has no attribute 'get'")])
+@pytest.mark.parametrize(
+    "error",
+    [
+        FULL,
+        SundogError("no such command", "install it"),
+        RuntimeError("it is over"),
+        MemoryError(),
+        AttributeError("'list' object has no attribute 'get'"),
+    ],
+)
 def test_whatever_goes_wrong_with_a_device_the_next_level_acts(error: Exception) -> None:
     async def scenario() -> None:
         world = World(n1=(level("10.0.0.1"), level("10.0.0.2")))
@@ -182,6 +203,7 @@ def test_whatever_goes_wrong_with_a_device_the_next_level_acts(error: Exception)
         await asyncio.gather(*world.tasks)
         assert world.done.empty() and any("FENCE-LEVEL n1 n1, level 1: ipmi 10.0.0.1" in line for line in world.journal)
         fencer.close()
+
     run(scenario)
 
 
@@ -207,6 +229,7 @@ def test_a_device_that_cannot_be_opened_or_has_no_thread_fails_with_what_to_do(m
         assert not done.ok and done.reason.startswith("ipmi 10.0.0.1 cannot be used: Too many open files; ")
         await asyncio.gather(*world.tasks)
         fencer.close()
+
     run(scenario)
 
 
@@ -220,6 +243,7 @@ def test_a_device_that_refuses_to_switch_on_at_first_is_asked_again() -> None:
         await asyncio.gather(*world.tasks)
         assert world.power["n1"] == ON and [line.split()[0] for line in world.journal] == ["FENCING"]
         fencer.close()
+
     run(scenario)
 
 
@@ -233,6 +257,7 @@ def test_a_device_that_cannot_be_used_any_more_leaves_a_node_off_and_says_so() -
         await asyncio.gather(*world.tasks)
         assert world.power["n1"] == OFF and world.journal[-1].startswith("FENCE-STAYS-OFF n1 n1 could not be switched")
         fencer.close()
+
     run(scenario)
 
 
@@ -249,4 +274,5 @@ def test_a_test_that_cannot_be_made_is_told_like_a_device_that_is_silent() -> No
         assert (await fencer.test("n1"))["n1"][0]["state"] == ON
         assert world.journal[-1].startswith("FENCE-REACHABLE n1")
         fencer.close()
+
     run(scenario)

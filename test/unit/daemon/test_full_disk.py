@@ -1,4 +1,5 @@
 """A full disk below /var: what guards and moves groups goes on, whether or not it can say anything."""
+
 import errno
 import json
 import os
@@ -15,15 +16,18 @@ from sundog.failfast import server
 from sundog.failfast.server import Deadline, now
 
 LIBRARY = str(Path(server.__file__).parents[2])
-SAYING = ["from sundog.daemon.main import say", "from sundog.witness.main import say",
-          "from sundog.method import say", "from sundog.failfast.server import complain as say"]
+SAYING = [
+    "from sundog.daemon.main import say",
+    "from sundog.witness.main import say",
+    "from sundog.method import say",
+    "from sundog.failfast.server import complain as say",
+]
 
 
 def on_a_full_log(program: str) -> "subprocess.Popen[bytes]":
     """A Python whose standard error is a file on a full disk, as SMF's log may be."""
     with open("/dev/full", "wb") as full:
-        return subprocess.Popen([sys.executable, "-c", program], stderr=full,
-                                env={**os.environ, "PYTHONPATH": LIBRARY})
+        return subprocess.Popen([sys.executable, "-c", program], stderr=full, env={**os.environ, "PYTHONPATH": LIBRARY})
 
 
 @pytest.mark.parametrize("imported", SAYING)
@@ -34,8 +38,12 @@ def test_who_cannot_write_to_the_log_goes_on_and_ends_with_its_own_status(import
 
 @pytest.mark.parametrize("imported", SAYING)
 def test_what_is_said_is_a_line_on_standard_error(imported):
-    done = subprocess.run([sys.executable, "-c", f"{imported}\nsay('disk \\xe9 \\udcff')"], stderr=subprocess.PIPE,
-                          env={**os.environ, "PYTHONPATH": LIBRARY}, check=True)
+    done = subprocess.run(
+        [sys.executable, "-c", f"{imported}\nsay('disk \\xe9 \\udcff')"],
+        stderr=subprocess.PIPE,
+        env={**os.environ, "PYTHONPATH": LIBRARY},
+        check=True,
+    )
     assert done.stderr.startswith(b"sundog") and b": disk \xc3\xa9 " in done.stderr and done.stderr.endswith(b"\n")
 
 
@@ -45,11 +53,13 @@ def test_a_failfast_that_cannot_complain_holds_its_deadline_all_the_same(tmp_pat
     uadmin.write_text(f"#!/bin/sh\n[ $2 = 7 ] && exit\necho $1 $2 > {called}\nkill -9 $PPID\n")
     uadmin.chmod(0o755)
     Deadline(str(tmp_path / "kept")).set(now() + 0.5)
-    with on_a_full_log(f"from sundog.failfast import server as f, ending, main\n"
-                       f"ending.UADMIN={str(uadmin)!r}\n"
-                       f"f.listen.__defaults__=({str(tmp_path / 'failfast')!r},)\n"
-                       f"f.Keeper.__init__.__defaults__=({str(tmp_path / 'kept')!r},)\n"
-                       "f.complain('a warning')\nmain.hold()\n") as process:
+    with on_a_full_log(
+        f"from sundog.failfast import server as f, ending, main\n"
+        f"ending.UADMIN={str(uadmin)!r}\n"
+        f"f.listen.__defaults__=({str(tmp_path / 'failfast')!r},)\n"
+        f"f.Keeper.__init__.__defaults__=({str(tmp_path / 'kept')!r},)\n"
+        "f.complain('a warning')\nmain.hold()\n"
+    ) as process:
         process.wait(30)
     until = time.monotonic() + 5
     while not called.exists() and time.monotonic() < until:
@@ -69,8 +79,12 @@ class Kept:
         self.journal.add("C", "notice", text)
 
     def texts(self) -> "list[str]":
-        return [json.loads(line)["text"][:3] for path in (self.path.with_name("journal.1"), self.path)
-                if path.exists() for line in path.read_text().splitlines()]
+        return [
+            json.loads(line)["text"][:3]
+            for path in (self.path.with_name("journal.1"), self.path)
+            if path.exists()
+            for line in path.read_text().splitlines()
+        ]
 
 
 @pytest.fixture
@@ -114,8 +128,11 @@ def test_a_daemon_begins_without_a_journal_that_cannot_be_opened(tmp_path, monke
         kept = Kept(tmp_path)
         kept.add("001")
     kept.add("002")
-    assert kept.texts() == ["002"] and kept.journal.lost == 1 and [entry["text"] for entry in kept.journal.last(2)] == [
-        "001", "002"]
+    assert (
+        kept.texts() == ["002"]
+        and kept.journal.lost == 1
+        and [entry["text"] for entry in kept.journal.last(2)] == ["001", "002"]
+    )
     kept.journal.close()
 
 
@@ -138,10 +155,10 @@ class Half:
     """An open file on a disk that has room for 20 bytes more."""
 
     def __init__(self, path: Path) -> None:
-        self.file, self.room = open(path, "ab", buffering=0), 20     # noqa: SIM115 (closed by the journal)
+        self.file, self.room = open(path, "ab", buffering=0), 20  # noqa: SIM115 (closed by the journal)
 
     def write(self, raw: bytes) -> int:
-        return self.file.write(raw[:self.room])
+        return self.file.write(raw[: self.room])
 
     def tell(self) -> int:
         return self.file.tell()

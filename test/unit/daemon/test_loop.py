@@ -1,4 +1,5 @@
 """What the daemon itself looks at once more before it acts on what the core wanted some time ago."""
+
 import asyncio
 from types import SimpleNamespace
 from typing import Any
@@ -14,10 +15,15 @@ from sundog.daemon.methods.permits import Permits
 @pytest.mark.parametrize("leads_until", [9.0, 11.0])
 def test_a_fence_that_was_held_up_until_the_node_leads_no_longer_is_not_begun(leads_until: float) -> None:
     """Its step hung in a write to the disk: another leads by now, and may have the node back."""
-    order, happened, fenced = effects.Fence("n3", "b1", "silent"), [], []           # type: ignore[var-annotated]
-    stub: Any = SimpleNamespace(loop=SimpleNamespace(time=lambda: 10.0), name="n1", happen=happened.append,
-                                node=SimpleNamespace(leads_until=leads_until), answered=None,
-                                fencer=SimpleNamespace(fence=fenced.append))
+    order, happened, fenced = effects.Fence("n3", "b1", "silent"), [], []  # type: ignore[var-annotated]
+    stub: Any = SimpleNamespace(
+        loop=SimpleNamespace(time=lambda: 10.0),
+        name="n1",
+        happen=happened.append,
+        node=SimpleNamespace(leads_until=leads_until),
+        answered=None,
+        fencer=SimpleNamespace(fence=fenced.append),
+    )
     Effects(stub, stub, stub).by_kind[effects.Fence](order)
     assert fenced == ([order] if leads_until == 11.0 else [])
     assert happened == ([] if fenced else [events.FenceDone("n3", "b1", False, "n1 leads no longer")])
@@ -37,8 +43,12 @@ def test_a_permit_is_asked_for_again_when_the_host_was_paused_while_failfast_ans
         if isinstance(event, events.PermitAsked):
             permits.answered(AnswerPermit(event.ask, answers.pop(0), ""))
 
-    stub: Any = SimpleNamespace(leaving=False, happen=happen, reservations=SimpleNamespace(ready=ready),
-                                loop=SimpleNamespace(time=lambda: 0.0, create_future=asyncio.Future),
-                                deadline=SimpleNamespace(confirmed=confirmed, at=1.0))
+    stub: Any = SimpleNamespace(
+        leaving=False,
+        happen=happen,
+        reservations=SimpleNamespace(ready=ready),
+        loop=SimpleNamespace(time=lambda: 0.0, create_future=asyncio.Future),
+        deadline=SimpleNamespace(confirmed=confirmed, at=1.0),
+    )
     permits = Permits(stub)
     assert asyncio.run(permits.permit("web", "ip")).epoch == 4

@@ -1,4 +1,5 @@
 """Maintenance asked of whole daemons: what one host is told all of them keep to, and it ends by itself."""
+
 import asyncio
 import time
 from types import SimpleNamespace
@@ -29,11 +30,13 @@ def test_a_node_is_drained_until_the_time_that_was_said_is_over(tmp_path: Any, m
         monkeypatch.setattr("sundog.daemon.ends.time", SimpleNamespace(time=lambda: time.time() + 300))
         await cluster.until(lambda: not three.run.node.ledger.upkeep)
         assert cluster.owner() == "n2"
+
     play(tmp_path, 60, scene)
 
 
 def test_a_coordinator_that_is_disabled_goes_on_for_a_suspended_group_that_is_to_fail_over(
-        tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    tmp_path: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(handover, "_FIRST_PAUSE_S", 0.3)
 
     async def scene(cluster: Three) -> None:
@@ -49,28 +52,36 @@ def test_a_coordinator_that_is_disabled_goes_on_for_a_suspended_group_that_is_to
         assert (await cluster["n3"].ask(op="maintain", request="resume"))["ok"]
         await cluster.until(lambda: one.task is not None and one.task.done())
         await cluster.until(lambda: cluster.owner() == "n2")
+
     play(tmp_path, 64, scene)
 
 
 def test_a_coordinator_that_has_not_yet_heard_of_a_suspension_does_not_stop_the_group(
-        tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    tmp_path: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """As in a script that runs `sundog suspend` on one node, and at once `svcadm disable` on another."""
+
     async def scene(cluster: Three) -> None:
         await settled(cluster, "n1")
         await cluster.until(lambda: cluster["n3"].run.node.ledger.format > 1)
         leader = cluster[cluster["n3"].run.node.leader]
         owner = cluster["n2" if leader.name == "n1" else "n1"]
         await leader.ask(op="request", request="move", group="web", node=owner.name)
-        await cluster.until(lambda: cluster.entry(owner.name).is_with(owner.name, owner.run.boot.boot_id)
-                            and cluster.entry(owner.name).state == "online")
+        await cluster.until(
+            lambda: (
+                cluster.entry(owner.name).is_with(owner.name, owner.run.boot.boot_id)
+                and cluster.entry(owner.name).state == "online"
+            )
+        )
         send = Lan.send
 
         def lose_ledgers(lan: Lan, to: str, body: Any) -> None:
             if to != owner.name or not isinstance(body, LedgerIs) or delivers.is_set():
                 send(lan, to, body)
+
         delivers = asyncio.Event()
         monkeypatch.setattr(Lan, "send", lose_ledgers)
-        monkeypatch.setattr("sundog.daemon.operations.suspending._BEATS", 0)    # as if the wait for it had run out
+        monkeypatch.setattr("sundog.daemon.operations.suspending._BEATS", 0)  # as if the wait for it had run out
         assert (await leader.ask(op="maintain", request="suspend", for_s=300, **WHY))["ok"]
         assert not owner.run.node.ledger.upkeep
         delivers.set()
@@ -78,4 +89,5 @@ def test_a_coordinator_that_has_not_yet_heard_of_a_suspension_does_not_stop_the_
         owner.run._asked_to_end()
         await cluster.until(lambda: owner.task is not None and owner.task.done())
         assert owner.runs() and owner.name in leader.run.node.ledger.detached
+
     play(tmp_path, 66, scene)

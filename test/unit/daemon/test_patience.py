@@ -1,4 +1,5 @@
 """What is away for a moment costs no group its place: failfast that is restarted, instances that cannot be made."""
+
 import asyncio
 import contextlib
 import os
@@ -28,6 +29,7 @@ def away(monkeypatch: pytest.MonkeyPatch) -> list[str]:
             return
         with contextlib.suppress(ConnectionRefusedError):
             answer(machine)
+
     monkeypatch.setattr(test_daemon_three.Machine, "_answer", quietly)
     return found
 
@@ -47,15 +49,18 @@ def test_a_group_that_starts_while_failfast_is_restarted_comes_online(tmp_path: 
                 away.append("n1")
                 asyncio.run_coroutine_threadsafe(back(), one.run.loop)
             enable(fmris)
+
         one.smf.enable = enabled
         new = cluster.text() + GROUP.format(name="solo", nodes="n1")
         assert (await one.ask(op="apply", source=new, files={}))["ok"]
         await cluster.until(lambda: cluster.owner("solo") == "n1", 10)
+
     play(tmp_path, 170, scene)
 
 
 def test_a_group_whose_instances_cannot_be_made_goes_elsewhere(
-        tmp_path: Any, away: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    tmp_path: Any, away: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The coordinator was restarted in the middle of an apply, while another group runs, and svccfg goes on failing."""
     monkeypatch.setattr(settle, "_HELD_FOR_S", 1.0)
 
@@ -76,4 +81,5 @@ def test_a_group_whose_instances_cannot_be_made_goes_elsewhere(
         await three.power_off()
         await cluster.until(lambda: cluster.owner("db") == "n2", 15)
         assert cluster.owner() == "n1"
+
     play(tmp_path, 180, scene)

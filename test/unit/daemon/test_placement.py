@@ -1,4 +1,5 @@
 """Balance, forecast and failback window on three whole daemons, with the commands of docs/tasks.md."""
+
 import asyncio
 import re
 import shlex
@@ -23,8 +24,10 @@ GROUPS = ("web", "a", "b", "c", "d")
 async def typed(cluster, heading):
     """The exit status of each command of a task."""
     block = re.search(f"## {heading}\n\n```\n(.*?)```", (TOP / "docs/tasks.md").read_text(encoding="utf-8"), re.DOTALL)
-    return [await asyncio.to_thread(run, ["--control", cluster["n3"].smf.control, *shlex.split(line, True)[1:]])
-            for line in block[1].splitlines()]
+    return [
+        await asyncio.to_thread(run, ["--control", cluster["n3"].smf.control, *shlex.split(line, True)[1:]])
+        for line in block[1].splitlines()
+    ]
 
 
 async def applied(cluster, text):
@@ -37,11 +40,13 @@ async def applied(cluster, text):
 
 def test_five_groups_on_one_host_are_balanced_and_failures_are_forecast(tmp_path, capsys):
     async def scene(cluster):
-        more = "".join(f"  {name}: {{nodes: [n1, n2, n3], resources: {{app: {{type: task, start: x}}}}}}\n"
-                       for name in GROUPS[1:])
+        more = "".join(
+            f"  {name}: {{nodes: [n1, n2, n3], resources: {{app: {{type: task, start: x}}}}}}\n" for name in GROUPS[1:]
+        )
         await applied(cluster, cluster.text().replace("[n1, n2, n3]", "[n2, n3]") + more)
-        await cluster.until(lambda: [one.state for one in cluster["n3"].run.node.ledger.groups.values()]
-                            == ["online"] * len(GROUPS), 30)
+        await cluster.until(
+            lambda: [one.state for one in cluster["n3"].run.node.ledger.groups.values()] == ["online"] * len(GROUPS), 30
+        )
         assert "n1 is not among" in (await cluster["n3"].ask(op="status"))["status"]["groups"]["web"]["misplaced"]
         assert await typed(cluster, "Even out the load") == [0, 0], capsys.readouterr()
         assert sorted(Counter(map(cluster.owner, GROUPS)).values()) == [1, 2, 2] and cluster.owner() != "n1"
@@ -49,6 +54,7 @@ def test_five_groups_on_one_host_are_balanced_and_failures_are_forecast(tmp_path
         said = capsys.readouterr().out
         assert "Nothing was moved" in said and "Votes: 1 of 3, 2 needed" in said
         assert not (await cluster["n3"].ask(op="simulate", fail="n9"))["ok"]
+
     play(tmp_path, 250, scene)
 
 
@@ -59,6 +65,7 @@ def test_a_group_goes_home_when_the_clock_reaches_its_window(tmp_path, monkeypat
     def localtime():
         looks.append(hours[-1])
         return time.gmtime(3600 * hours[-1])
+
     monkeypatch.setattr(windows, "time", SimpleNamespace(localtime=localtime))
     monkeypatch.setattr(failback, "_HOME_AFTER", 0)
 
@@ -72,4 +79,5 @@ def test_a_group_goes_home_when_the_clock_reaches_its_window(tmp_path, monkeypat
         assert cluster.owner() != "n1"
         hours.append(2)
         await cluster.until(lambda: cluster.owner() == "n1")
+
     play(tmp_path, 252, scene)

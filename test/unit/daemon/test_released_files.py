@@ -4,6 +4,7 @@ test/data/released has /etc/sundog and /var/sundog of a lab host n1 that ran com
 its vote disk: n1 led, its group had been moved, taken offline and online again, and went to n2 when the coordinator of
 n1 was disabled.
 """
+
 import tarfile
 from pathlib import Path
 

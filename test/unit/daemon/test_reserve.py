@@ -1,4 +1,5 @@
 """The reserve on ZFS, where removing a file frees nothing that a snapshot still has."""
+
 import asyncio
 import errno
 import os
@@ -29,6 +30,7 @@ def test_a_running_coordinator_writes_every_piece_again(tmp_path, filled, monkey
         rounds.append(seconds)
         if sum(rounds) >= reserve.PIECES * 3600:
             raise asyncio.CancelledError
+
     monkeypatch.setattr(asyncio, "sleep", sleep)
     with pytest.raises(asyncio.CancelledError):
         asyncio.run(filled.keep_filled())
@@ -41,6 +43,7 @@ def test_the_newest_piece_is_given_up_first(tmp_path, filled, monkeypatch):
     def attempt():
         if (tmp_path / "reserve.4").exists():
             raise OSError(errno.ENOSPC, "No space left on device")
+
     monkeypatch.setattr(reserve, "_PAUSE_S", 0)
     filled.write(attempt)
     assert sorted(contents(tmp_path)) == ["reserve.1", "reserve.2", "reserve.3"]

@@ -1,4 +1,5 @@
 """What `sundogd` does with what it is called with, before it is anything."""
+
 import subprocess
 import sys
 from pathlib import Path
@@ -11,8 +12,14 @@ LIB = str(Path(__file__).parents[3] / "lib")
 
 
 def sundogd(*arguments: str) -> "subprocess.CompletedProcess[str]":
-    return subprocess.run([sys.executable, "-m", "sundog.daemon.start", *arguments], capture_output=True, text=True,
-                          env={"PYTHONPATH": LIB}, timeout=60, check=False)
+    return subprocess.run(
+        [sys.executable, "-m", "sundog.daemon.start", *arguments],
+        capture_output=True,
+        text=True,
+        env={"PYTHONPATH": LIB},
+        timeout=60,
+        check=False,
+    )
 
 
 @pytest.mark.parametrize("word", ["-h", "--help"])

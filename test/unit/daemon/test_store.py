@@ -1,4 +1,5 @@
 """What the daemon keeps: the record, the incarnation, the boot id, the journal."""
+
 import errno
 import json
 import os
@@ -20,8 +21,10 @@ from sundog.link.codec import pack
 def test_a_record_that_cannot_be_written_is_told_with_what_to_look_at(tmp_path, monkeypatch):
     with pytest.raises(StoreFailed) as failed:
         Store(str(tmp_path / "gone" / "ledger"))
-    assert str(failed.value) == (f"{tmp_path}/gone/ledger: No such file or directory; look at 'df -h {tmp_path}/gone' "
-                                 f"and 'ls -ld {tmp_path}/gone'")
+    assert str(failed.value) == (
+        f"{tmp_path}/gone/ledger: No such file or directory; look at 'df -h {tmp_path}/gone' "
+        f"and 'ls -ld {tmp_path}/gone'"
+    )
     store = Store(str(tmp_path / "ledger"))
     monkeypatch.setattr("sundog.daemon.store.os.pwrite", full)
     with pytest.raises(StoreFailed, match=f"ledger: No space left on device; look at 'df -h {tmp_path}'"):
@@ -152,7 +155,7 @@ def host(tmp_path):
 
 def test_each_start_has_a_higher_incarnation_and_the_same_life(host):
     starts = [host.start() for _ in range(3)]
-    host.this_boot.unlink()                             # as at a boot
+    host.this_boot.unlink()  # as at a boot
     starts += [host.start() for _ in range(2)]
     assert [incarnation.starts(one.incarnation) for one in starts] == [1, 2, 3, 4, 5]
     assert [incarnation.born(one.incarnation) for one in starts] == [1, 1, 1, 4, 4]
@@ -190,7 +193,7 @@ def test_a_copy_of_the_vote_file_made_during_the_same_start_is_not_trusted(host)
     store.close()
     assert not host.start().distrust
     host.ledger.write_bytes(copy)
-    host.lasting.write_text(str(first.incarnation))         # however the starts are counted
+    host.lasting.write_text(str(first.incarnation))  # however the starts are counted
     host.this_boot.unlink()
     assert "an older copy: 2 records came after it" in host.start().distrust
     assert "an older copy" in host.start().distrust
@@ -262,10 +265,10 @@ def test_a_follower_gets_every_new_entry_until_it_stops(tmp_path):
 def test_a_vote_file_whose_file_system_is_a_clone_is_set_aside_once(tmp_path):
     ledger = tmp_path / "ledger"
     ledger.write_bytes(b"votes")
-    assert set_copy_aside(str(tmp_path), "") == ""              # not of ZFS
-    assert set_copy_aside(str(tmp_path), "1700000000") == ""    # the first start that sees it
+    assert set_copy_aside(str(tmp_path), "") == ""  # not of ZFS
+    assert set_copy_aside(str(tmp_path), "1700000000") == ""  # the first start that sees it
     assert set_copy_aside(str(tmp_path), "1700000000") == ""
-    with pytest.raises(SundogError, match="zfs"):         # it did not answer: this may be a clone
+    with pytest.raises(SundogError, match="zfs"):  # it did not answer: this may be a clone
         set_copy_aside(str(tmp_path), "")
     assert set_copy_aside(str(tmp_path), "1800000000") == f"{ledger}.copied"
     assert not ledger.exists() and (tmp_path / "ledger.copied").read_bytes() == b"votes"
@@ -281,8 +284,9 @@ def test_a_start_on_a_full_disk_gives_up_reserved_space_and_counts_itself(tmp_pa
     first.reserve.fill()
     first.close()
     pwrite = os.pwrite
-    monkeypatch.setattr(os, "pwrite",
-                        lambda *what: full() if len(list(tmp_path.glob("reserve.*"))) > 2 else pwrite(*what))
+    monkeypatch.setattr(
+        os, "pwrite", lambda *what: full() if len(list(tmp_path.glob("reserve.*"))) > 2 else pwrite(*what)
+    )
     monkeypatch.setattr("sundog.daemon.boot.write_whole", full)
     monkeypatch.setattr("sundog.daemon.reserve._PAUSE_S", 0)
     store = Store(str(tmp_path / "ledger"))

@@ -2,6 +2,7 @@
 
 The sockets, the core, the ledger's files and failfast's protocol are real; lab tests have the rest.
 """
+
 import asyncio
 import json
 import os
@@ -58,7 +59,7 @@ class Obedient(Surroundings):
         self.now: dict[str, Seen] = {}
         self.problems: dict[str, str] = {}
         self.network: dict[str, str] = {}
-        self.disabled: "list[Union[bool, SundogError]]" = [False]     # what SMF says when it is asked; the last stays
+        self.disabled: "list[Union[bool, SundogError]]" = [False]  # what SMF says when it is asked; the last stays
         self.pools_answer = threading.Event()
         self.pools_answer.set()
 
@@ -137,7 +138,7 @@ class Machine:
         self.reply(*self.failfast.recvfrom(256))
 
     def reply(self, datagram: bytes, sender: str) -> None:
-        with suppress(ConnectionRefusedError):          # the daemon that asked may be gone
+        with suppress(ConnectionRefusedError):  # the daemon that asked may be gone
             self.failfast.sendto(self.deadline.answer(datagram), sender)
 
     def start(self) -> None:
@@ -212,6 +213,7 @@ async def three(tmp_path: Any, net: int, timeout: str = "2s") -> AsyncIterator[T
     def text(start: str = "/bin/true") -> str:
         source = SOURCE.replace("timeout: 2s", f"timeout: {timeout}")
         return source.format(key=key, net=net, more=net + 1, port=port, start=start)
+
     machines = [Machine(str(tmp_path / name), name, text()) for name in ("n1", "n2", "n3")]
     with without_pauses():
         try:
@@ -226,9 +228,11 @@ async def three(tmp_path: Any, net: int, timeout: str = "2s") -> AsyncIterator[T
 
 def play(tmp_path: Any, net: int, scene: Callable[[Three], Any], timeout: str = "2s") -> None:
     """A scene that keeps this process busy needs a longer timeout: all three nodes wait for it."""
+
     async def run() -> None:
         async with three(tmp_path, net, timeout) as cluster:
             await asyncio.wait_for(scene(cluster), 90)
+
     asyncio.run(run())
 
 
@@ -243,6 +247,7 @@ def test_the_group_comes_up_on_the_preferred_node_and_every_node_says_so(tmp_pat
             assert (await machine.ask(op="explain", group="web"))["explain"]["owner"] == "n1"
         assert cluster["n1"].deadline.at is not None
         assert cluster["n2"].deadline.at is None
+
     play(tmp_path, 20, scene)
 
 
@@ -258,11 +263,13 @@ def test_every_node_explains_what_only_the_leader_has_heard(tmp_path):
         for machine in cluster.machines:
             told = (await machine.ask(op="explain", group="web"))["explain"]
             assert (told["seen_by"], told["candidates"][:2]) == (leader, wanted)
+
     play(tmp_path, 80, scene)
 
 
 def test_a_link_that_is_lost_is_known_before_the_next_preflight(tmp_path):
     """Which may read all disks of the host meanwhile."""
+
     async def scene(cluster: Three) -> None:
         two = cluster["n2"]
         await cluster.until(lambda: cluster.owner() == "n1")
@@ -276,6 +283,7 @@ def test_a_link_that_is_lost_is_known_before_the_next_preflight(tmp_path):
         await cluster.until(lambda: two.run.readiness.unfit == {"web": "ip: interface net1 is failed"})
         two.run.readiness.look()
         await cluster.until(lambda: "web" not in two.run.node._heartbeats.unfit)
+
     play(tmp_path, 110, scene)
 
 
@@ -290,6 +298,7 @@ def test_a_link_that_is_back_is_known_before_the_next_preflight(tmp_path, monkey
             two.smf.network = network
             await two.ask(op="network")
             await cluster.until(lambda wanted=network: two.run.readiness.unfit == wanted)
+
     play(tmp_path, 114, scene)
 
 
@@ -299,6 +308,7 @@ def test_a_move_asked_of_any_node_is_carried_out(tmp_path):
         await cluster.until(lambda: cluster.entry("n3").state == "online")
         assert (await cluster["n3"].ask(op="request", request="move", group="web", node="n2"))["ok"]
         await cluster.until(lambda: cluster.owner() == "n2")
+
     play(tmp_path, 30, scene)
 
 
@@ -309,6 +319,7 @@ def test_of_a_group_that_is_offline_every_node_says_that_all_is_disabled(tmp_pat
         for machine in cluster.machines:
             await cluster.until(lambda machine=machine: cluster.entry(machine.name).state == "offline")
             assert (await machine.ask(op="status"))["status"]["groups"]["web"]["resources"] == {"app": "disabled"}
+
     play(tmp_path, 170, scene)
 
 
@@ -319,10 +330,15 @@ def test_after_a_power_cut_the_group_comes_up_elsewhere_and_the_dead_node_comes_
         await cluster["n1"].power_off()
         await cluster.until(lambda: cluster.owner() in ("n2", "n3"))
         cluster["n1"].boot()
-        await cluster.until(lambda: "n1" in cluster["n2"].run.node.ledger.members
-                            and cluster["n2"].run.node.ledger.members["n1"].joined
-                            and cluster["n2"].run.node.ledger.members["n1"].boot_id == cluster["n1"].run.boot.boot_id)
+        await cluster.until(
+            lambda: (
+                "n1" in cluster["n2"].run.node.ledger.members
+                and cluster["n2"].run.node.ledger.members["n1"].joined
+                and cluster["n2"].run.node.ledger.members["n1"].boot_id == cluster["n1"].run.boot.boot_id
+            )
+        )
         assert cluster.owner() in ("n2", "n3")
+
     play(tmp_path, 40, scene)
 
 
@@ -339,16 +355,21 @@ def test_wall_clocks_that_are_set_on_all_nodes_move_nothing(tmp_path, monkeypatc
             jumped_at = asyncio.get_running_loop().time()
             for machine in cluster.machines:
                 journal = machine.run.journal
-                await cluster.until(lambda journal=journal: sum(
-                    one["code"] == "CLOCK-JUMPED" for one in journal.last(1000)) == step_s[0] / 3600)
+                await cluster.until(
+                    lambda journal=journal: (
+                        sum(one["code"] == "CLOCK-JUMPED" for one in journal.last(1000)) == step_s[0] / 3600
+                    )
+                )
             await cluster.until(lambda at=jumped_at: (cluster["n1"].run.node.lease_until or 0) > at + 0.8)
         assert cluster.owner() == "n1"
         assert cluster.entry("n1").epoch == 1
+
     play(tmp_path, 90, scene)
 
 
 def test_a_pause_of_the_test_process_costs_no_lease(tmp_path):
     """All scenes rely on that on a loaded machine."""
+
     async def scene(cluster: Three) -> None:
         one = cluster["n1"].run
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
@@ -357,6 +378,7 @@ def test_a_pause_of_the_test_process_costs_no_lease(tmp_path):
         await cluster.until(lambda: (one.node.lease_until or 0) > lease_until + 0.5)
         assert (cluster.owner(), cluster.entry("n1").epoch) == ("n1", 1)
         assert "CLOCK-JUMPED" not in [entry["code"] for entry in one.journal.last(1000)]
+
     play(tmp_path, 94, scene)
 
 
@@ -371,13 +393,17 @@ def test_a_daemon_that_dies_and_comes_back_adopts_what_runs(tmp_path):
             await cluster.until(lambda machine=machine: cluster.entry(machine.name).owner == "n1")
         assert cluster.owner() == "n1"
         assert cluster.entry("n1").epoch == 1
+
     play(tmp_path, 50, scene)
 
 
 def test_a_new_configuration_is_in_force_on_every_node(tmp_path):
     async def scene(cluster: Three) -> None:
-        await cluster.until(lambda: cluster["n2"].run.node.ledger.groups.get("web") is not None
-                            and cluster.entry("n2").state == "online")
+        await cluster.until(
+            lambda: (
+                cluster["n2"].run.node.ledger.groups.get("web") is not None and cluster.entry("n2").state == "online"
+            )
+        )
         refused = await cluster["n2"].ask(op="apply", source=cluster.text("/bin/false"), files={})
         assert (refused["ok"], "offline" in refused["remedy"]) == (False, True)
         new = cluster.text() + "  db:\n    nodes: [n2, n3]\n    resources:\n      app: {type: task, start: /bin/true}\n"
@@ -389,6 +415,7 @@ def test_a_new_configuration_is_in_force_on_every_node(tmp_path):
             with open(os.path.join(machine.paths.etc, "cluster.yaml")) as file:
                 assert file.read() == new
         assert cluster.owner() == "n1"
+
     play(tmp_path, 60, scene)
 
 
@@ -397,6 +424,7 @@ def test_nonsense_in_an_applied_configuration_is_refused_with_its_place(tmp_path
         said = await cluster["n2"].ask(op="apply", source=cluster.text().replace("groups:", "gruops:"), files={})
         assert not said["ok"]
         assert "cluster.yaml:" in said["error"]
+
     play(tmp_path, 70, scene)
 
 
@@ -406,10 +434,17 @@ def test_connections_that_cannot_be_accepted_are_told_of_and_end_nothing(tmp_pat
         loop = asyncio.get_running_loop()
         await cluster.until(lambda: cluster.owner() == "n1")
         for _ in range(3):
-            one.run._crashed(loop, {"message": "socket.accept() out of system resource", "socket": None,
-                                    "exception": OSError(24, "Too many open files")})
+            one.run._crashed(
+                loop,
+                {
+                    "message": "socket.accept() out of system resource",
+                    "socket": None,
+                    "exception": OSError(24, "Too many open files"),
+                },
+            )
         assert not one.run.over.is_set()
         assert [entry["code"] for entry in one.run.journal.last(1000)].count("ACCEPT-FAILED") == 1
         one.run._crashed(loop, {"message": "a task of the daemon", "exception": OSError(24, "Too many open files")})
         await cluster.until(lambda: one.task.done())
+
     play(tmp_path, 120, scene)

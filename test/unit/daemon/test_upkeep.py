@@ -1,4 +1,5 @@
 """Whole daemons whose time-outs, links and package change, by the commands of docs/tasks.md."""
+
 import asyncio
 import json
 import re
@@ -55,6 +56,7 @@ def test_the_stretch_of_a_group_reaches_its_monitors_and_methods_and_ends_by_its
         assert (await one.ask(op="stretch", factor=2.5, for_s=1, group="web"))["ok"]
         await cluster.until(lambda: limits[-1] == {} and not Path(one.paths.run, "stretch").exists())
         assert within_s(one) == plain_s
+
     play(tmp_path, 170, scene)
 
 
@@ -65,7 +67,7 @@ def test_timeout_and_links_change_while_the_group_runs_also_for_a_host_that_was_
         moved = cluster.text().replace("127.0.173.", "127.0.174.").replace("public", "other").replace("2s", "3s")
         refused = await one.ask(op="apply", source=moved.replace("127.0.172.", "127.0.175."))
         assert "no link between n1 and n2 stays" in refused["error"]
-        assert (await one.ask(op="stretch", factor=20, for_s=600))["ok"]        # a busy machine resets nobody
+        assert (await one.ask(op="stretch", factor=20, for_s=600))["ok"]  # a busy machine resets nobody
         await three.kill()
         assert (await one.ask(op="apply", source=moved))["ok"]
         await cluster.until(lambda: one.run.daemon.cluster.timing.timeout_s == 3, WITHIN_S)
@@ -76,10 +78,13 @@ def test_timeout_and_links_change_while_the_group_runs_also_for_a_host_that_was_
         last = re.sub(r"  private: .*\n|127.0.172.\d, ", "", moved)
         for source in (last, last + "# over the new link\n"):
             assert (await one.ask(op="apply", source=source))["ok"]
-            await cluster.until(lambda source=source: all(
-                machine.run.daemon.cluster.source == source for machine in cluster.machines), WITHIN_S)
+            await cluster.until(
+                lambda source=source: all(machine.run.daemon.cluster.source == source for machine in cluster.machines),
+                WITHIN_S,
+            )
         assert (await one.ask(op="status"))["status"]["nodes"]["n3"]["links"] == {"other": "up"}
         assert (cluster.owner(), cluster.entry("n1").epoch) == ("n1", 1)
+
     play(tmp_path, 172, scene)
 
 
@@ -106,4 +111,5 @@ def test_an_upgrade_waits_for_each_new_coordinator_and_stops_at_the_first_failur
         assert [(host["node"], host["upgraded"]) for host in said["hosts"]] == [("n3", True), ("n1", False)]
         assert said["hosts"][0]["version"] == "9.9" and (tmp_path / "n3.ran").read_text().startswith("pkg install")
         await cluster.until(lambda: not here.run.node.ledger.stretches)
+
     play(tmp_path, 176, scene)

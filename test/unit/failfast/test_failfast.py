@@ -1,4 +1,5 @@
 """Failfast: holds the last deadline it acknowledged, over its own restart, and never lets a passed one be moved."""
+
 import ctypes
 import errno
 import os
@@ -46,11 +47,31 @@ def test_how_it_ends_is_told_and_asked_for(kept):
     assert keeper.expiry == "panic"
 
 
-@pytest.mark.parametrize("nonsense", [b"", b"arm", b"arm 1", b"arm 1 soon", b"arm 1 nan", b"arm 1 inf", b"arm 1 -5",
-                                      b"disarm", b"disarm 1 2", b"\xff\xfe", b"arm 1 0", b"stop 1", b"stop 1 -1",
-                                      b"watchdog 1", b"watchdog 1 30", b"watchdog 1 x\0000\0ipmitool", b"state",
-                                      b"watchdog 1 30\0ipmitool", b"watchdog 1 30\09\0ipmitool",
-                                      b"state 1 2"])
+@pytest.mark.parametrize(
+    "nonsense",
+    [
+        b"",
+        b"arm",
+        b"arm 1",
+        b"arm 1 soon",
+        b"arm 1 nan",
+        b"arm 1 inf",
+        b"arm 1 -5",
+        b"disarm",
+        b"disarm 1 2",
+        b"\xff\xfe",
+        b"arm 1 0",
+        b"stop 1",
+        b"stop 1 -1",
+        b"watchdog 1",
+        b"watchdog 1 30",
+        b"watchdog 1 x\0000\0ipmitool",
+        b"state",
+        b"watchdog 1 30\0ipmitool",
+        b"watchdog 1 30\09\0ipmitool",
+        b"state 1 2",
+    ],
+)
 def test_nonsense_is_not_acknowledged_and_changes_nothing(kept, nonsense):
     keeper = Keeper(kept)
     keeper.lease.set(99.0)
@@ -106,20 +127,28 @@ class Programs:
         uadmin = folder / "uadmin"
         uadmin.write_text(f"#!/bin/sh\necho $1 $2 >> {self.called}\n[ $2 = 7 ] || kill -9 $PPID\n")
         uadmin.chmod(0o755)
-        self.code = (f"import sys\nfrom sundog.failfast import server as f, ending as e, main as m\n"
-                     f"e.UADMIN={str(uadmin)!r}\n"
-                     f"f.listen.__defaults__=({str(self.run / 'failfast')!r},)\n"
-                     f"f.Keeper.__init__.__defaults__=({str(self.run / 'kept')!r},)\n"
-                     f"m.only_one.__defaults__=({str(self.run / 'lock')!r},)\nsys.exit(m.main())\n")
+        self.code = (
+            f"import sys\nfrom sundog.failfast import server as f, ending as e, main as m\n"
+            f"e.UADMIN={str(uadmin)!r}\n"
+            f"f.listen.__defaults__=({str(self.run / 'failfast')!r},)\n"
+            f"f.Keeper.__init__.__defaults__=({str(self.run / 'kept')!r},)\n"
+            f"m.only_one.__defaults__=({str(self.run / 'lock')!r},)\nsys.exit(m.main())\n"
+        )
         self.asker = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.asker.bind(str(folder / "asker"))
         self.asker.settimeout(20)
         self.started: "list[subprocess.Popen[str]]" = []
 
     def start(self, *arguments: str) -> "subprocess.Popen[str]":
-        self.started.append(subprocess.Popen([sys.executable, "-S", "-c", self.code, *arguments], text=True,
-                                             env={"PYTHONPATH": LIBRARY}, stdout=subprocess.PIPE,
-                                             stderr=subprocess.PIPE))
+        self.started.append(
+            subprocess.Popen(
+                [sys.executable, "-S", "-c", self.code, *arguments],
+                text=True,
+                env={"PYTHONPATH": LIBRARY},
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+            )
+        )
         return self.started[-1]
 
     def ends(self, *arguments: str) -> "tuple[int, str, str]":
@@ -214,18 +243,29 @@ def test_a_refusal_of_the_system_call_is_told_with_its_reason(monkeypatch):
     def refuses(*arguments):
         ctypes.set_errno(errno.EPERM)
         return -1
+
     monkeypatch.setattr(ending, "_call", refuses)
     assert os.strerror(errno.EPERM) in ending.flush_nothing_in_a_panic()
 
 
 def test_it_is_made_of_the_standard_library_and_a_few_files(tmp_path):
     """-S leaves only the standard library beside our own."""
-    code = ("import sys\nimport sundog.failfast.main\n"
-            "print(*sorted(name for name in sys.modules if name.split('.')[0] == 'sundog'))")
-    done = subprocess.run([sys.executable, "-S", "-c", code], env={"PYTHONPATH": LIBRARY}, stdout=subprocess.PIPE,
-                          text=True, check=True)
-    assert done.stdout.split() == ["sundog", "sundog.failfast", "sundog.failfast.ending", "sundog.failfast.main",
-                                   "sundog.failfast.server", "sundog.failfast.sockets", "sundog.folders"]
+    code = (
+        "import sys\nimport sundog.failfast.main\n"
+        "print(*sorted(name for name in sys.modules if name.split('.')[0] == 'sundog'))"
+    )
+    done = subprocess.run(
+        [sys.executable, "-S", "-c", code], env={"PYTHONPATH": LIBRARY}, stdout=subprocess.PIPE, text=True, check=True
+    )
+    assert done.stdout.split() == [
+        "sundog",
+        "sundog.failfast",
+        "sundog.failfast.ending",
+        "sundog.failfast.main",
+        "sundog.failfast.server",
+        "sundog.failfast.sockets",
+        "sundog.folders",
+    ]
 
 
 class Host:
@@ -296,6 +336,11 @@ os.kill(watchdog._pid, 9)
 
 def test_what_it_starts_is_in_process_groups_of_their_own():
     """SMF ends the whole process group when one of it dumps core or is killed."""
-    told = subprocess.run([sys.executable, "-c", GROUPS], env={**os.environ, "PYTHONPATH": LIBRARY}, text=True,
-                          stdout=subprocess.PIPE, check=True)
+    told = subprocess.run(
+        [sys.executable, "-c", GROUPS],
+        env={**os.environ, "PYTHONPATH": LIBRARY},
+        text=True,
+        stdout=subprocess.PIPE,
+        check=True,
+    )
     assert told.stdout.split() == ["3"]

@@ -1,4 +1,5 @@
 """The sockets of failfast and the coordinator are out of users' reach, also while one is of an earlier release."""
+
 import asyncio
 import os
 import socket
@@ -15,7 +16,7 @@ from sundog.failfast.server import listen
 
 @pytest.fixture
 def run():
-    with tempfile.TemporaryDirectory() as folder:       # short enough for the name of a socket
+    with tempfile.TemporaryDirectory() as folder:  # short enough for the name of a socket
         os.chmod(folder, 0o755)
         yield folder
 
@@ -42,13 +43,16 @@ def test_a_new_coordinator_hides_an_earlier_failfast_and_has_its_deadline_acknow
             assert is_hidden(sender) and is_hidden(f"{run}/failfast") and not os.path.lexists(f"{run}/coordinator")
 
     with bound_as_before(f"{run}/failfast") as failfast, bound_as_before(f"{run}/coordinator"):
-        for _ in range(2):              # the coordinator is restarted once more before failfast is
+        for _ in range(2):  # the coordinator is restarted once more before failfast is
             asyncio.run(scene(failfast))
 
 
 def test_a_new_failfast_hides_an_earlier_coordinator_and_answers_it(run):
-    with bound_as_before(f"{run}/failfast"), bound_as_before(f"{run}/coordinator") as coordinator, \
-            closing(listen(f"{run}/failfast")) as failfast:
+    with (
+        bound_as_before(f"{run}/failfast"),
+        bound_as_before(f"{run}/coordinator") as coordinator,
+        closing(listen(f"{run}/failfast")) as failfast,
+    ):
         coordinator.sendto(b"arm 1 10", f"{run}/failfast")
         failfast.sendto(b"ok 1", failfast.recvfrom(100)[1])
         assert coordinator.recv(100) == b"ok 1"

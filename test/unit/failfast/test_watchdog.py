@@ -1,4 +1,5 @@
 """Failfast and a controller's watchdog: strokes never delay a deadline."""
+
 import os
 import subprocess
 import sys
@@ -11,7 +12,7 @@ from sundog.failfast import server
 from sundog.failfast.server import Keeper, Watchdog, _wait_ms, listen, now, serve
 from unit.failfast.test_failfast import Clock, kept
 
-__all__ = ["kept"]           # fixtures
+__all__ = ["kept"]  # fixtures
 
 
 class Controller:
@@ -91,8 +92,10 @@ def test_an_interrupt_of_the_last_second_is_set_with_the_countdown(tmp_path):
     assert controller.run(keeper.watchdog, 101.0, True) == ["raw 0x06 0x24 0x04 49 1 0x10 44 1", STROKE]
 
 
-@pytest.mark.parametrize(("left_s", "busy", "wait_ms"), [(0.05, True, 51), (0.05, False, 51), (5.0, True, 101),
-                                                         (5.0, False, 1001), (-0.02, True, 1), (-0.02, False, 1)])
+@pytest.mark.parametrize(
+    ("left_s", "busy", "wait_ms"),
+    [(0.05, True, 51), (0.05, False, 51), (5.0, True, 101), (5.0, False, 1001), (-0.02, True, 1), (-0.02, False, 1)],
+)
 def test_it_waits_until_the_deadline_and_no_longer_than_until_a_child_is_looked_at(kept, left_s, busy, wait_ms):
     keeper = Keeper(kept)
     keeper.lease.set(4096.0)
@@ -154,6 +157,11 @@ os.kill(watchdog._pid, 9)
 
 def test_ipmitool_is_in_no_real_time_class():
     library = str(Path(server.__file__).parents[2])
-    told = subprocess.run([sys.executable, "-c", CLASS], env={**os.environ, "PYTHONPATH": library}, text=True,
-                          stdout=subprocess.PIPE, check=True)
+    told = subprocess.run(
+        [sys.executable, "-c", CLASS],
+        env={**os.environ, "PYTHONPATH": library},
+        text=True,
+        stdout=subprocess.PIPE,
+        check=True,
+    )
     assert told.stdout.split() == [str(os.SCHED_OTHER)]

@@ -2,6 +2,7 @@
 
 Rules of SPC-4, 5.13, for registrations by one path for each host. `test/data/sg_persist` has what the real one prints.
 """
+
 from typing import Any, Optional, Sequence
 
 from sundog.solaris.run import Done
@@ -20,8 +21,8 @@ class Array:
         self.disks: dict[str, dict[str, int]] = {path: {} for path in paths}
         self.held: dict[str, Any] = {}
         self.types: dict[str, str] = {}
-        self.silent: list[str] = []                     # disks that cannot be opened
-        self.attentions = 0                             # how often a unit attention comes first
+        self.silent: list[str] = []  # disks that cannot be opened
+        self.attentions = 0  # how often a unit attention comes first
         self.knows_abort = True
         self.lasting = False
         self.asked: list[Sequence[str]] = []
@@ -31,6 +32,7 @@ class Array:
             self.asked.append(argv)
             rc, out, err = self._answer(host, list(argv[1:]))
             return Done(tuple(argv), rc, out, err, False, 0.01)
+
         return run
 
     def may_write(self, host: str, path: str) -> bool:
@@ -50,19 +52,35 @@ class Array:
         keys = list(self.disks[path].values())
         if "--read-keys" in options:
             lines = "".join(f"    {key:#x}\n" for key in keys)
-            head = "there are NO registered reservation keys" if not keys else \
-                "1 registered reservation key follows:" if len(keys) == 1 else \
-                f"{len(keys)} registered reservation keys follow:"
+            head = (
+                "there are NO registered reservation keys"
+                if not keys
+                else "1 registered reservation key follows:"
+                if len(keys) == 1
+                else f"{len(keys)} registered reservation keys follow:"
+            )
             return 0, f"  PR generation=0x1, {head}\n{lines}", ""
         if "--report-capabilities" in options:
-            return 0, (f"Report capabilities response:\n  Persist Through Power Loss Capable(PTPL_C): "
-                       f"{int(self.lasting)}\n  Type Mask Valid(TMV): 1\n    Support indicated in Type mask:\n"
-                       "      Write Exclusive, registrants only: 1\n"), ""
+            return (
+                0,
+                (
+                    f"Report capabilities response:\n  Persist Through Power Loss Capable(PTPL_C): "
+                    f"{int(self.lasting)}\n  Type Mask Valid(TMV): 1\n    Support indicated in Type mask:\n"
+                    "      Write Exclusive, registrants only: 1\n"
+                ),
+                "",
+            )
         if path not in self.held:
             return 0, "  PR generation=0x1, there is NO reservation held\n", ""
         key = self.disks[path].get(self.held[path], 0)
-        return 0, (f"  PR generation=0x1, Reservation follows:\n    Key={key:#x}\n    scope: LU_SCOPE,  type: "
-                   f"{TYPES[self.types[path]]}\n"), ""
+        return (
+            0,
+            (
+                f"  PR generation=0x1, Reservation follows:\n    Key={key:#x}\n    scope: LU_SCOPE,  type: "
+                f"{TYPES[self.types[path]]}\n"
+            ),
+            "",
+        )
 
     def _out(self, host: str, path: str, options: dict[str, str]) -> Any:
         keys = self.disks[path]
@@ -80,8 +98,11 @@ class Array:
 
     def _preempt(self, host: str, path: str, options: dict[str, str]) -> Any:
         if "--preempt-abort" in options and not self.knows_abort:
-            return ILLEGAL, "", "PR out (Preempt and abort): bad field in cdb or parameter list (perhaps unsupported " \
-                "service action)\n"
+            return (
+                ILLEGAL,
+                "",
+                "PR out (Preempt and abort): bad field in cdb or parameter list (perhaps unsupported service action)\n",
+            )
         victim = int(options["--param-sark"], 16)
         gone = [one for one, key in self.disks[path].items() if key == victim and one != host]
         for one in gone:

@@ -1,4 +1,5 @@
 """Fence devices in memory, and what a Fencer with them has been asked, has said and has done."""
+
 import asyncio
 import threading
 from typing import Any, Coroutine
@@ -14,6 +15,7 @@ class Board(Device):
     """`power` is shared by the devices of a node; a device in `dead` does not answer, one in `hung` waits for `go`,
     one in `broken` fails as nobody foresaw, one in `stuck` when the power is to be switched on; one in `slow` refuses
     that so many times."""
+
     power: dict[str, str] = {}
 
     def __init__(self, level: FenceLevel, node: str, world: "World") -> None:
@@ -66,8 +68,17 @@ class World:
 
     def fencer(self) -> Fencer:
         self.loop = asyncio.get_running_loop()
-        return Fencer(self.loop, "n9", lambda: self.cluster, lambda *_: self.needed, lambda node: {},
-                      self.done.put_nowait, self._tell, self._begin, lambda level, node: Board(level, node, self))
+        return Fencer(
+            self.loop,
+            "n9",
+            lambda: self.cluster,
+            lambda *_: self.needed,
+            lambda node: {},
+            self.done.put_nowait,
+            self._tell,
+            self._begin,
+            lambda level, node: Board(level, node, self),
+        )
 
     def _tell(self, code: str, severity: str, text: str, group: str = "", node: str = "") -> None:
         self.journal.append(f"{code} {node} {text}")

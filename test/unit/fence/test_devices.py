@@ -1,4 +1,5 @@
 """Fence devices by what real tools print."""
+
 from pathlib import Path
 from typing import Any, Callable, Optional, Sequence
 
@@ -57,8 +58,10 @@ def ipmi(password: str, monkeypatch: pytest.MonkeyPatch) -> Callable[[Tool], Ipm
     return lambda tool: IpmiDevice(FenceLevel("ipmi", Ipmi("10.9.0.1", "sundog", password, 3)), "n1", tool)
 
 
-@pytest.mark.parametrize(("out", "state"), [("Chassis Power is on\n", ON), ("Chassis Power is off\n", OFF),
-                                            ("Chassis Power is unknown\n", UNKNOWN)])
+@pytest.mark.parametrize(
+    ("out", "state"),
+    [("Chassis Power is on\n", ON), ("Chassis Power is off\n", OFF), ("Chassis Power is unknown\n", UNKNOWN)],
+)
 def test_ipmitool_says_the_power(ipmi: Any, out: str, state: str) -> None:
     assert ipmi(Tool(0, out)).status(5) == state
 
@@ -72,21 +75,32 @@ def test_the_password_is_in_no_command_line(ipmi: Any, password: str) -> None:
     assert words[-3:] == ["chassis", "power", "off"]
 
 
-@pytest.mark.parametrize(("err", "kind"), [
-    ("Error: Unable to establish IPMI v2 / RMCP+ session\n", NoAnswer),
-    ("> RAKP 2 HMAC is invalid\nError: Unable to establish IPMI v2 / RMCP+ session\n", LoginRefused),
-    ("Set Chassis Power Control to Down/Off failed: Command not supported in present state\n", FenceFailed)])
+@pytest.mark.parametrize(
+    ("err", "kind"),
+    [
+        ("Error: Unable to establish IPMI v2 / RMCP+ session\n", NoAnswer),
+        ("> RAKP 2 HMAC is invalid\nError: Unable to establish IPMI v2 / RMCP+ session\n", LoginRefused),
+        ("Set Chassis Power Control to Down/Off failed: Command not supported in present state\n", FenceFailed),
+    ],
+)
 def test_what_ipmitool_says_becomes_an_error_with_what_to_do(ipmi: Any, err: str, kind: type) -> None:
     with pytest.raises(kind) as raised:
         ipmi(Tool(1, "", err)).off(5)
     assert "10.9.0.1" in raised.value.what and raised.value.remedy and raised.value.said
 
 
-@pytest.mark.parametrize(("err", "what"), [
-    ("Get Auth Capabilities error\nError: Unable to establish IPMI v2 / RMCP+ session\n", r"does not answer \("),
-    ("Error: Unable to establish IPMI v2 / RMCP+ session\n", "does not answer, or refuses the login of sundog "),
-    ("RAKP 2 message indicates an error : unauthorized name\nError: Unable to establish IPMI v2 / RMCP+ session\n",
-     r"does not take user sundog .* \(it said: RAKP 2 message indicates an error : unauthorized name")])
+@pytest.mark.parametrize(
+    ("err", "what"),
+    [
+        ("Get Auth Capabilities error\nError: Unable to establish IPMI v2 / RMCP+ session\n", r"does not answer \("),
+        ("Error: Unable to establish IPMI v2 / RMCP+ session\n", "does not answer, or refuses the login of sundog "),
+        (
+            "RAKP 2 message indicates an error : unauthorized name\nError: Unable to establish IPMI v2 / RMCP+ "
+            "session\n",
+            r"does not take user sundog .* \(it said: RAKP 2 message indicates an error : unauthorized name",
+        ),
+    ],
+)
 def test_a_login_that_is_refused_is_told_from_silence(ipmi: Any, err: str, what: str) -> None:
     """ipmitool 1.8.19 with -v, against ipmi_sim."""
     tool = Tool(1, "", "Loading IANA PEN Registry...\n" + err)
@@ -96,9 +110,14 @@ def test_a_login_that_is_refused_is_told_from_silence(ipmi: Any, err: str, what:
     assert "-v" in words and words[words.index("-L") + 1] == "OPERATOR"
 
 
-@pytest.mark.parametrize(("text", "why"), [
-    (b"a password that is too long\n", "27 bytes, and IPMI takes 20"), (b"\xef\xbb\xbfs3cret\r\n", "byte order mark"),
-    (b"s3\tcret\n", "has a tab")])
+@pytest.mark.parametrize(
+    ("text", "why"),
+    [
+        (b"a password that is too long\n", "27 bytes, and IPMI takes 20"),
+        (b"\xef\xbb\xbfs3cret\r\n", "byte order mark"),
+        (b"s3\tcret\n", "has a tab"),
+    ],
+)
 def test_a_password_that_ipmitool_would_read_otherwise_is_said(ipmi: Any, password: str, text: bytes, why: str) -> None:
     Path(password).write_bytes(text)
     tool = Tool(0, "Chassis Power is on\n")
@@ -130,11 +149,17 @@ def test_an_agent_is_told_by_its_standard_input(password: str, tmp_path: Path, m
         AgentDevice(level, "n1", Tool(2)).off(5)
 
 
-@pytest.mark.parametrize(("out", "err"), [
-    ("", "Failed: Cannot open file /etc/sundog/ibm.key\n"), ("usage: fence_x [status|off|on]\n", ""),
-    ("Status: ON\n", "")])
+@pytest.mark.parametrize(
+    ("out", "err"),
+    [
+        ("", "Failed: Cannot open file /etc/sundog/ibm.key\n"),
+        ("usage: fence_x [status|off|on]\n", ""),
+        ("Status: ON\n", ""),
+    ],
+)
 def test_an_agent_that_fails_with_the_status_of_off_does_not_say_off(
-        out: str, err: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    out: str, err: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     (tmp_path / "fence_x").touch(0o755)
     monkeypatch.setattr(agents, "PLACES", (str(tmp_path),))
     with pytest.raises(FenceFailed, match="status 2 without 'Status: OFF'") as raised:
@@ -142,28 +167,34 @@ def test_an_agent_that_fails_with_the_status_of_off_does_not_say_off(
     assert raised.value.said == (err or out).strip()
 
 
-def agent_with(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, tool: Any, agent: Agent,
-               timeout_s: float = 20.0) -> AgentDevice:
+def agent_with(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, tool: Any, agent: Agent, timeout_s: float = 20.0
+) -> AgentDevice:
     (tmp_path / agent.agent).touch(0o755)
     monkeypatch.setattr(agents, "PLACES", (str(tmp_path),))
     return AgentDevice(FenceLevel("agent", agent, timeout_s), "n1", tool)
 
 
 def test_an_agent_is_told_its_secrets_and_the_time_that_it_has(
-        password: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    password: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     tool = Tool(0)
     named = Agent("fence_apc_snmp", (("ip", "10.9.0.9"),), secrets=(("community", password),))
     agent_with(tmp_path, monkeypatch, tool, named, 45.0).status(5)
     Path(password).write_text(" s3cret \n")
     agent_with(tmp_path, monkeypatch, tool, named).off(5)
     agent_with(tmp_path, monkeypatch, tool, Agent("fence_apc", (("power-timeout", "30"),)), 45.0).off(5)
-    assert tool.inputs == ["action=status\nip=10.9.0.9\ncommunity=s3cret\npower_timeout=45\n",
-                           'action=off\nip=10.9.0.9\ncommunity=" s3cret "\n', "action=off\npower-timeout=30\n"]
+    assert tool.inputs == [
+        "action=status\nip=10.9.0.9\ncommunity=s3cret\npower_timeout=45\n",
+        'action=off\nip=10.9.0.9\ncommunity=" s3cret "\n',
+        "action=off\npower-timeout=30\n",
+    ]
 
 
 @pytest.mark.parametrize("agent", [Agent("fence_crosslink"), Agent("fence_azure_arm", (("network-fencing", "1"),))])
 def test_an_agent_whose_off_proves_nothing_is_not_asked(
-        agent: Agent, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    agent: Agent, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """An earlier version took it, and the cluster has it still."""
     tool = Tool(2, "Status: OFF\n")
     device = agent_with(tmp_path, monkeypatch, tool, agent)
@@ -184,9 +215,15 @@ def test_a_redfish_service_that_is_not_there_is_no_answer(password: str) -> None
         RedfishDevice(level, "n1").status(2)
 
 
-@pytest.mark.parametrize(("status", "text", "kind", "word"), [
-    (401, b"", LoginRefused, "user sundog"), (409, b'{"error": "off"}', FenceFailed, "status 409"),
-    (200, b"<html>", FenceFailed, "no JSON object"), (200, b"[1]", FenceFailed, "no JSON object")])
+@pytest.mark.parametrize(
+    ("status", "text", "kind", "word"),
+    [
+        (401, b"", LoginRefused, "user sundog"),
+        (409, b'{"error": "off"}', FenceFailed, "status 409"),
+        (200, b"<html>", FenceFailed, "no JSON object"),
+        (200, b"[1]", FenceFailed, "no JSON object"),
+    ],
+)
 def test_what_redfish_answers_becomes_an_error(password: str, status: int, text: bytes, kind: type, word: str) -> None:
     device = RedfishDevice(FenceLevel("redfish", Redfish("10.9.0.1", "sundog", password, "unchecked")), "n1")
     with pytest.raises(kind) as raised:
@@ -194,11 +231,21 @@ def test_what_redfish_answers_becomes_an_error(password: str, status: int, text:
     assert word in str(raised.value)
 
 
-@pytest.mark.parametrize(("said", "state"), [
-    ({"PowerState": "On"}, ON), ({"PowerState": "PoweringOn"}, ON), ({"PowerState": "PoweringOff"}, ON),
-    ({"PowerState": "Paused"}, ON), ({"PowerState": "Off"}, OFF), ({"PowerState": None}, UNKNOWN), ({}, UNKNOWN)])
-def test_a_host_is_off_only_when_redfish_says_just_that(password: str, monkeypatch: pytest.MonkeyPatch,
-                                                        said: dict[str, Any], state: str) -> None:
+@pytest.mark.parametrize(
+    ("said", "state"),
+    [
+        ({"PowerState": "On"}, ON),
+        ({"PowerState": "PoweringOn"}, ON),
+        ({"PowerState": "PoweringOff"}, ON),
+        ({"PowerState": "Paused"}, ON),
+        ({"PowerState": "Off"}, OFF),
+        ({"PowerState": None}, UNKNOWN),
+        ({}, UNKNOWN),
+    ],
+)
+def test_a_host_is_off_only_when_redfish_says_just_that(
+    password: str, monkeypatch: pytest.MonkeyPatch, said: dict[str, Any], state: str
+) -> None:
     level = FenceLevel("redfish", Redfish("10.9.0.1", "sundog", password, "unchecked", "/redfish/v1/Systems/1"))
     device = RedfishDevice(level, "n1")
     monkeypatch.setattr(device, "_get", lambda path, until: said)
@@ -229,7 +276,11 @@ def test_manual_asks_for_an_operator_and_never_says_off() -> None:
 
 
 def test_each_type_has_its_device(password: str) -> None:
-    kinds: dict[str, Any] = {"ipmi": Ipmi("10.9.0.1", "x", password), "agent": Agent("fence_x"), "manual": Manual(),
-                             "redfish": Redfish("10.9.0.1", "x", password, "unchecked")}
+    kinds: dict[str, Any] = {
+        "ipmi": Ipmi("10.9.0.1", "x", password),
+        "agent": Agent("fence_x"),
+        "manual": Manual(),
+        "redfish": Redfish("10.9.0.1", "x", password, "unchecked"),
+    }
     for kind, params in kinds.items():
         assert device_of(FenceLevel(kind, params), "n1").level.type == kind

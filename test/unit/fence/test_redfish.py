@@ -1,4 +1,5 @@
 """Redfish services as they are: old TLS, certificates that a CA issued, no Basic authentication, their own words."""
+
 import base64
 import http.server
 import json
@@ -24,6 +25,7 @@ RESETS = ["On", "ForceOff", "GracefulShutdown"]
 class Service(http.server.ThreadingHTTPServer):
     """One system. `basic`: does it take Basic authentication? `sessions`: path -> token. `refuses`: a status and what
     it says with it, to all who have logged in. `resets`: what its Reset can do, None: it does not say."""
+
     daemon_threads = True
 
     def __init__(self, context: ssl.SSLContext) -> None:
@@ -61,9 +63,16 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.path == "/redfish/v1/":
             self.answer(200, {"Links": {"Sessions": {"@odata.id": "/redfish/v1/Sessions"}}})
         elif self.may():
-            self.answer(200, {"/redfish/v1/Systems": {"Members": [{"@odata.id": SYSTEM}]}, SYSTEM: self.server.system(),
-                              SYSTEM + "/ResetActionInfo": {"Parameters": [
-                                  {"Name": "ResetType", "AllowableValues": self.server.resets}]}}[self.path])
+            self.answer(
+                200,
+                {
+                    "/redfish/v1/Systems": {"Members": [{"@odata.id": SYSTEM}]},
+                    SYSTEM: self.server.system(),
+                    SYSTEM + "/ResetActionInfo": {
+                        "Parameters": [{"Name": "ResetType", "AllowableValues": self.server.resets}]
+                    },
+                }[self.path],
+            )
 
     def do_POST(self) -> None:
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
@@ -87,7 +96,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def may(self) -> bool:
         basic = "Basic " + base64.b64encode(b"sundog:s3cret").decode()
         if self.headers.get("X-Auth-Token") not in self.server.sessions.values() and not (
-                self.server.basic and self.headers.get("Authorization") == basic):
+            self.server.basic and self.headers.get("Authorization") == basic
+        ):
             self.answer(401, {})
             return False
         if self.server.refuses:
@@ -115,16 +125,57 @@ def certificates(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A CA; a controller's short, old certificate that it issued, valid for a day in the year 2000; somebody else's."""
     folder = tmp_path_factory.mktemp("certificates")
     for name in ("ca", "other"):
-        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
-                "-subj", f"/CN={name}", "-keyout", folder / f"{name}.key", "-out", folder / f"{name}.pem")
-    openssl("req", "-newkey", "rsa:1024", "-nodes", "-subj", "/CN=bmc", "-keyout", folder / "bmc.key", "-out",
-            folder / "bmc.csr")
+        openssl(
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:prime256v1",
+            "-nodes",
+            "-subj",
+            f"/CN={name}",
+            "-keyout",
+            folder / f"{name}.key",
+            "-out",
+            folder / f"{name}.pem",
+        )
+    openssl(
+        "req",
+        "-newkey",
+        "rsa:1024",
+        "-nodes",
+        "-subj",
+        "/CN=bmc",
+        "-keyout",
+        folder / "bmc.key",
+        "-out",
+        folder / "bmc.csr",
+    )
     (folder / "index").touch()
-    (folder / "ca.cnf").write_text(f"[ca]\ndefault_ca=x\n[x]\ndatabase={folder}/index\nnew_certs_dir={folder}\n"
-                                   "rand_serial=yes\ndefault_md=sha1\npolicy=y\n[y]\ncommonName=supplied\n")
-    openssl("ca", "-batch", "-notext", "-config", folder / "ca.cnf", "-cert", folder / "ca.pem",
-            "-keyfile", folder / "ca.key", "-in", folder / "bmc.csr", "-out", folder / "bmc.pem",
-            "-startdate", "20000101000000Z", "-enddate", "20000102000000Z")
+    (folder / "ca.cnf").write_text(
+        f"[ca]\ndefault_ca=x\n[x]\ndatabase={folder}/index\nnew_certs_dir={folder}\n"
+        "rand_serial=yes\ndefault_md=sha1\npolicy=y\n[y]\ncommonName=supplied\n"
+    )
+    openssl(
+        "ca",
+        "-batch",
+        "-notext",
+        "-config",
+        folder / "ca.cnf",
+        "-cert",
+        folder / "ca.pem",
+        "-keyfile",
+        folder / "ca.key",
+        "-in",
+        folder / "bmc.csr",
+        "-out",
+        folder / "bmc.pem",
+        "-startdate",
+        "20000101000000Z",
+        "-enddate",
+        "20000102000000Z",
+    )
     return folder
 
 
@@ -148,14 +199,22 @@ def device(service: Service, tmp_path: Path) -> Callable[..., RedfishDevice]:
 
     def make(certificate: object = "unchecked", secret: str = "s3cret") -> RedfishDevice:
         password.write_text(secret + "\n")
-        return RedfishDevice(FenceLevel("redfish", Redfish("127.0.0.1", "sundog", str(password), str(certificate),
-                                                           port=Port(service.server_port)), 5.0), "n1")
+        return RedfishDevice(
+            FenceLevel(
+                "redfish",
+                Redfish("127.0.0.1", "sundog", str(password), str(certificate), port=Port(service.server_port)),
+                5.0,
+            ),
+            "n1",
+        )
+
     return make
 
 
 @pytest.mark.parametrize("trusted", ["bmc.pem", "ca.pem", "unchecked"])
-def test_a_certificate_that_a_ca_issued_is_known_by_itself_or_by_its_ca(device: Any, certificates: Path,
-                                                                        trusted: str) -> None:
+def test_a_certificate_that_a_ca_issued_is_known_by_itself_or_by_its_ca(
+    device: Any, certificates: Path, trusted: str
+) -> None:
     """Whatever its date: many a controller's has expired, or its clock has stopped."""
     assert device(trusted if trusted == "unchecked" else certificates / trusted).status(5) == ON
 
@@ -166,8 +225,9 @@ def test_another_certificate_is_no_silence(device: Any, certificates: Path) -> N
 
 
 @pytest.mark.parametrize("trusted", ["bmc.pem", "unchecked"])
-def test_a_controller_that_knows_tls_1_0_only_is_reached(device: Any, service: Service, certificates: Path,
-                                                         trusted: str) -> None:
+def test_a_controller_that_knows_tls_1_0_only_is_reached(
+    device: Any, service: Service, certificates: Path, trusted: str
+) -> None:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", DeprecationWarning)
         service.context.minimum_version = service.context.maximum_version = ssl.TLSVersion.TLSv1
@@ -186,20 +246,37 @@ def test_a_session_is_used_where_basic_authentication_is_off_and_is_ended(device
 
 
 def test_a_controller_says_itself_why_it_refuses(device: Any, service: Service) -> None:
-    service.refuses = (403, {"error": {"code": "Base.1.8.GeneralError", "message": "See below",
-                                       "@Message.ExtendedInfo": [
-                                           {"MessageId": "Base.1.8.PasswordChangeRequired",
-                                            "Message": "The password must be changed before access."}]}})
-    with pytest.raises(LoginRefused, match=r"does not let user sundog GET .* \(it said: status 403 The password must "
-                       r"be changed before access\.\)"):
+    service.refuses = (
+        403,
+        {
+            "error": {
+                "code": "Base.1.8.GeneralError",
+                "message": "See below",
+                "@Message.ExtendedInfo": [
+                    {
+                        "MessageId": "Base.1.8.PasswordChangeRequired",
+                        "Message": "The password must be changed before access.",
+                    }
+                ],
+            }
+        },
+    )
+    with pytest.raises(
+        LoginRefused,
+        match=r"does not let user sundog GET .* \(it said: status 403 The password must "
+        r"be changed before access\.\)",
+    ):
         device().status(5)
 
 
 @pytest.mark.parametrize("by_info", [False, True])
-@pytest.mark.parametrize(("resets", "doings"), [(RESETS, []), ([*RESETS, "Suspend", "Resume"], ["On", "ForceOff"]),
-                                                (None, ["On", "ForceOff"])])
-def test_a_machine_that_may_be_suspended_is_not_off(device: Any, service: Service, by_info: bool,
-                                                    resets: Optional[list[str]], doings: list[str]) -> None:
+@pytest.mark.parametrize(
+    ("resets", "doings"),
+    [(RESETS, []), ([*RESETS, "Suspend", "Resume"], ["On", "ForceOff"]), (None, ["On", "ForceOff"])],
+)
+def test_a_machine_that_may_be_suspended_is_not_off(
+    device: Any, service: Service, by_info: bool, resets: Optional[list[str]], doings: list[str]
+) -> None:
     service.power = "Off"
     service.resets = resets
     service.by_info = by_info

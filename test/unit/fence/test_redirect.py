@@ -1,4 +1,5 @@
 """Redfish services that answer a path without a slash at its end by sending the client to the one with it."""
+
 import http.client
 import http.server
 import json
@@ -48,8 +49,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
 @pytest.fixture
 def controller(monkeypatch: pytest.MonkeyPatch) -> Iterator[Controller]:
     """Without TLS."""
-    monkeypatch.setattr(http.client, "HTTPSConnection", lambda address, port, timeout, context:
-                        http.client.HTTPConnection(address, port, timeout=timeout))
+    monkeypatch.setattr(
+        http.client,
+        "HTTPSConnection",
+        lambda address, port, timeout, context: http.client.HTTPConnection(address, port, timeout=timeout),
+    )
     made = Controller()
     threading.Thread(target=made.serve_forever, args=(0.01,)).start()
     yield made

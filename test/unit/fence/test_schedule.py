@@ -1,4 +1,5 @@
 """When devices are tested and how long a level waits for its turn, under a clock that skips what nothing happens in."""
+
 import asyncio
 import selectors
 from collections import namedtuple
@@ -19,6 +20,7 @@ SOON, LATE = FIRST_TEST_S
 
 class Skip(selectors.SelectSelector):
     """Does not wait: the clock is put to where the wait would have ended."""
+
     now = 0.0
 
     def select(self, timeout: Optional[float] = None) -> "list[tuple[selectors.SelectorKey, int]]":
@@ -38,6 +40,7 @@ class SkippingLoop(asyncio.SelectorEventLoop):
 @pytest.fixture(autouse=True)
 def at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     """A device answers in no time: while a thread worked the clock would skip its deadline."""
+
     def answered(loop: asyncio.AbstractEventLoop, call: Callable[[], Any]) -> "asyncio.Future[Any]":
         answer = loop.create_future()
         try:
@@ -45,6 +48,7 @@ def at_once(monkeypatch: pytest.MonkeyPatch) -> None:
         except Exception as error:  # noqa: BLE001 (handed on, as from a thread)
             answer.set_exception(error)
         return answer
+
     monkeypatch.setattr(fencing, "in_thread", answered)
 
 
@@ -74,6 +78,7 @@ def test_the_others_are_tested_soon_after_the_start_and_then_every_hour() -> Non
         fencer.close()
         await until(first + 9 * TEST_EACH_S)
         assert len(world.asked) == 4, "a daemon that ends tests nothing more"
+
     run(scenario)
 
 
@@ -85,6 +90,7 @@ def test_the_first_tests_of_nodes_that_start_together_are_spread() -> None:
         assert len({world.asked_at[0] for world in worlds}) > 10
         for fencer in fencers:
             fencer.close()
+
     run(scenario)
 
 
@@ -104,6 +110,7 @@ def test_a_device_that_fails_is_told_each_hour_and_once_when_it_works_again() ->
         assert world.journal == [silent] * 2 + ["FENCE-REACHABLE n1 fence device ipmi 10.0.0.1 of n1 answers again"]
         assert fencer.told()["n1"][0]["error"] == ""
         fencer.close()
+
     run(scenario)
 
 
@@ -118,6 +125,7 @@ def test_what_changes_is_tested_soon_and_the_hour_counts_from_then() -> None:
         await until(world.asked_at[1] + TEST_EACH_S + 1)
         assert world.asked_at[2] == pytest.approx(world.asked_at[1] + TEST_EACH_S) and len(world.asked) == 3
         fencer.close()
+
     run(scenario)
 
 
@@ -126,11 +134,12 @@ def test_a_delay_is_waited_for_before_its_level_is_asked() -> None:
         world = World(n1=(level("10.0.0.1", delay_s=30.0), level("10.0.0.2", delay_s=5.0)))
         world.dead = ["10.0.0.1"]
         fencer = world.fencer()
-        fencer.close()                                      # no tests, which would ask as well
+        fencer.close()  # no tests, which would ask as well
         fencer.fence(Fence("n1", "b", "x"))
         assert (await world.done.get()).ok
         asked = dict(zip(world.asked[:2], world.asked_at))
         assert asked == pytest.approx({"10.0.0.1": 30.0, "10.0.0.2": 35.0})
+
     run(scenario)
 
 
@@ -146,16 +155,19 @@ def test_a_need_that_ends_within_the_delay_has_no_device_asked() -> None:
         done = await world.done.get()
         assert (done.ok, done.reason, world.asked) == (False, "it is not needed any more", [])
         assert asyncio.get_running_loop().time() == pytest.approx(30.0)
+
     run(scenario)
 
 
 Either = namedtuple("Either", "address disks")
 
 
-@pytest.mark.parametrize(("kind", "last_word_at", "wrong"), [("ipmi", 100.0, True), ("ipmi", 1.1, False),
-                                                             ("scsi", 100.0, False)])
-def test_a_device_that_says_off_of_a_node_that_speaks_on_fails_its_test(kind: str, last_word_at: float,
-                                                                        wrong: bool) -> None:
+@pytest.mark.parametrize(
+    ("kind", "last_word_at", "wrong"), [("ipmi", 100.0, True), ("ipmi", 1.1, False), ("scsi", 100.0, False)]
+)
+def test_a_device_that_says_off_of_a_node_that_speaks_on_fails_its_test(
+    kind: str, last_word_at: float, wrong: bool
+) -> None:
     async def scenario() -> None:
         world = World(n1=(FenceLevel(kind, Either("10.0.0.1", ("/dev/rdsk/c0t3d0s2",))),))
         world.power["n1"] = OFF
@@ -163,7 +175,7 @@ def test_a_device_that_says_off_of_a_node_that_speaks_on_fails_its_test(kind: st
         fencer.close()
         fencer.heard = lambda node: {"lan": min(last_word_at, asyncio.get_running_loop().time())}
         await until(1.0)
-        device, = (await fencer.test("n1"))["n1"]
+        (device,) = (await fencer.test("n1"))["n1"]
         assert ("says 'off' of n1, which is heard" in device["error"]) == wrong
         assert [line.split()[0] for line in world.journal] == ["FENCE-UNREACHABLE"] * wrong
         fencer.fence(Fence("n1", "b", "x"))
@@ -172,4 +184,5 @@ def test_a_device_that_says_off_of_a_node_that_speaks_on_fails_its_test(kind: st
         await fencer.test("n1")
         fencer.fence(Fence("n1", "b", "x"))
         assert (await world.done.get()).ok
+
     run(scenario)

@@ -1,4 +1,5 @@
 """Persistent reservations: what sg_persist says, what a fence by them proves, and who gets a key when."""
+
 import os
 import re
 import signal
@@ -46,8 +47,9 @@ def device(array: Array, me: str = "n2", **more: Any) -> ScsiDevice:
     return ScsiDevice(FenceLevel("scsi", Scsi((A, B), "shop", **more), 5.0), "n1", me, array.run_on(me))
 
 
-def claimed(array: Array, me: str, may: bool = True, members: Any = ("n1", "n2", "n3"),
-            known: Any = ()) -> dict[str, Any]:
+def claimed(
+    array: Array, me: str, may: bool = True, members: Any = ("n1", "n2", "n3"), known: Any = ()
+) -> dict[str, Any]:
     by = Claimant("shop", key("shop", me), {node: key("shop", node) for node in members}, lambda: may, frozenset(known))
     return dict(claim_all((A, B), by, 5.0, array.run_on(me)))
 
@@ -56,15 +58,21 @@ def claimed(array: Array, me: str, may: bool = True, members: Any = ("n1", "n2",
 
 
 def test_a_key_names_cluster_and_node_and_stays() -> None:
-    assert key("shop", "n1") == 0xac6a4ca2eb7954ec
+    assert key("shop", "n1") == 0xAC6A4CA2EB7954EC
     assert len({key(cluster, node) for cluster in ("shop", "bank") for node in ("n1", "n2")}) == 4
     assert 0 < key("shop", "n1") < 1 << 64
     assert is_of("shop", key("shop", "n1")) and not is_of("bank", key("shop", "n1"))
 
 
-@pytest.mark.parametrize(("path", "disk"), [
-    ("/dev/rdsk/c0t3d0s2", "c0t3d0"), ("/dev/dsk/c0t600144F0A1d0p0", "c0t600144F0A1d0"),
-    ("/dev/rdsk/c3t50060160d12", "c3t50060160d12"), ("/dev/rdsk/emcp", "emcp")])
+@pytest.mark.parametrize(
+    ("path", "disk"),
+    [
+        ("/dev/rdsk/c0t3d0s2", "c0t3d0"),
+        ("/dev/dsk/c0t600144F0A1d0p0", "c0t600144F0A1d0"),
+        ("/dev/rdsk/c3t50060160d12", "c3t50060160d12"),
+        ("/dev/rdsk/emcp", "emcp"),
+    ],
+)
 def test_all_slices_of_a_disk_have_one_reservation(path: str, disk: str) -> None:
     assert whole(path) == disk
 
@@ -87,10 +95,14 @@ def test_what_a_real_disk_says_is_understood() -> None:
     assert able.registrants_only and not able.lasting
 
 
-@pytest.mark.parametrize(("name", "rc", "kind", "word"), [
-    ("conflict", 24, sgpersist.Conflict, "reservation conflict"),
-    ("unsupported", 5, NotSupported, "does not know"),
-    ("no-device", 52, sgpersist.DiskSilent, "cannot be opened")])
+@pytest.mark.parametrize(
+    ("name", "rc", "kind", "word"),
+    [
+        ("conflict", 24, sgpersist.Conflict, "reservation conflict"),
+        ("unsupported", 5, NotSupported, "does not know"),
+        ("no-device", 52, sgpersist.DiskSilent, "cannot be opened"),
+    ],
+)
 def test_what_a_real_disk_refuses_becomes_an_error_with_what_to_do(name: str, rc: int, kind: type, word: str) -> None:
     with pytest.raises(kind) as raised:
         Disk(A, said(name, rc)).preempt(1, 2, True, 5)
@@ -178,7 +190,7 @@ def test_reservations_of_another_type_and_strange_keys_are_told(array: Array) ->
     with pytest.raises(FenceFailed, match="of another type: Write Exclusive; if nobody else uses the disk"):
         device(array).status(5)
     array.types[A] = "5"
-    array.disks[A]["stranger"] = 0xabc123
+    array.disks[A]["stranger"] = 0xABC123
     with pytest.raises(FenceFailed, match="key 0xabc123, which is no key of this cluster"):
         device(array).status(5)
 
@@ -273,6 +285,7 @@ def test_one_disk_that_is_away_says_so_and_the_others_are_claimed() -> None:
 
 def test_a_tool_that_cannot_be_run_fails_and_is_no_silent_disk(array: Array, monkeypatch: pytest.MonkeyPatch) -> None:
     """A disk that does not answer keeps nobody from starting; one that was not asked does."""
+
     def run(argv: Any, **_: Any) -> Any:
         raise CommandNotRun("sg_persist cannot be run: Resource temporarily unavailable", "swap -s")
 
@@ -339,6 +352,7 @@ def test_what_goes_wrong_here_is_not_called_the_disks_silence() -> None:
 
     def full(argv: Any, timeout_s: float) -> Done:
         raise CommandNotRun("sg_persist cannot be run: Too many open files", "pfiles 1")
+
     by = Claimant("shop", key("shop", "n1"), {}, lambda: True)
     for run, said in ((broken, "not be asked: OSError.*Too many open files"), (full, "cannot be run.*; pfiles 1")):
         found = claim_all((A,), by, 5.0, run)[A]

@@ -1,4 +1,5 @@
 """Power is believed to be off, or on, only when the device reads so."""
+
 from pathlib import Path
 from typing import Any, Optional, Sequence
 
@@ -41,6 +42,7 @@ class Board(Device):
     def switch_off(self) -> Any:
         def sleep(for_s: float) -> None:
             self.now += for_s
+
         return switch_off(self, lambda: self.now, sleep)
 
 
@@ -72,18 +74,20 @@ class Machine(Tool):
         on = self.state == "running"
         if action == "status":
             return Done(tuple(argv), 0 if on else 2, f"Status: {'ON' if on else 'OFF'}\n", "", False, 0.0)
-        if action == "off" and on:                      # else: Success: Already OFF
+        if action == "off" and on:  # else: Success: Already OFF
             self.state = "off"
         elif action == "on" and self.wakes:
             self.state = "running"
         return Done(tuple(argv), 0, "", "", False, 0.0)
 
 
-@pytest.mark.parametrize("agent", ["fence_vmware_rest", "fence_ovm", "fence_nutanix_ahv", "fence_redfish",
-                                   "fence_cisco_ucs", "fence_amt"])
+@pytest.mark.parametrize(
+    "agent", ["fence_vmware_rest", "fence_ovm", "fence_nutanix_ahv", "fence_redfish", "fence_cisco_ucs", "fence_amt"]
+)
 @pytest.mark.parametrize("state", ["suspended", "off"])
 def test_a_machine_that_may_be_suspended_is_switched_on_first_and_left_off(
-        state: str, agent: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    state: str, agent: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     machine = Machine(state)
     off = switch_off(agent_with(tmp_path, monkeypatch, machine, Agent(agent)))
     assert machine.state == "off" and not off.acted
@@ -100,7 +104,7 @@ def test_power_off_is_believed_when_it_is_read_back() -> None:
 
 def test_an_order_whose_answer_was_lost_may_have_been_carried_out() -> None:
     board = Board([ON, ON, OFF])
-    board.off = lambda patience_s: (_ for _ in ()).throw(NoAnswer("reset by peer"))      # type: ignore[method-assign]
+    board.off = lambda patience_s: (_ for _ in ()).throw(NoAnswer("reset by peer"))  # type: ignore[method-assign]
     assert board.switch_off().acted
     with pytest.raises(NoAnswer, match="reset by peer"):
         board = Board([ON])
@@ -110,6 +114,7 @@ def test_an_order_whose_answer_was_lost_may_have_been_carried_out() -> None:
 
 class Cloud(Board):
     """It needs most of the time for each of its doings."""
+
     resumes = True
 
     def __init__(self) -> None:
@@ -168,6 +173,7 @@ class Sulking(Board):
     def switch_on(self) -> None:
         def sleep(for_s: float) -> None:
             self.now += for_s
+
         switch_on(self, lambda: self.now, sleep)
 
 
@@ -177,8 +183,9 @@ def test_power_is_asked_for_until_it_is_read_back() -> None:
     assert board.states == [ON] and 0 < board.now < 5
 
 
-@pytest.mark.parametrize(("answer", "said"), [(FenceFailed("not in this state"), "not in this state"),
-                                              ("taken", "'on' within 5 s")])
+@pytest.mark.parametrize(
+    ("answer", "said"), [(FenceFailed("not in this state"), "not in this state"), ("taken", "'on' within 5 s")]
+)
 def test_power_that_does_not_come_within_the_timeout_is_said_with_the_reason(answer: Any, said: str) -> None:
     board = Sulking([answer])
     with pytest.raises(FenceFailed, match=said):
@@ -188,6 +195,6 @@ def test_power_that_does_not_come_within_the_timeout_is_said_with_the_reason(ans
 
 def test_a_refusal_because_it_is_on_already_is_none() -> None:
     board = Sulking([FenceFailed("it is on")])
-    board.status = lambda patience_s: ON                    # type: ignore[method-assign]
+    board.status = lambda patience_s: ON  # type: ignore[method-assign]
     board.switch_on()
     assert board.now == 0

@@ -1,4 +1,5 @@
 """The bench of what beats cost must still find a cluster that beats."""
+
 import sys
 from pathlib import Path
 

@@ -1,4 +1,5 @@
 """A bench's folder has the key of its cluster: nothing of it stays."""
+
 import contextlib
 import sys
 import tempfile
@@ -22,6 +23,7 @@ def test_the_folder_of_a_lab_is_gone_after_it(bench: Any, tmp_path: Path, monkey
     def up(file: Path) -> Lab:
         assert (file.parent / "key").exists()
         raise LabError("there is no lab here")
+
     monkeypatch.setattr(Lab, "up", up)
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     monkeypatch.setattr(sys, "argv", ["bench"])

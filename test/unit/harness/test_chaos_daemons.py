@@ -1,4 +1,5 @@
 """Chaos kills daemons: it must know their processes, and count no fault that did not happen."""
+
 import random
 import subprocess
 import sys
@@ -43,8 +44,9 @@ def test_a_daemon_is_known_by_the_module_that_its_command_runs(name: str, comman
     assert f"-m {DAEMONS[name]} " in (TOP / "pkg/bin" / command).read_text()
 
 
-def test_a_daemon_that_was_killed_is_counted(monkeypatch: pytest.MonkeyPatch,
-                                             daemon: "subprocess.Popen[bytes]") -> None:
+def test_a_daemon_that_was_killed_is_counted(
+    monkeypatch: pytest.MonkeyPatch, daemon: "subprocess.Popen[bytes]"
+) -> None:
     count, said = storm(monkeypatch, [daemon.pid])
     assert daemon.wait(20) == -9 and count == {"daemon": 1} and len(said) == 1
 

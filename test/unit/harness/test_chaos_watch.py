@@ -1,4 +1,5 @@
 """The watcher of chaos must see what it is there for: every way for a group to be active twice, and no other."""
+
 import io
 import json
 from typing import Any
@@ -54,6 +55,7 @@ def test_what_moved_between_two_looks_at_the_nodes_is_none() -> None:
             if (node == "n1" and self.looked <= 1) or (node == "n2" and self.looked > 1):
                 return DB.signs, "on"
             return NOTHING
+
     scene = Moving()
     scene.look()
     assert not scene.noted("double")
@@ -89,5 +91,3 @@ def test_two_nodes_beside_a_frozen_one_are_a_double_activation() -> None:
     scene.nodes = {"n1": (DB.signs, "frozen"), "n2": (DB.signs, "on"), "n3": (DB.signs, "on")}
     scene.look()
     assert scene.noted("double")
-
-

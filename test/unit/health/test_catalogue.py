@@ -1,4 +1,5 @@
 """The catalogue of problem codes, its page in the manual, and the code that reports problems agree."""
+
 import re
 from pathlib import Path
 
@@ -11,7 +12,9 @@ def test_the_manual_has_every_code_as_the_catalogue_has_it():
     page = (TOP / "docs/reference/health.md").read_text(encoding="utf-8").partition("## Problem codes")[2]
     assert re.findall(r"(?m)^\| `.*", page) == [
         f"| `{code}` | {one.severity} | {one.subject} | {one.meaning} | "
-        f"{'incident' if one.incident else f'{one.alert_after_s:g} s'} |" for code, one in PROBLEM_TYPES.items()]
+        f"{'incident' if one.incident else f'{one.alert_after_s:g} s'} |"
+        for code, one in PROBLEM_TYPES.items()
+    ]
 
 
 def test_every_code_is_reported_somewhere_and_no_other():

@@ -1,4 +1,5 @@
 """What a node makes of the results of its health checks, and what another node reads of its report."""
+
 import json
 
 import pytest
@@ -22,29 +23,39 @@ def paused(*names):
     return Ledger(upkeep={key(name): Upkeep("upgrade", "ann", 1) for name in names})
 
 
-@pytest.mark.parametrize(("state", "page", "maintenance", "online_s", "expected"), [
-    ("online", row("good"), (), 900, []),
-    ("online", row("bad"), (), 900, [("group-unhealthy", False)]),
-    ("maintenance", row("good"), (), 900, [("group-unhealthy", False)]),
-    ("offline*", row("good"), (), 900, [("group-in-transition", False)]),
-    ("online", row("bad", acts=False), (), 900, [("check-failed", False)]),
-    ("online", row("bad"), ("web.page",), 900, [("check-failed", True)]),
-    ("disabled", row("bad"), ("web.app",), 900, [("check-failed", True)]),
-    ("disabled", row("bad"), ("web",), 900, [("check-failed", True)]),
-    ("online", row("unknown"), (), 900, [("check-unknown", False)]),
-    ("online", row("unknown"), (), 5, [("check-unknown", True)]),
-    ("online", row("waiting"), (), 900, []),
-    ("online", row("waiting", for_s=900.0), (), 5, []),
-    ("online", row("waiting", for_s=900.0), (), 900, [("check-unknown", False)]),
-    ("online", row("good", warning="96 % full"), (), 900, [("check-warning", False)])])
+@pytest.mark.parametrize(
+    ("state", "page", "maintenance", "online_s", "expected"),
+    [
+        ("online", row("good"), (), 900, []),
+        ("online", row("bad"), (), 900, [("group-unhealthy", False)]),
+        ("maintenance", row("good"), (), 900, [("group-unhealthy", False)]),
+        ("offline*", row("good"), (), 900, [("group-in-transition", False)]),
+        ("online", row("bad", acts=False), (), 900, [("check-failed", False)]),
+        ("online", row("bad"), ("web.page",), 900, [("check-failed", True)]),
+        ("disabled", row("bad"), ("web.app",), 900, [("check-failed", True)]),
+        ("disabled", row("bad"), ("web",), 900, [("check-failed", True)]),
+        ("online", row("unknown"), (), 900, [("check-unknown", False)]),
+        ("online", row("unknown"), (), 5, [("check-unknown", True)]),
+        ("online", row("waiting"), (), 900, []),
+        ("online", row("waiting", for_s=900.0), (), 5, []),
+        ("online", row("waiting", for_s=900.0), (), 900, [("check-unknown", False)]),
+        ("online", row("good", warning="96 % full"), (), 900, [("check-warning", False)]),
+    ],
+)
 def test_the_problems_of_an_online_group(state, page, maintenance, online_s, expected):
     found = checks.of_group(WEB, "n1", paused(*maintenance), {"app": state}, {"page": page}, online_s)
     assert [(one.code, one.planned) for one in found] == expected
 
 
-@pytest.mark.parametrize(("state", "maintenance", "expected"), [
-    ("good", (), []), ("bad", (), [("host-monitor-failed", False)]), ("unknown", (), [("check-unknown", False)]),
-    ("bad", (".page",), [("check-failed", True)])])
+@pytest.mark.parametrize(
+    ("state", "maintenance", "expected"),
+    [
+        ("good", (), []),
+        ("bad", (), [("host-monitor-failed", False)]),
+        ("unknown", (), [("check-unknown", False)]),
+        ("bad", (".page",), [("check-failed", True)]),
+    ],
+)
 def test_the_problems_of_a_monitor_of_the_host(state, maintenance, expected):
     cluster = Cluster("shop", "key", {}, {}, {}, monitors=(PAGE,))
     found = checks.of_host(cluster, "n1", paused(*maintenance), {"page": row(state)})
@@ -53,8 +64,15 @@ def test_the_problems_of_a_monitor_of_the_host(state, maintenance, expected):
 
 def test_a_report_arrives_as_it_was_sent_and_a_problem_of_a_later_version_is_not_dropped():
     known = Problem("check-unknown", "web.page", "n1", "no result", "test it", "web", True)
-    report = NodeReport((known,), ("w1",), ("disk1",), (("n2", "private"),), (FenceTest("n2", "ipmi", "", False),),
-                        {"web": {"app": "maintenance"}}, True)
+    report = NodeReport(
+        (known,),
+        ("w1",),
+        ("disk1",),
+        (("n2", "private"),),
+        (FenceTest("n2", "ipmi", "", False),),
+        {"web": {"app": "maintenance"}},
+        True,
+    )
     plain = json.loads(json.dumps(report._asdict()))
     assert wire.read_report(plain) == report
     plain["problems"] = [["fan-failed", "fan0", "n1", "a fan stands still", "replace it", None, False, "more"]]

@@ -1,4 +1,5 @@
 """Nodes with a real chronicle and history in their folders, whose ledgers and clocks a test sets."""
+
 from dataclasses import replace
 
 from sundog.core.cause import codes
@@ -42,10 +43,18 @@ class Node:
 
     def boot(self):
         booted_at = self.cluster.now
-        self.clock = ClusterClock("", lambda: self.cluster.now - booted_at,
-                                  lambda: BEGAN + self.cluster.now + self.wall_offset_s)
-        self.chronicle = Chronicle(self.name, str(self.folder), print, lambda *line: self.told.append(line),
-                                   lambda: self.ledger, self.clock, "shop")
+        self.clock = ClusterClock(
+            "", lambda: self.cluster.now - booted_at, lambda: BEGAN + self.cluster.now + self.wall_offset_s
+        )
+        self.chronicle = Chronicle(
+            self.name,
+            str(self.folder),
+            print,
+            lambda *line: self.told.append(line),
+            lambda: self.ledger,
+            self.clock,
+            "shop",
+        )
         self.chronicle.bad_monitors = lambda: self.bad_monitors
         self.store = HistoryStore(str(self.folder), "shop")
         self.store.load()
@@ -62,8 +71,9 @@ class Node:
     def says(self, code, group="", failing_s=0.0, **found):
         """The sentence is nonsense: only the fields may count."""
         self.chronicle.failing_for_s = lambda group, resource: failing_s
-        self.chronicle.hear(stamped(code, "warning", "lorem ipsum", group, self.name,
-                                    finding_fields("no answer", **found)))
+        self.chronicle.hear(
+            stamped(code, "warning", "lorem ipsum", group, self.name, finding_fields("no answer", **found))
+        )
 
     def fetches(self, other):
         if other.name == self.cluster.leader:
@@ -154,5 +164,7 @@ class Cluster:
 
 def _without_age(incidents):
     """The downtime of an open incident grows between two questions."""
-    return [one if one["ended"] else
-            {**one, "text": "", "groups": [{**fared, "away_s": None} for fared in one["groups"]]} for one in incidents]
+    return [
+        one if one["ended"] else {**one, "text": "", "groups": [{**fared, "away_s": None} for fared in one["groups"]]}
+        for one in incidents
+    ]

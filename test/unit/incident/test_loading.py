@@ -1,4 +1,5 @@
 """A coordinator reads its history once, though a change of the leader cancels the round that waits for it."""
+
 import asyncio
 import threading
 from types import SimpleNamespace
@@ -12,8 +13,13 @@ from sundog.peers import Peers
 
 
 def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(tmp_path):
-    record = {**stamped("RESOURCE-ILL", "error", "db of group db is ill", "db", "n1"), "ledger": 3, "own": 1,
-              "order": 7.0, "by": "n1"}
+    record = {
+        **stamped("RESOURCE-ILL", "error", "db of group db is ill", "db", "n1"),
+        "ledger": 3,
+        "own": 1,
+        "order": 7.0,
+        "by": "n1",
+    }
     HistoryStore(str(tmp_path), "shop").add([record])
     has_read = threading.Event()
     may_return = threading.Event()
@@ -30,8 +36,15 @@ def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(
         loop = asyncio.get_running_loop()
         ledger = Ledger(version=5)
         peers = Peers(lambda: SimpleNamespace(nodes=["n1"]), "n1", b"")
-        sync = HistorySync(loop, SlowStore(str(tmp_path), "shop"), SimpleNamespace(learn=learned.append), peers,
-                           lambda: ledger, lambda: "n1", Defects("n1", loop.time, print))
+        sync = HistorySync(
+            loop,
+            SlowStore(str(tmp_path), "shop"),
+            SimpleNamespace(learn=learned.append),
+            peers,
+            lambda: ledger,
+            lambda: "n1",
+            Defects("n1", loop.time, print),
+        )
         first = asyncio.ensure_future(sync.fetch("n1"))
         assert await asyncio.to_thread(has_read.wait, 60)
         first.cancel()
@@ -39,5 +52,6 @@ def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(
         may_return.set()
         while not sync._is_loaded:
             await sync.catch_up()
+
     asyncio.run(scene())
     assert learned == [record]

@@ -1,4 +1,5 @@
 """Every node lists the same incidents with the same ids and times, each is closed, and planned work is none."""
+
 import random
 from dataclasses import replace
 
@@ -34,12 +35,12 @@ def on_n2(cluster):
 
 def test_a_node_that_was_down_lists_the_power_cut_as_the_others_do_and_its_own_id_resolves(cluster):
     cluster.cut_power("n1", "n2")
-    before, = cluster.incidents()
+    (before,) = cluster.incidents()
     cluster.now += 300
     cluster.bring_back("n1")
-    own_view, = cluster["n1"].incidents()
+    (own_view,) = cluster["n1"].incidents()
     assert own_view["id"] != before["id"] and own_view["late"]
-    after, = cluster.incidents()
+    (after,) = cluster.incidents()
     assert [after[name] for name in ("id", "began", "ended")] == [before[name] for name in ("id", "began", "ended")]
     assert (after["groups"][0]["away_s"], after["late"], after["headline"]) == (4.0, False, "db runs on n2; n1 is back")
     assert cluster.incidents(wanted=own_view["id"]) == [after]
@@ -74,8 +75,9 @@ def test_the_histories_agree_whatever_each_node_has_missed(cluster, seed):
     assert [int(one["id"]) for one in found] == sorted({int(one["id"]) for one in found})
 
 
-@pytest.mark.parametrize(("owner_s", "leader_step_s"),
-                         [(0, 0), (HOURS_S, 0), (-HOURS_S, 0), (0, -HOURS_S), (0, HOURS_S)])
+@pytest.mark.parametrize(
+    ("owner_s", "leader_step_s"), [(0, 0), (HOURS_S, 0), (-HOURS_S, 0), (0, -HOURS_S), (0, HOURS_S)]
+)
 def test_downtime_counts_from_the_last_good_result_whatever_the_clocks_show(cluster, owner_s, leader_step_s):
     on_n2(cluster)
     cluster["n2"].wall_offset_s = owner_s
@@ -83,7 +85,7 @@ def test_downtime_counts_from_the_last_good_result_whatever_the_clocks_show(clus
     cluster.merge()
     cluster["n1"].wall_offset_s = leader_step_s
     cluster.move("db", "n3", HANGS, takes_s=3.0)
-    one, = cluster.incidents()
+    (one,) = cluster.incidents()
     assert (one["groups"][0]["away_s"], one["lasted_s"], one["began"] < one["ended"]) == (64.0, 64.0, True)
     assert one["headline"] == "monitor query of db failed on n2; db runs on n3"
     assert {round(cluster[name].moves()[-1]["away_s"], 1) for name in NAMES} == {64.0}
@@ -103,10 +105,10 @@ def test_the_time_of_a_suspension_is_no_downtime(cluster):
 def test_an_incident_keeps_its_id_when_restarts_end_in_a_failover(cluster):
     on_n2(cluster)
     cluster["n2"].says("RESOURCE-ILL", "db", resource="sql")
-    opened, = cluster.incidents()
+    (opened,) = cluster.incidents()
     cluster.now += 200
     cluster.move("db", "n3", HANGS)
-    closed, = cluster.incidents()
+    (closed,) = cluster.incidents()
     assert closed["id"] == opened["id"] and closed["ended"] and not opened["ended"]
 
 
@@ -114,7 +116,7 @@ def test_a_power_cut_is_not_blamed_on_a_restart_that_helped_just_before(cluster)
     on_n2(cluster)
     cluster["n2"].says("RESOURCE-ILL", "db", failing_s=10, resource="sql")
     cluster["n2"].says("RESOURCE-WELL", "db", resource="sql")
-    restart, = cluster.incidents()
+    (restart,) = cluster.incidents()
     cluster.now += 40
     cluster.cut_power("n2", "n3")
     first, second = cluster.incidents()
@@ -126,9 +128,9 @@ def test_an_incident_keeps_its_id_when_the_lost_owner_brings_earlier_entries(clu
     on_n2(cluster)
     cluster["n2"].says("RESOURCE-ILL", "db", failing_s=10, resource="sql")
     cluster.cut_power("n2", "n3")
-    before, = cluster.incidents()
+    (before,) = cluster.incidents()
     cluster.bring_back("n2")
-    after, = cluster.incidents()
+    (after,) = cluster.incidents()
     assert (after["id"], before["groups"][0]["away_s"], after["groups"][0]["away_s"]) == (before["id"], 4.0, 11.0)
 
 
@@ -137,7 +139,7 @@ def test_a_standby_that_was_cut_off_closes_its_incident_and_lengthens_no_other(c
     cluster.commit(members=cluster.without("n3"))
     cluster.now += 31
     cluster["n3"].looks("")
-    opened, = cluster["n3"].incidents()
+    (opened,) = cluster["n3"].incidents()
     assert (opened["headline"], opened["ended"]) == ("n3 has no quorum", None)
     cluster.move("db", "n2", ASKED)
     cluster.now += 60
@@ -196,16 +198,20 @@ def test_the_removal_of_a_node_closes_its_incidents(cluster):
     assert (disk["kinds"], lost["kinds"], lost["headline"], lost["todo"]) == (["well"], ["well"], "n3 is removed", [])
 
 
-@pytest.mark.parametrize("end", [
-    lambda cluster: cluster.group("db", "offline", Cause(codes.REMOVED)),
-    lambda cluster: cluster.commit(groups={}),
-    lambda cluster: cluster.group("db", "offline", NO_NODE, wanted="offline"),
-    lambda cluster: cluster.group("web", "offline", Cause(codes.CLUSTER_STOPPED), wanted="stopped")])
+@pytest.mark.parametrize(
+    "end",
+    [
+        lambda cluster: cluster.group("db", "offline", Cause(codes.REMOVED)),
+        lambda cluster: cluster.commit(groups={}),
+        lambda cluster: cluster.group("db", "offline", NO_NODE, wanted="offline"),
+        lambda cluster: cluster.group("web", "offline", Cause(codes.CLUSTER_STOPPED), wanted="stopped"),
+    ],
+)
 def test_a_group_that_nobody_wants_any_more_ends_its_incident(cluster, end):
     cluster.group("db", "offline", NO_NODE)
-    opened, = cluster.incidents()
+    (opened,) = cluster.incidents()
     end(cluster)
-    closed, = cluster.incidents()
+    (closed,) = cluster.incidents()
     assert (opened["ended"], closed["id"], bool(closed["ended"])) == (None, opened["id"], True)
 
 
@@ -250,7 +256,7 @@ def test_a_planned_reboot_is_no_incident_and_a_power_cut_after_it_is_one(cluster
 def test_a_planned_reboot_that_leaves_a_group_without_a_node_is_an_incident(cluster):
     cluster.group("db", "stopping", Cause(codes.SHUTDOWN_NO_NODE, "n1"), leaving=["n1"])
     cluster.group("db", "offline", NO_NODE, leaving=["n1"])
-    one, = cluster.incidents()
+    (one,) = cluster.incidents()
     assert (one["asked"], one["ended"], one["headline"]) == (False, None, "db is down: no host can run it")
 
 
@@ -291,7 +297,10 @@ def test_a_switchover_beside_an_open_incident_stays_planned(cluster, monkeypatch
     assert [[fared["group"] for fared in one["groups"]] for one in cluster.incidents()] == [["web"]]
     monkeypatch.setattr("time.time", cluster["n1"].clock.time_of_day)
     assert outages(str(cluster["n3"].folder))["outages"]["1d"]["db"] == {
-        "failovers": 0, "planned_s": 1.5, "unplanned_s": 0.0}
+        "failovers": 0,
+        "planned_s": 1.5,
+        "unplanned_s": 0.0,
+    }
 
 
 def test_a_timeline_has_nothing_from_before_its_group_was_created(cluster):
@@ -305,7 +314,7 @@ def test_a_timeline_has_nothing_from_before_its_group_was_created(cluster):
     cluster.group("db", "offline", NO_NODE)
     cluster.start("db", "n3", Cause(codes.NODE_AVAILABLE, "n3"))
     for group in ("web", "db"):
-        move, = cluster["n3"].moves(group)
+        (move,) = cluster["n3"].moves(group)
         assert (move["from"], move["away_s"], [one["kind"] for one in move["phases"]]) == (None, None, ["started"])
 
 
@@ -323,7 +332,7 @@ def test_all_nodes_keep_the_same_newest_records(cluster, monkeypatch):
 
 def test_incidents_of_a_ledger_that_was_lost_stay_apart_from_those_of_the_new_one(cluster):
     cluster.cut_power("n1", "n2")
-    old, = cluster.incidents()
+    (old,) = cluster.incidents()
     node = cluster["n2"]
     node.chronicle.close()
     cluster.ledger = Ledger()
@@ -337,4 +346,6 @@ def test_incidents_of_a_ledger_that_was_lost_stay_apart_from_those_of_the_new_on
     members = {**cluster.ledger.members, "n1": replace(cluster.ledger.members["n1"], joined=False)}
     cluster.start("db", "n3", Cause(codes.NODE_SILENT, "n1"), members=members, force=True)
     assert [(one["id"], one["groups"][0]["node"]) for one in node.incidents()] == [
-        (f"{old['id']}.old", "n2"), (old["id"], "n3")]
+        (f"{old['id']}.old", "n2"),
+        (old["id"], "n3"),
+    ]

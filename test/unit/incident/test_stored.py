@@ -3,6 +3,7 @@
 test/data/chronicles/COMMIT has the files of three coordinators of that commit: n1 lost its power and came back, an
 operator moved the group to n3, and with f176ad1 a health check failed there once and warned once.
 """
+
 import json
 import os
 import shutil
@@ -20,8 +21,13 @@ from unit.incident.nodes import BEGAN, NAMES, fetch
 
 DATA = Path(__file__).parents[2] / "data/chronicles"
 #: What f176ad1 called them, and a group or node that each is about.
-STORED_IDS = {"6": "web runs on n2", "7": "web runs on n2", "9": "web runs on n3", "11-n3": "monitor page of web",
-              "n3-1798290100": "96 % full"}
+STORED_IDS = {
+    "6": "web runs on n2",
+    "7": "web runs on n2",
+    "9": "web runs on n3",
+    "11-n3": "monitor page of web",
+    "n3-1798290100": "96 % full",
+}
 
 
 def upgraded(folder):
@@ -47,14 +53,24 @@ def test_after_an_upgrade_the_stored_incidents_are_one_history_and_every_id_reso
 
 def test_the_stored_id_of_a_standby_that_was_cut_off_resolves(tmp_path):
     stores = upgraded(tmp_path)
-    quorum = [{"time": f"2026-12-26T14:0{minute}:00.000Z", "code": code, "severity": "error", "group": "", "node": "n2",
-               "text": "n2 has heard no leader", "at": minute + 1, "ledger": 11}
-              for minute, code in enumerate(("NO-LEADER", "LEADER-BACK"))]
+    quorum = [
+        {
+            "time": f"2026-12-26T14:0{minute}:00.000Z",
+            "code": code,
+            "severity": "error",
+            "group": "",
+            "node": "n2",
+            "text": "n2 has heard no leader",
+            "at": minute + 1,
+            "ledger": 11,
+        }
+        for minute, code in enumerate(("NO-LEADER", "LEADER-BACK"))
+    ]
     with open(tmp_path / "n2/chronicle", "a") as file:
         file.writelines(json.dumps(one) + "\n" for one in quorum)
     stores[1].load()
     fetch(stores[0], stores[1])
-    found, = queries.incidents(str(tmp_path / "n1"), 1, "11")["incidents"]
+    (found,) = queries.incidents(str(tmp_path / "n1"), 1, "11")["incidents"]
     assert (found["headline"], found["lasted_s"]) == ("n2 had no quorum", 60.0)
 
 
@@ -73,9 +89,19 @@ DAMAGE = {
     "binary": lambda path: path.write_bytes(bytes(range(256)) * 100),
     "nested": lambda path: path.write_text("[" * 200_000 + "\n"),
     "one long line": lambda path: path.write_text("x" * (2 << 20)),
-    "wrong fields": lambda path: path.write_text("\n".join((
-        entry(silent_s="x"), entry(silent_s=1e300), entry(ledger=[]), entry(clock=3), entry(was={}),
-        entry(code="GROUP-ONLINE", steps={"a": 1}), entry(time="0001-01-01T00:00:00.000Z")))),
+    "wrong fields": lambda path: path.write_text(
+        "\n".join(
+            (
+                entry(silent_s="x"),
+                entry(silent_s=1e300),
+                entry(ledger=[]),
+                entry(clock=3),
+                entry(was={}),
+                entry(code="GROUP-ONLINE", steps={"a": 1}),
+                entry(time="0001-01-01T00:00:00.000Z"),
+            )
+        )
+    ),
     "endless": lambda path: path.symlink_to("/dev/zero"),
     "a pipe": os.mkfifo,
     "a folder": Path.mkdir,
@@ -124,15 +150,19 @@ def warnings(count):
 @pytest.mark.parametrize("shape", [failovers, one_large_incident, warnings])
 def test_twice_the_history_takes_twice_the_work(tmp_path, shape):
     def lines_run(count):
-        (tmp_path / "chronicle").write_text("".join(
-            entry(time=instant(BEGAN + at), code=code, group=group, ledger=place, **more) + "\n"
-            for place, (at, code, group, more) in enumerate(shape(count))))
+        (tmp_path / "chronicle").write_text(
+            "".join(
+                entry(time=instant(BEGAN + at), code=code, group=group, ledger=place, **more) + "\n"
+                for place, (at, code, group, more) in enumerate(shape(count))
+            )
+        )
         counted = 0
 
         def trace(frame, event, argument):
             nonlocal counted
             counted += 1
             return trace
+
         before = sys.gettrace()
         sys.settrace(trace)
         try:
@@ -141,5 +171,6 @@ def test_twice_the_history_takes_twice_the_work(tmp_path, shape):
         finally:
             sys.settrace(before)
         return counted
+
     lines_run(1)
     assert lines_run(600) < 2.1 * lines_run(300)

@@ -1,4 +1,5 @@
 """Three real coordinators merge their histories by themselves."""
+
 import asyncio
 import os
 
@@ -35,12 +36,13 @@ def test_the_leader_that_lost_its_power_and_its_history_gets_it_back_and_all_lea
         with open(os.path.join(dead.paths.var, "history"), "w") as file:
             file.write("[" * 1000)
         dead.boot()
-        lost, = await agreed(cluster, lambda found: found and found[0]["nodes"][0]["back"])
+        (lost,) = await agreed(cluster, lambda found: found and found[0]["nodes"][0]["back"])
         assert (lost["nodes"][0]["node"], lost["late"]) == (dead.name, False)
 
         other.run.daemon.tell("HOST-MONITOR-BAD", "error", "monitor disk: full")
         _, bad = await agreed(cluster, lambda found: len(found) == 2)
         assert (await dead.ask(op="incidents", id=bad["id"]))["incidents"] == [bad]
+
     play(tmp_path, 186, scene)
 
 
@@ -59,4 +61,5 @@ def test_the_orderly_end_of_a_leader_without_groups_is_no_incident(tmp_path):
         assert (await other.ask(op="incidents"))["incidents"] == []
         planned = (await other.ask(op="incidents", planned=True))["incidents"]
         assert planned[-1]["nodes"][0]["node"] == leader.name
+
     play(tmp_path, 188, scene)

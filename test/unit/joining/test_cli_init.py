@@ -1,4 +1,5 @@
 """`sundog init`: what it finds becomes a configuration that can be used as it is, and nothing is written over."""
+
 import json
 import stat
 import sys
@@ -44,7 +45,8 @@ def said(capsys: pytest.CaptureFixture[str]) -> tuple[str, str]:
 
 
 def test_a_cluster_begins_with_a_key_and_a_file_that_check_takes(
-        tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]) -> None:
+    tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert begin(tmp_path, "--name", "shop") == 0
     out, _ = said(capsys)
     assert f"{places.file}: cluster shop, node n1 at 10.0.0.1, 192.168.7.1" in out
@@ -58,9 +60,16 @@ def test_a_cluster_begins_with_a_key_and_a_file_that_check_takes(
 def test_what_it_offers_as_comments_can_be_used_as_well(tmp_path: Path) -> None:
     text = Draft("shop", "n1", tuple(SEATS), controller="10.9.0.1").text()
     file = tmp_path / "cluster.yaml"
-    file.write_text("\n".join(line if line.startswith(("# ", "cluster")) and not line.startswith("#  ") else
-                              line.replace("#", "", 1) if line.startswith("#") else line
-                              for line in text.splitlines()[2:]))
+    file.write_text(
+        "\n".join(
+            line
+            if line.startswith(("# ", "cluster")) and not line.startswith("#  ")
+            else line.replace("#", "", 1)
+            if line.startswith("#")
+            else line
+            for line in text.splitlines()[2:]
+        )
+    )
     cluster = examine_file(str(file), parameters()).cluster
     assert cluster is not None, file.read_text()
     assert list(cluster.groups) == ["web"] and list(cluster.holders) == ["disk1"]
@@ -80,16 +89,29 @@ def test_as_json(tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[s
     answer = json.loads(said(capsys)[0])
     assert {**answer, "problems": []} == {
         "changed": True,
-        "ok": True, "cluster": "shop", "node": "n1", "addresses": ["10.0.0.1"], "file": places.file, "key": places.key,
-        "new_key": True, "vote_disk": disk, "vote_candidates": [disk], "controller": "10.9.0.1", "problems": []}
+        "ok": True,
+        "cluster": "shop",
+        "node": "n1",
+        "addresses": ["10.0.0.1"],
+        "file": places.file,
+        "key": places.key,
+        "new_key": True,
+        "vote_disk": disk,
+        "vote_candidates": [disk],
+        "controller": "10.9.0.1",
+        "problems": [],
+    }
     cluster = examine_file(places.file, parameters()).cluster
     assert cluster is not None and list(cluster.holders) == ["disk1"]
 
 
 def test_at_a_terminal_it_asks(tmp_path: Path, places: Places, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(init, "at_a_terminal", lambda: True)
-    done = CliRunner().invoke(sundog, ["--control", str(tmp_path / "control"), "init"],
-                              input=f"1st\nshop\r\ny\nn\n/dev/dsk/c0t1d0s6\n{tmp_path / 'disk'}\n")
+    done = CliRunner().invoke(
+        sundog,
+        ["--control", str(tmp_path / "control"), "init"],
+        input=f"1st\nshop\r\ny\nn\n/dev/dsk/c0t1d0s6\n{tmp_path / 'disk'}\n",
+    )
     assert done.exit_code == 0, done.output
     assert "'1st' is not a name" in done.output and "it is the block device" in done.output
     cluster = examine_file(places.file, parameters()).cluster
@@ -119,7 +141,8 @@ def test_a_key_that_is_there_stays(tmp_path: Path, places: Places, capsys: pytes
 
 
 def test_a_host_that_is_in_a_cluster_or_was_is_refused(
-        tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]) -> None:
+    tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]
+) -> None:
     Path(places.var).mkdir()
     (Path(places.var) / "ledger").write_text("votes")
     assert begin(tmp_path, "--name", "shop") == 1
@@ -134,7 +157,8 @@ def test_a_host_that_is_in_a_cluster_or_was_is_refused(
 
 
 def test_a_partition_that_holds_something_is_no_vote_disk_and_nothing_is_written(
-        tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]) -> None:
+    tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]
+) -> None:
     (tmp_path / "disk").write_bytes(b"precious" * 100000)
     assert begin(tmp_path, "--name", "shop", "--vote-disk", str(tmp_path / "disk")) != 0
     assert "holds something that has no known mark" in said(capsys)[1]
@@ -160,8 +184,7 @@ def look(table: str) -> Script:
 
 def test_of_each_interface_one_address_is_taken(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
-    assert here.seats(look(ADDRESSES)) == [
-        *SEATS, Seat("net4", "fd00::1", "fd00::/64", True)]
+    assert here.seats(look(ADDRESSES)) == [*SEATS, Seat("net4", "fd00::1", "fd00::/64", True)]
     assert here.addresses(look(ADDRESSES)) == ("10.0.0.1", "192.168.7.1", "fd00::1", "10.0.0.7", "10.0.0.9")
 
 
@@ -174,10 +197,13 @@ def test_an_address_that_another_machine_has_as_well_is_told(monkeypatch: pytest
 def test_the_controller_is_asked_for_its_address(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
     monkeypatch.setattr(here.watchdog, "program", lambda: "/usr/sbin/ipmitool")
-    told = "Set in Progress         : Set Complete\nIP Address Source       : Static Address\n" \
-           "IP Address              : 10.9.0.1\nSubnet Mask             : 255.255.255.0\n"
-    script = Script({"ipmitool -I bmc lan print": (1, "", "Could not open device"),
-                     "ipmitool -I open lan print": (0, told, "")})
+    told = (
+        "Set in Progress         : Set Complete\nIP Address Source       : Static Address\n"
+        "IP Address              : 10.9.0.1\nSubnet Mask             : 255.255.255.0\n"
+    )
+    script = Script(
+        {"ipmitool -I bmc lan print": (1, "", "Could not open device"), "ipmitool -I open lan print": (0, told, "")}
+    )
     assert here.controller(script) == "10.9.0.1"
     script.answers["ipmitool -I open lan print"] = (1, "", "Could not open device")
     assert here.controller(script) == ""
@@ -195,11 +221,16 @@ def test_blank_partitions_of_disks_without_a_pool_may_vote(tmp_path: Path, monke
     folder = tmp_path / "rdsk"
     folder.mkdir()
     ring = bytearray(1 << 20)
-    ring[128 * 1024:128 * 1024 + 8] = (0x00BAB10C).to_bytes(8, "little")
+    ring[128 * 1024 : 128 * 1024 + 8] = (0x00BAB10C).to_bytes(8, "little")
     sizes: list[tuple[str, bytes]] = [
-        ("c0t1d0s0", bytes(1 << 20)), ("c0t1d0s1", bytes(4096)), ("c0t1d0s2", bytes(1 << 20)),
+        ("c0t1d0s0", bytes(1 << 20)),
+        ("c0t1d0s1", bytes(4096)),
+        ("c0t1d0s2", bytes(1 << 20)),
         ("c0t1d0p0", bytes(1 << 20)),
-        ("c0t2d0s0", bytes(ring)), ("c0t2d0s6", bytes(1 << 20)), ("c0t3d0s6", b"data" * (1 << 18))]
+        ("c0t2d0s0", bytes(ring)),
+        ("c0t2d0s6", bytes(1 << 20)),
+        ("c0t3d0s6", b"data" * (1 << 18)),
+    ]
     for name, text in sizes:
         (folder / name).write_bytes(text)
     monkeypatch.setattr(here, "RAW_DISKS", str(folder))

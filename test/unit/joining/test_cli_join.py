@@ -1,4 +1,5 @@
 """`sundog invite` and `sundog join` as they are typed."""
+
 import json
 import threading
 from pathlib import Path
@@ -47,8 +48,8 @@ class Hostid:
 
 
 def test_a_host_joins_by_what_the_other_shows(
-        hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
-        capsys: pytest.CaptureFixture[str]) -> None:
+    hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     shown: list[Any] = []
     ended: list[int] = []
     code = tmp_path / "code"
@@ -57,8 +58,18 @@ def test_a_host_joins_by_what_the_other_shows(
         """What happens while the first host waits."""
         shown.append(json.loads(capsys.readouterr()[0]))
         code.write_text(shown[0]["code"].upper().replace(" ", "\r\n"))
-        words = ["--control", str(tmp_path / "control"), "join", shown[0]["addresses"][0], "--port",
-                 str(shown[0]["port"]), "--code-file", str(code), "--yes", "--json"]
+        words = [
+            "--control",
+            str(tmp_path / "control"),
+            "join",
+            shown[0]["addresses"][0],
+            "--port",
+            str(shown[0]["port"]),
+            "--code-file",
+            str(code),
+            "--yes",
+            "--json",
+        ]
         other = threading.Thread(target=lambda: ended.append(run(words)), name="n2")
         other.start()
         other.join()
@@ -72,9 +83,16 @@ def test_a_host_joins_by_what_the_other_shows(
     assert ended == [0] and done["ok"] and done["joined"] == {"n2": ["127.0.0.2"]}
     assert done["warnings"] == [
         "warning: 2 votes: when either fails, the other is no majority and resets itself; add a holder of type disk or "
-        "witness under quorum.holders, or a third node"]
+        "witness under quorum.holders, or a third node"
+    ]
     assert {**joined, "host": []} == {
-        "ok": True, "cluster": "shop", "node": "n2", "addresses": ["127.0.0.2"], "host": [], "changed": True}
+        "ok": True,
+        "cluster": "shop",
+        "node": "n2",
+        "addresses": ["127.0.0.2"],
+        "host": [],
+        "changed": True,
+    }
     assert done["changed"] is True
     assert Path(hosts[1].file).read_text() == Path(hosts[0].file).read_text()
 
@@ -82,23 +100,37 @@ def test_a_host_joins_by_what_the_other_shows(
 def on_any_port(open_: Any) -> Any:
     def opened(door: Any, addresses: Any, port: int) -> Any:
         return open_(door, addresses, 0)
+
     return opened
 
 
 def test_a_host_that_is_in_a_cluster_is_refused_before_anybody_is_asked(
-        hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
-        capsys: pytest.CaptureFixture[str]) -> None:
+    hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     monkeypatch.setattr(join, "PLACES", hosts[0])
     (tmp_path / "code").write_text("")
-    assert run(["--control", str(tmp_path / "control"), "join", "127.0.0.1", "--code-file", str(tmp_path / "code"),
-                "--yes"]) == 1
+    assert (
+        run(
+            [
+                "--control",
+                str(tmp_path / "control"),
+                "join",
+                "127.0.0.1",
+                "--code-file",
+                str(tmp_path / "code"),
+                "--yes",
+            ]
+        )
+        == 1
+    )
     said = capsys.readouterr()[1]
     assert "this host is in cluster shop already" in said
     assert "left that cluster for good: svcadm disable sundog " in said
 
 
 def test_what_is_no_code_is_said_at_once_and_asked_for_again(
-        hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(join, "at_a_terminal", lambda: True)
     knocked: list[str] = []
 
@@ -108,28 +140,31 @@ def test_what_is_no_code_is_said_at_once_and_asked_for_again(
 
     monkeypatch.setattr(join, "knock", knock)
     good = join.read(" ".join(invite.code.make().split()))
-    done = CliRunner().invoke(sundog, ["--control", str(tmp_path / "control"), "join", "n1"],
-                              input=f"acorn acorn\n{good}\n")
+    done = CliRunner().invoke(
+        sundog, ["--control", str(tmp_path / "control"), "join", "n1"], input=f"acorn acorn\n{good}\n"
+    )
     assert "a code has 6 words, not 2" in done.output and knocked == [good]
 
 
 def test_the_code_is_no_argument_and_a_script_says_where_it_is(
-        hosts: tuple[Places, Places], tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    hosts: tuple[Places, Places], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(["join", "n1", "acorn", "bridge"]) == 2
     assert run(["--control", str(tmp_path / "control"), "join", "n1"]) == 2
     assert "give --code-file FILE and --yes" in capsys.readouterr()[1]
 
 
 def test_who_is_in_no_cluster_invites_nobody(
-        hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
-        capsys: pytest.CaptureFixture[str]) -> None:
+    hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     monkeypatch.setattr(invite, "PLACES", hosts[1])
     assert run(["--control", str(tmp_path / "control"), "invite"]) == 1
     assert "'sundog init' makes one" in capsys.readouterr()[1]
 
 
-def test_nobody_comes(hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
-                      capsys: pytest.CaptureFixture[str]) -> None:
+def test_nobody_comes(
+    hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     monkeypatch.setattr(invite, "LASTS_S", 0.01)
     monkeypatch.setattr(invite.Door, "open", on_any_port(invite.Door.open))
     assert run(["--control", str(tmp_path / "control"), "invite"]) == 4

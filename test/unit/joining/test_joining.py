@@ -1,4 +1,5 @@
 """A host that invites and one that joins, over a real line: who has the code gets the files, or nothing is left."""
+
 import stat
 import threading
 import time
@@ -47,6 +48,7 @@ def paper() -> Certificate:
 
 class Site(NamedTuple):
     """n1, which invites, and a host that may join. Each has a folder for /etc/sundog."""
+
     home: Home
     etc: Path
     guest: Places
@@ -82,11 +84,12 @@ def site(tmp_path: Path, paper: Certificate, monkeypatch: pytest.MonkeyPatch) ->
     (etc / "key").write_text(KEY)
     monkeypatch.setattr("sundog.joining.reception.load_key_text", lambda path: (etc / "key").read_text())
     told: list[str] = []
-    reception = Reception(Home(Control(str(tmp_path / "control")), Places(str(etc)), host(hostid=(0, "1\n", ""))[0]),
-                          told.append)
+    reception = Reception(
+        Home(Control(str(tmp_path / "control")), Places(str(etc)), host(hostid=(0, "1\n", ""))[0]), told.append
+    )
     words = code.make()
     entrance = Door(words, paper, reception.welcome, told.append)
-    (_, port), = entrance.open(["127.0.0.1"], 0)
+    ((_, port),) = entrance.open(["127.0.0.1"], 0)
     yield Site(reception.home, etc, Places(str(other)), reception, words, port, told)
     entrance.close()
 
@@ -125,11 +128,19 @@ def test_files_that_the_configuration_names_come_too(site: Site) -> None:
     (site.etc / "zones").mkdir()
     (site.etc / "zones/web1.cfg").write_text("create -b\nset zonepath=/shop/web1\nset autoboot=false\n")
     file = site.etc / "cluster.yaml"
-    file.write_text(file.read_text().replace("resources: {", "resources: {zone: {type: zone, zone: web1, config: "
-                                             "zones/web1.cfg}, "))
+    file.write_text(
+        file.read_text().replace("resources: {", "resources: {zone: {type: zone, zone: web1, config: zones/web1.cfg}, ")
+    )
     assert list(site.join().files) == ["zones/web1.cfg"]
-    assert site.left == ["cluster.yaml", "files", "files/zones", "files/zones/web1.cfg", "key", "zones",
-                         "zones/web1.cfg"]
+    assert site.left == [
+        "cluster.yaml",
+        "files",
+        "files/zones",
+        "files/zones/web1.cfg",
+        "key",
+        "zones",
+        "zones/web1.cfg",
+    ]
     assert stat.S_IMODE(Path(site.guest.file).stat().st_mode) == 0o600
 
 
@@ -142,10 +153,15 @@ def test_a_running_coordinator_makes_it_the_clusters(site: Site, coordinator: Co
 
 
 def test_what_the_cluster_refuses_leaves_nothing_on_the_host(
-        site: Site, coordinator: Coordinator, monkeypatch: pytest.MonkeyPatch) -> None:
+    site: Site, coordinator: Coordinator, monkeypatch: pytest.MonkeyPatch
+) -> None:
     from unit.coordinator import Conversation
-    monkeypatch.setattr(Conversation, "on_apply",
-                        lambda self, request: self.say({"ok": False, "error": "nobody leads", "remedy": "wait"}))
+
+    monkeypatch.setattr(
+        Conversation,
+        "on_apply",
+        lambda self, request: self.say({"ok": False, "error": "nobody leads", "remedy": "wait"}),
+    )
     with pytest.raises(NotJoined, match="nobody leads; wait"):
         site.join()
     assert site.left == [] and not site.reception.over.is_set()
@@ -160,28 +176,41 @@ def test_a_wrong_code_is_refused_and_the_right_one_counts_on(site: Site) -> None
 
 
 def test_who_has_not_got_the_code_is_told_nothing_and_gives_nothing(
-        site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    site: Site, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(door.proof, "holds", lambda given, key, role, *seen: role == proof.GUEST)
     with pytest.raises(NotLetIn, match="somebody is in between"):
         site.join(typed=code.make())
     assert site.left == []
 
 
-@pytest.mark.parametrize("change, ahead_s, why", [
-    ({}, 400.0, r"clock of n2 is 7 min ahead of this cluster's; .*ntp"),
-    ({}, -7300.0, r"clock of n2 is 2 h behind"),
-    ({"name": "n1"}, 0.0, r"there is a node n1 in cluster shop, at 10.0.0.1, 192.168.7.1; give this host a name"),
-    ({"name": "N1"}, 0.0, r"there is a node n1 in cluster shop"),
-    ({"name": "n.2"}, 0.0, r"'n.2' is not a name"),
-    ({"hostid": "1"}, 0.0, r"n2 has the hostid of n1, 00000001: .*another hostid"),
-    ({"addresses": ("10.0.0.1",)}, 0.0, r"address 10.0.0.1 of n2 is taken: it is that of node n1"),
-    ({"addresses": ("10.0.0.100",)}, 0.0, r"address 10.0.0.100 of n2 is taken: it is the floating address of group"),
-    ({"addresses": ("172.16.0.2",)}, 0.0, r"n2 \(172.16.0.2\) is in no network that the cluster has a link on: 10.0.0"),
-    ({"addresses": ()}, 0.0, r"n2 \(no address\) is in no network"),
-    ({"addresses": ("10.0.0.2; rm",)}, 0.0, r"is not an address"),
-])
+@pytest.mark.parametrize(
+    "change, ahead_s, why",
+    [
+        ({}, 400.0, r"clock of n2 is 7 min ahead of this cluster's; .*ntp"),
+        ({}, -7300.0, r"clock of n2 is 2 h behind"),
+        ({"name": "n1"}, 0.0, r"there is a node n1 in cluster shop, at 10.0.0.1, 192.168.7.1; give this host a name"),
+        ({"name": "N1"}, 0.0, r"there is a node n1 in cluster shop"),
+        ({"name": "n.2"}, 0.0, r"'n.2' is not a name"),
+        ({"hostid": "1"}, 0.0, r"n2 has the hostid of n1, 00000001: .*another hostid"),
+        ({"addresses": ("10.0.0.1",)}, 0.0, r"address 10.0.0.1 of n2 is taken: it is that of node n1"),
+        (
+            {"addresses": ("10.0.0.100",)},
+            0.0,
+            r"address 10.0.0.100 of n2 is taken: it is the floating address of group",
+        ),
+        (
+            {"addresses": ("172.16.0.2",)},
+            0.0,
+            r"n2 \(172.16.0.2\) is in no network that the cluster has a link on: 10.0.0",
+        ),
+        ({"addresses": ()}, 0.0, r"n2 \(no address\) is in no network"),
+        ({"addresses": ("10.0.0.2; rm",)}, 0.0, r"is not an address"),
+    ],
+)
 def test_a_host_that_does_not_fit_is_refused_with_the_reason_and_nothing_is_written(
-        site: Site, change: Any, ahead_s: float, why: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    site: Site, change: Any, ahead_s: float, why: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("sundog.joining.entering.time", Clock(ahead_s))
     before = (site.etc / "cluster.yaml").read_text()
     with pytest.raises(NotJoined, match=why):
@@ -238,8 +267,8 @@ def test_one_code_lets_one_host_in(site: Site) -> None:
 def test_several_hosts_join_together_and_get_the_same_configuration(site: Site, tmp_path: Path) -> None:
     host_ = site.reception
     told = site.told
-    Path(site.guest.key).write_text(KEY)                # one place for both here, who would be in each other's way
-    host_.__init__(host_.home, told.append, 2)          # type: ignore[misc]
+    Path(site.guest.key).write_text(KEY)  # one place for both here, who would be in each other's way
+    host_.__init__(host_.home, told.append, 2)  # type: ignore[misc]
     first: list[Any] = []
     n2 = threading.Thread(target=lambda: first.append(site.join()))
     n2.start()
@@ -259,7 +288,7 @@ def test_several_hosts_join_together_and_get_the_same_configuration(site: Site, 
 
 def test_who_waits_for_others_and_goes_away_can_come_again(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("sundog.joining.meeting._LOOK_S", 0.01)
-    site.reception.__init__(site.home, site.told.append, 2)         # type: ignore[misc]
+    site.reception.__init__(site.home, site.told.append, 2)  # type: ignore[misc]
     line = knock("127.0.0.1", site.port, site.code)
     line.say(host=replace(N2, clock=time.time()).plain())
     assert line.hear(5)["ok"] is True
@@ -317,8 +346,17 @@ def test_while_the_cluster_does_not_run_the_third_host_has_to_wait(site: Site) -
         site.join()
 
 
-@pytest.mark.parametrize("plain", [None, [], {}, {"name": "n2"}, {"name": 7, "addresses": 3}, {
-    "name": "n2", "addresses": ["10.0.0.2"], "hostid": "x", "clock": 1}])
+@pytest.mark.parametrize(
+    "plain",
+    [
+        None,
+        [],
+        {},
+        {"name": "n2"},
+        {"name": 7, "addresses": 3},
+        {"name": "n2", "addresses": ["10.0.0.2"], "hostid": "x", "clock": 1},
+    ],
+)
 def test_words_that_are_no_host_are_refused(plain: Any) -> None:
     with pytest.raises(NotAdmitted):
         guest_of(plain)

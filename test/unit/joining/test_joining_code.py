@@ -1,4 +1,5 @@
 """The code that is read aloud: what is typed a little differently is taken, what is wrong is told without it."""
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -17,8 +18,14 @@ def test_the_words_are_told_by_their_first_letters() -> None:
 def test_a_code_is_read_as_it_is_said(number: int) -> None:
     code = coded(number)
     assert len(code.split()) == 6
-    for typed in (code, code.upper(), code.replace(" ", "-"), f"\ufeff  {code}\r\n", code.replace(" ", ",\t"),
-                  " ".join(word[:4] for word in code.split())):
+    for typed in (
+        code,
+        code.upper(),
+        code.replace(" ", "-"),
+        f"\ufeff  {code}\r\n",
+        code.replace(" ", ",\t"),
+        " ".join(word[:4] for word in code.split()),
+    ):
         assert read(typed) == code
 
 
@@ -26,11 +33,14 @@ def test_two_codes_differ() -> None:
     assert make() != make()
 
 
-@pytest.mark.parametrize("typed, told", [
-    ("", "a code has 6 words, not 0"),
-    ("about above absent absorb accord", "not 5"),
-    ("about above absent qwertz accord acid", "word 4 is none"),
-])
+@pytest.mark.parametrize(
+    "typed, told",
+    [
+        ("", "a code has 6 words, not 0"),
+        ("about above absent absorb accord", "not 5"),
+        ("about above absent qwertz accord acid", "word 4 is none"),
+    ],
+)
 def test_what_is_no_code_is_refused_without_repeating_it(typed: str, told: str) -> None:
     with pytest.raises(BadCode) as refused:
         read(typed)

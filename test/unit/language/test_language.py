@@ -1,4 +1,5 @@
 """One catalogue serves the console and the command."""
+
 import json
 import re
 from pathlib import Path
@@ -18,10 +19,18 @@ def japanese(monkeypatch):
     monkeypatch.setenv("LC_MESSAGES", "ja_JP.UTF-8")
 
 
-@pytest.mark.parametrize("environment, encoding, code", [
-    ({"LANG": "ja_JP.UTF-8"}, "utf-8", "ja"), ({"LANG": "ja"}, "euc_jp", "ja"), ({"LANG": "ja"}, "ascii", "en"),
-    ({"LANG": "C", "LC_MESSAGES": "ja_JP.PCK"}, "shift_jis", "ja"), ({"LANG": "ja", "LC_ALL": "C"}, "utf-8", "en"),
-    ({"LANG": "de_DE"}, "utf-8", "en"), ({}, "utf-8", "en")])
+@pytest.mark.parametrize(
+    "environment, encoding, code",
+    [
+        ({"LANG": "ja_JP.UTF-8"}, "utf-8", "ja"),
+        ({"LANG": "ja"}, "euc_jp", "ja"),
+        ({"LANG": "ja"}, "ascii", "en"),
+        ({"LANG": "C", "LC_MESSAGES": "ja_JP.PCK"}, "shift_jis", "ja"),
+        ({"LANG": "ja", "LC_ALL": "C"}, "utf-8", "en"),
+        ({"LANG": "de_DE"}, "utf-8", "en"),
+        ({}, "utf-8", "en"),
+    ],
+)
 def test_the_locale_chooses_the_language(environment, encoding, code):
     assert chosen(environment, encoding) == code
 
@@ -39,7 +48,8 @@ def test_a_translation_has_the_places_of_its_key():
 
 def test_reasons_are_translated_in_turn_but_no_name_and_no_users_text():
     assert translated("group down stops on up: an operator drained up: {why} down; unheard of", "ja") == (
-        "グループ down を up で停止します: オペレータが up を退避しました: {why} down; unheard of")
+        "グループ down を up で停止します: オペレータが up を退避しました: {why} down; unheard of"
+    )
 
 
 def test_an_error_is_japanese_and_its_json_english(japanese, tmp_path, capsys):
@@ -53,5 +63,6 @@ def test_an_error_is_japanese_and_its_json_english(japanese, tmp_path, capsys):
 def test_wide_characters_keep_columns_and_the_terminals_width(japanese):
     assert show.table(("GROUP", "STATE", "NODE"), [("down", "online", "n1")], show.Page()).split("\n") == [
         "グループ  状態        ホスト",
-        "down      オンライン  n1"]
+        "down      オンライン  n1",
+    ]
     assert max(len(line.encode("euc_jp")) for line in show.wrapped("a" + "あ" * 50 + "bあ" * 30, 20)) <= 20

@@ -1,4 +1,5 @@
 """Entries that stay the same from one ledger to the next are converted once."""
+
 import pytest
 
 from sundog.core.ledger.ledger import GroupEntry

@@ -1,4 +1,5 @@
 """Slots on a shared partition: the newest whole block counts, nothing that is not ours is touched."""
+
 import hashlib
 import hmac
 import json
@@ -58,7 +59,7 @@ def test_a_torn_slot_leaves_the_older_one(partition):
         one.exchange(block("n1", counter))
     raw = bytearray(partition.read_bytes())
     newest = UNIT + (1 - 3 % 2) * SLOT
-    raw[newest + 40:newest + 60] = bytes(20)
+    raw[newest + 40 : newest + 60] = bytes(20)
     partition.write_bytes(bytes(raw))
     assert two.exchange(block("n2", 1))[0] == block("n1", 2)
 
@@ -82,6 +83,7 @@ def test_what_was_acknowledged_is_seen_though_two_writes_pass_during_the_read(pa
         monkeypatch.setattr(SlotDisk, "_pwrite", lambda self, raw, at: pwrite(self, raw[:100], at))
         leader._write(block("n2", 6, 6))
         return first + pread(self, SLOT, at + SLOT)
+
     monkeypatch.setattr(SlotDisk, "_pread", slowly)
     assert candidate.exchange(None)[-1].version == 5
 
@@ -91,11 +93,11 @@ def test_after_a_torn_write_the_next_run_writes_over_the_torn_slot(partition):
     first = disk(partition)
     first.exchange(block("n1", 2))
     raw = bytearray(partition.read_bytes())
-    raw[UNIT + SLOT + 30] ^= 0xff
+    raw[UNIT + SLOT + 30] ^= 0xFF
     partition.write_bytes(bytes(raw))
     assert disk(partition).exchange(block("n1", 3)) == (block("n1", 3),)
     raw = bytearray(partition.read_bytes())
-    raw[UNIT + SLOT + 30] ^= 0xff
+    raw[UNIT + SLOT + 30] ^= 0xFF
     partition.write_bytes(bytes(raw))
     assert disk(partition, "n2").exchange(block("n2", 1))[0] == block("n1", 1)
 
@@ -108,7 +110,7 @@ def test_garbage_in_a_slot_never_shows_as_a_block(partition, noise, at):
     one.exchange(block("n1", 1))
     one.exchange(block("n1", 2))
     raw = bytearray(partition.read_bytes())
-    raw[UNIT + at:UNIT + at + len(noise)] = noise
+    raw[UNIT + at : UNIT + at + len(noise)] = noise
     partition.write_bytes(bytes(raw))
     seen = disk(partition, "n2").exchange(block("n2", 1))
     assert all(found in (block("n1", 1), block("n1", 2), block("n2", 1)) for found in seen)
@@ -139,7 +141,7 @@ def test_a_slot_of_another_key_under_our_label_is_not_believed(partition):
     disk(forged, "n2", key=OTHER_KEY).exchange(block("n2", 9))
     at = UNIT + NODES.index("n2") * 2 * SLOT
     raw = bytearray(partition.read_bytes())
-    raw[at:at + 2 * SLOT] = forged.read_bytes()[at:at + 2 * SLOT]
+    raw[at : at + 2 * SLOT] = forged.read_bytes()[at : at + 2 * SLOT]
     partition.write_bytes(bytes(raw))
     assert one.exchange(block("n1", 2)) == (block("n1", 2),)
 
@@ -161,6 +163,7 @@ def meanwhile(monkeypatch, when, happens):
         monkeypatch.setattr(SlotDisk, when, whole)
         happens()
         return whole(self, *args)
+
     monkeypatch.setattr(SlotDisk, when, other)
 
 
@@ -174,6 +177,7 @@ def test_a_label_that_is_replaced_during_an_exchange_makes_it_fail(partition, mo
     def anew():
         partition.write_bytes(bytes(SIZE))
         two.exchange(block("n2", 1))
+
     meanwhile(monkeypatch, "_newest", anew)
     with pytest.raises(DiskFailed, match="labelled anew meanwhile"):
         one.exchange(block("n1", 2))
@@ -204,6 +208,7 @@ def test_a_label_that_is_replaced_before_it_is_read_back_is_not_taken_for_ones_o
     def anew():
         partition.write_bytes(bytes(SIZE))
         two.exchange(block("n2", 1))
+
     meanwhile(monkeypatch, "_read_back", anew)
     if key == KEY:
         assert one.exchange(block("n1", 1)) == (block("n1", 1), block("n2", 1))
@@ -239,7 +244,7 @@ def test_a_label_of_the_format_before_is_refused_with_what_to_do(partition):
 def test_a_slot_copied_over_anothers_does_not_count(partition):
     disk(partition).exchange(block("n1", 1))
     raw = bytearray(partition.read_bytes())
-    raw[UNIT + 2 * SLOT:UNIT + 4 * SLOT] = raw[UNIT:UNIT + 2 * SLOT]
+    raw[UNIT + 2 * SLOT : UNIT + 4 * SLOT] = raw[UNIT : UNIT + 2 * SLOT]
     partition.write_bytes(bytes(raw))
     assert disk(partition, "n3").exchange(block("n3", 1)) == (block("n1", 1), block("n3", 1))
 
@@ -247,7 +252,7 @@ def test_a_slot_copied_over_anothers_does_not_count(partition):
 @pytest.mark.parametrize("at", [0, 300, UNIT + 5, 20 * UNIT])
 def test_a_partition_that_holds_something_else_is_refused_and_left_alone(partition, at):
     raw = bytearray(SIZE)
-    raw[at:at + 4] = b"UFS!"
+    raw[at : at + 4] = b"UFS!"
     partition.write_bytes(bytes(raw))
     with pytest.raises(DiskUnusable, match="init-disk"):
         disk(partition).exchange(block("n1", 1))
@@ -256,7 +261,7 @@ def test_a_partition_that_holds_something_else_is_refused_and_left_alone(partiti
 
 def test_a_partition_with_only_the_last_labels_of_a_pool_left_is_refused_and_left_alone(partition):
     raw = bytearray(1 << 20)
-    raw[-(128 << 10):8 - (128 << 10)] = struct.pack("<Q", 0x00BAB10C)
+    raw[-(128 << 10) : 8 - (128 << 10)] = struct.pack("<Q", 0x00BAB10C)
     partition.write_bytes(bytes(raw))
     with pytest.raises(DiskUnusable, match="holds a device of a ZFS pool.* --force zfs$"):
         disk(partition).exchange(block("n1", 1))
@@ -278,13 +283,13 @@ def test_a_slot_of_a_newer_format_is_refused_and_never_overwritten(partition):
     raw = bytearray(partition.read_bytes())
     end = UNIT + _SLOT_HEAD.size + _SLOT_HEAD.unpack_from(raw, UNIT)[3]
     raw[UNIT + 7] = ord("2")
-    raw[end:end + 32] = hmac.digest(KEY, b"slot n1\0" + raw[UNIT:end], "sha256")
+    raw[end : end + 32] = hmac.digest(KEY, b"slot n1\0" + raw[UNIT:end], "sha256")
     partition.write_bytes(bytes(raw))
     with pytest.raises(DiskUnusable, match="slot of n1 was written by another version"):
         disk(partition).exchange(block("n1", 2))
     with pytest.raises(DiskUnusable, match="slot of n1 was written by another version"):
         disk(partition, "n2").exchange(block("n2", 1))
-    assert partition.read_bytes()[UNIT:UNIT + 2 * SLOT] == bytes(raw[UNIT:UNIT + 2 * SLOT])
+    assert partition.read_bytes()[UNIT : UNIT + 2 * SLOT] == bytes(raw[UNIT : UNIT + 2 * SLOT])
 
 
 def test_every_exchange_tells_the_life_of_the_label_and_all_nodes_the_same(partition):
@@ -328,7 +333,7 @@ def flushes(monkeypatch):
 def test_what_a_leader_counts_on_is_flushed_from_the_disks_cache_and_pulses_now_and_then(partition, flushes):
     one = disk(partition)
     one.exchange(block("n1", 1))
-    assert len(flushes) == 2                            # the label, and the first block
+    assert len(flushes) == 2  # the label, and the first block
     for counter in range(2, 5):
         one.exchange(replace(block("n1", counter), leads=True))
     assert len(flushes) == 5
@@ -372,7 +377,7 @@ def test_a_partition_that_is_too_small_says_how_large_it_must_be(partition):
 
 
 def test_a_block_too_large_for_its_slot_is_refused(partition):
-    noise = "".join(chr(0x4e00 + (n * 7919 + n * n) % 20000) for n in range(40_000))
+    noise = "".join(chr(0x4E00 + (n * 7919 + n * n) % 20000) for n in range(40_000))
     huge = Block("n1", ledger=Ledger(groups={"web": GroupEntry(why=noise)}))
     with pytest.raises(DiskFailed, match="does not fit"):
         disk(partition).exchange(huge)
@@ -381,14 +386,20 @@ def test_a_block_too_large_for_its_slot_is_refused(partition):
 def test_a_hundred_groups_that_have_failed_on_all_of_32_nodes_fit_into_a_slot(partition):
     seeds = random.Random(1)
     nodes = tuple(f"node{n:02}.example.com" for n in range(32))
-    ledger = Ledger(9, 1, "d" * 64, {node: Member(f"{seeds.getrandbits(128):032x}", 1, f"{seeds.getrandbits(32):08x}")
-                                     for node in nodes})
+    ledger = Ledger(
+        9,
+        1,
+        "d" * 64,
+        {node: Member(f"{seeds.getrandbits(128):032x}", 1, f"{seeds.getrandbits(32):08x}") for node in nodes},
+    )
     for n in range(100):
         group = Group(f"group{n}", nodes, (Resource("pool", "zpool", (), ()),))
         entry = GroupEntry(epoch=32)
         for node in seeds.sample(nodes, len(nodes)):
-            said = (f"method of process {seeds.randrange(99999)} on {node} ended with status 1: "
-                    f"cannot import 'tank{n}': one or more devices is unavailable")
+            said = (
+                f"method of process {seeds.randrange(99999)} on {node} ended with status 1: "
+                f"cannot import 'tank{n}': one or more devices is unavailable"
+            )
             entry = recovery.failed(entry, node, Cause(RESOURCE_FAILED, resource="pool", detail=said))
         ledger = ledger.with_group(group.name, entry)
         why = placement.place(group, placement.Nodes(), ledger).reasons

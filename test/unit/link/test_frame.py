@@ -1,4 +1,5 @@
 """Frames: what goes in comes out; anything else is a FrameError with the right reason, and nothing else."""
+
 import json
 import zlib
 from typing import Any
@@ -20,29 +21,68 @@ texts = st.text(max_size=30)
 numbers = st.integers(0, 2**40)
 times = st.floats(allow_nan=False, allow_infinity=False)
 ballots = st.tuples(numbers, names)
-entries = st.builds(GroupEntry, state=texts, owner=st.none() | names, epoch=numbers, boot_id=texts, force=st.booleans(),
-                    why=texts, wanted=texts, target=st.none() | names,
-                    failures=st.lists(st.builds(Failure, names, numbers, texts), max_size=3).map(tuple))
-ledgers = st.builds(Ledger, numbers, numbers, texts, st.dictionaries(names, st.builds(Member, texts, numbers, texts)),
-                    st.dictionaries(names, entries, max_size=4))
+entries = st.builds(
+    GroupEntry,
+    state=texts,
+    owner=st.none() | names,
+    epoch=numbers,
+    boot_id=texts,
+    force=st.booleans(),
+    why=texts,
+    wanted=texts,
+    target=st.none() | names,
+    failures=st.lists(st.builds(Failure, names, numbers, texts), max_size=3).map(tuple),
+)
+ledgers = st.builds(
+    Ledger,
+    numbers,
+    numbers,
+    texts,
+    st.dictionaries(names, st.builds(Member, texts, numbers, texts)),
+    st.dictionaries(names, entries, max_size=4),
+)
 blocks = st.builds(frames.Block, names, ballots, ballots, st.none() | ledgers, numbers, numbers, numbers)
 reports = st.builds(frames.GroupReport, names, numbers, texts, texts)
 beats = st.one_of(
-    st.builds(frames.Heartbeat, numbers, times, numbers, texts, st.lists(reports, max_size=3).map(tuple),
-              st.none() | st.dictionaries(names, texts, max_size=3)),
-    st.builds(frames.Grant, numbers, times, ballots, numbers))
+    st.builds(
+        frames.Heartbeat,
+        numbers,
+        times,
+        numbers,
+        texts,
+        st.lists(reports, max_size=3).map(tuple),
+        st.none() | st.dictionaries(names, texts, max_size=3),
+    ),
+    st.builds(frames.Grant, numbers, times, ballots, numbers),
+)
 bodies = st.one_of(
     beats,
     st.builds(frames.Refused, texts, texts, st.booleans(), texts),
     st.builds(frames.Elected, ballots, numbers),
     st.builds(frames.LedgerIs, ledgers, ballots),
     st.builds(frames.Write, numbers, blocks),
-    st.builds(frames.Blocks, numbers, st.booleans(), st.lists(blocks, max_size=3).map(tuple), st.booleans(), times,
-              st.none() | times),
+    st.builds(
+        frames.Blocks,
+        numbers,
+        st.booleans(),
+        st.lists(blocks, max_size=3).map(tuple),
+        st.booleans(),
+        times,
+        st.none() | times,
+    ),
     st.builds(frames.Ask, texts, texts, texts, texts, texts),
-    st.builds(frames.Told, texts, st.booleans(), texts, texts))
-sealed = st.builds(Frame, names, texts, st.integers(0, 2**32 - 1), st.binary(min_size=8, max_size=8),
-                   st.binary(min_size=8, max_size=8), numbers, st.just(b"") | bodies.map(pack_body))
+    st.builds(frames.Told, texts, st.booleans(), texts, texts),
+)
+sealed = st.builds(
+    Frame,
+    names,
+    texts,
+    st.integers(0, 2**32 - 1),
+    st.binary(min_size=8, max_size=8),
+    st.binary(min_size=8, max_size=8),
+    numbers,
+    st.just(b"") | bodies.map(pack_body),
+)
 
 
 def frame(body: Any = None) -> Frame:
@@ -83,7 +123,7 @@ def test_a_flipped_bit_anywhere_is_dropped(sent, data):
 @given(sealed, st.data())
 def test_a_frame_cut_short_is_dropped(sent, data):
     datagram = seal(sent, SHOP, KEY)
-    assert reason(datagram[:data.draw(st.integers(0, len(datagram) - 1))]) in ("garbage", "key")
+    assert reason(datagram[: data.draw(st.integers(0, len(datagram) - 1))]) in ("garbage", "key")
 
 
 def test_another_key_is_told_from_another_cluster():
@@ -91,11 +131,14 @@ def test_another_key_is_told_from_another_cluster():
     assert reason(seal(frame(), cluster_id("bank"), KEY)) == "unknown"
 
 
-json_values = st.recursive(st.none() | st.booleans() | st.integers() | st.floats() | texts,
-                           lambda inner: st.lists(inner, max_size=4) | st.dictionaries(texts, inner, max_size=4),
-                           max_leaves=12)
-body_names = st.sampled_from(["Heartbeat", "Grant", "Refused", "Elected", "LedgerIs", "Write", "Blocks", "Ask", "Told",
-                              "Ledger", ""])
+json_values = st.recursive(
+    st.none() | st.booleans() | st.integers() | st.floats() | texts,
+    lambda inner: st.lists(inner, max_size=4) | st.dictionaries(texts, inner, max_size=4),
+    max_leaves=12,
+)
+body_names = st.sampled_from(
+    ["Heartbeat", "Grant", "Refused", "Elected", "LedgerIs", "Write", "Blocks", "Ask", "Told", "Ledger", ""]
+)
 
 
 @given(body_names, json_values)
@@ -133,9 +176,21 @@ def test_an_authentic_body_of_any_bytes_is_a_frame_error(packed):
             unpack_body(form + packed)
 
 
-@pytest.mark.parametrize("text", ["[" * 100_000, "9" * 10_000, '["Told",["a",1,"b","c"]]', '["Told",["a",true,"b"]]',
-                                  '["Elected",[[1],2]]', '["Elected",[[true,"n1"],2]]', '["Grant",[1,NaN,[1,"a"],1]]',
-                                  '["Grant",[1,1e999,[1,"a"],1]]', '{"Told":1}', '["Told"]'])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "[" * 100_000,
+        "9" * 10_000,
+        '["Told",["a",1,"b","c"]]',
+        '["Told",["a",true,"b"]]',
+        '["Elected",[[1],2]]',
+        '["Elected",[[true,"n1"],2]]',
+        '["Grant",[1,NaN,[1,"a"],1]]',
+        '["Grant",[1,1e999,[1,"a"],1]]',
+        '{"Told":1}',
+        '["Told"]',
+    ],
+)
 def test_what_does_not_fit_its_class_exactly_is_refused(text):
     with pytest.raises(FrameError):
         unpack_body(b"j" + text.encode())

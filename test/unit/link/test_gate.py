@@ -1,4 +1,5 @@
 """The gate: what was there before is dropped, what another run of the receiver was sent is not let in."""
+
 import pytest
 
 from sundog.link.codec import FrameError
@@ -13,8 +14,9 @@ def gate() -> Gate:
     return Gate(OURS)
 
 
-def frame(seq: int, *, incarnation: int = 1, boot: str = "boot1", session: bytes = b"theirs01",
-          echo: bytes = OURS) -> Frame:
+def frame(
+    seq: int, *, incarnation: int = 1, boot: str = "boot1", session: bytes = b"theirs01", echo: bytes = OURS
+) -> Frame:
     return Frame("n2", boot, incarnation, session, echo, seq)
 
 

@@ -1,4 +1,5 @@
 """Secrets in files: what is read of them, and which files are refused."""
+
 import base64
 import os
 from pathlib import Path
@@ -22,19 +23,28 @@ def test_a_password_is_the_first_line_with_its_blanks(tmp_path: Path, text: byte
     assert password_of(kept(tmp_path, text)) == " pass word "
 
 
-@pytest.mark.parametrize(("text", "mode", "said"), [
-    (b"sesame\n", 0o640, "mode 0640 lets others than its owner use it; chmod 600 "),
-    (b"", 0o600, "its first line is empty; write the password into it"),
-    (b"\nsesame", 0o600, "its first line is empty"),
-    (b"\xff\n", 0o600, "it is not UTF-8")])
+@pytest.mark.parametrize(
+    ("text", "mode", "said"),
+    [
+        (b"sesame\n", 0o640, "mode 0640 lets others than its owner use it; chmod 600 "),
+        (b"", 0o600, "its first line is empty; write the password into it"),
+        (b"\nsesame", 0o600, "its first line is empty"),
+        (b"\xff\n", 0o600, "it is not UTF-8"),
+    ],
+)
 def test_a_password_file_that_is_of_no_use_is_refused(tmp_path: Path, text: bytes, mode: int, said: str) -> None:
     with pytest.raises(ConfigProblem, match=f"password file {tmp_path}/secret: {said}"):
         password_of(kept(tmp_path, text, mode))
 
 
-@pytest.mark.parametrize(("text", "mode", "said"), [
-    (base64.b64encode(bytes(32)), 0o604, "mode 0604 lets others than its owner use it; chmod 600 "),
-    (base64.b64encode(bytes(31)), 0o600, "31 bytes, not 32; make one with: "), (b"?", 0o600, "not base64; make one")])
+@pytest.mark.parametrize(
+    ("text", "mode", "said"),
+    [
+        (base64.b64encode(bytes(32)), 0o604, "mode 0604 lets others than its owner use it; chmod 600 "),
+        (base64.b64encode(bytes(31)), 0o600, "31 bytes, not 32; make one with: "),
+        (b"?", 0o600, "not base64; make one"),
+    ],
+)
 def test_a_key_file_that_is_of_no_use_is_refused(tmp_path: Path, text: bytes, mode: int, said: str) -> None:
     with pytest.raises(ConfigProblem, match=f"key file {tmp_path}/secret: {said}"):
         load_key(kept(tmp_path, text, mode))

@@ -1,4 +1,5 @@
 """What a raw partition holds is told by its own marks, and is given up only when it is called by its name."""
+
 import os
 import struct
 
@@ -17,20 +18,21 @@ NODES = ("n1", "n2")
 def zfs(raw: bytearray, order: str = "<", label: int = 0) -> None:
     at = label * (256 << 10) if label < 2 else SIZE - (4 - label) * (256 << 10)
     name = b"tank"
-    raw[at + (16 << 10):at + (16 << 10) + 40] = (b"\0" * 12 + struct.pack(">I", 4) + b"name" + struct.pack(
-        ">III", 9, 1, len(name)) + name).ljust(40, b"\0")
-    raw[at + (128 << 10) + 3072:at + (128 << 10) + 3080] = struct.pack(order + "Q", 0x00BAB10C)
+    raw[at + (16 << 10) : at + (16 << 10) + 40] = (
+        b"\0" * 12 + struct.pack(">I", 4) + b"name" + struct.pack(">III", 9, 1, len(name)) + name
+    ).ljust(40, b"\0")
+    raw[at + (128 << 10) + 3072 : at + (128 << 10) + 3080] = struct.pack(order + "Q", 0x00BAB10C)
 
 
 def ufs(raw: bytearray, order: str = ">") -> None:
-    raw[8192 + 1372:8192 + 1376] = struct.pack(order + "I", 0x011954)
+    raw[8192 + 1372 : 8192 + 1376] = struct.pack(order + "I", 0x011954)
 
 
 def vtoc(raw: bytearray) -> None:
     raw[0:5] = b"DISK1"
     raw[508:510] = struct.pack(">H", 0xDABE)
     total = 0
-    for word, in struct.iter_unpack(">H", bytes(raw[:510])):
+    for (word,) in struct.iter_unpack(">H", bytes(raw[:510])):
         total ^= word
     raw[510:512] = struct.pack(">H", total)
 
@@ -49,11 +51,20 @@ def behind(raw: bytearray) -> None:
     zfs(raw, label=3)
 
 
-CASES = [(zfs, "zfs"), (lambda raw: zfs(raw, ">"), "zfs"), (lambda raw: zfs(raw, label=1), "zfs"), (behind, "zfs"),
-         (ufs, "ufs"), (lambda raw: ufs(raw, "<"), "ufs"), (vtoc, "vtoc"), (efi, "efi"), (both, "ufs"),
-         (lambda raw: raw.__setitem__(slice(32769, 32774), b"CD001"), "hsfs"),
-         (lambda raw: raw.__setitem__(slice(510, 512), b"\x55\xaa"), "fdisk"),
-         (lambda raw: raw.__setitem__(slice(300, 302), b"\1\2"), "unknown")]
+CASES = [
+    (zfs, "zfs"),
+    (lambda raw: zfs(raw, ">"), "zfs"),
+    (lambda raw: zfs(raw, label=1), "zfs"),
+    (behind, "zfs"),
+    (ufs, "ufs"),
+    (lambda raw: ufs(raw, "<"), "ufs"),
+    (vtoc, "vtoc"),
+    (efi, "efi"),
+    (both, "ufs"),
+    (lambda raw: raw.__setitem__(slice(32769, 32774), b"CD001"), "hsfs"),
+    (lambda raw: raw.__setitem__(slice(510, 512), b"\x55\xaa"), "fdisk"),
+    (lambda raw: raw.__setitem__(slice(300, 302), b"\1\2"), "unknown"),
+]
 
 
 @pytest.fixture
@@ -141,8 +152,9 @@ def test_a_damaged_label_of_another_cluster_is_not_given_up_as_ours(device):
         SlotDisk(str(device), "other", NODES, "n1", KEY).exchange(None)
 
 
-@pytest.mark.parametrize(("cluster", "key", "force"), [("shop", bytes([1] * 32), "sundog"),
-                                                       ("other", KEY, "sundog:shop")])
+@pytest.mark.parametrize(
+    ("cluster", "key", "force"), [("shop", bytes([1] * 32), "sundog"), ("other", KEY, "sundog:shop")]
+)
 def test_votes_that_another_cluster_or_key_writes_now_are_not_given_up(device, monkeypatch, cluster, key, force):
     """The host with the wrong key must not take the disk from those that have the right one and run groups by it."""
     disk = labelled(device)
@@ -164,6 +176,7 @@ def test_a_coordinator_that_labels_it_while_it_is_cleared_does_not_keep_that_lif
         monkeypatch.setattr("os.fsync", fsync)
         fsync(fd)
         disk.exchange(Block("n1", (6, "n1")))
+
     monkeypatch.setattr("os.fsync", cleared)
     life = initialise(str(device), "shop", NODES, KEY, "sundog")
     assert life != disk.life
@@ -192,21 +205,31 @@ def pool(path, whole: bool, state: int = 0) -> None:
     for key, number in ((b"state", state), (b"whole_disk", int(whole))):
         pairs += struct.pack(">I", len(key)) + key.ljust(-(-len(key) // 4) * 4, b"\0")
         pairs += struct.pack(">IIQ", 8, 1, number)
-    raw[(16 << 10) + 64:(16 << 10) + 64 + len(pairs)] = pairs
+    raw[(16 << 10) + 64 : (16 << 10) + 64 + len(pairs)] = pairs
     path.write_bytes(bytes(raw))
 
 
-@pytest.mark.parametrize(("slice_", "whole", "state", "votes", "refused"), [
-    (0, True, 0, SIZE, True), (1, True, 1, SIZE, True), (0, False, 0, SIZE, False), (0, False, 0, 0, True),
-    (0, True, 2, SIZE, False), (3, True, 0, SIZE, False)])
+@pytest.mark.parametrize(
+    ("slice_", "whole", "state", "votes", "refused"),
+    [
+        (0, True, 0, SIZE, True),
+        (1, True, 1, SIZE, True),
+        (0, False, 0, SIZE, False),
+        (0, False, 0, 0, True),
+        (0, True, 2, SIZE, False),
+        (3, True, 0, SIZE, False),
+    ],
+)
 def test_no_votes_go_beside_a_pool_that_has_the_whole_disk(tmp_path, slice_, whole, state, votes, refused):
     pool(tmp_path / f"c0t5000C5000A1Bd0s{slice_}", whole, state)
     votes_at = tmp_path / "c0t5000C5000A1Bd0s6"
     votes_at.write_bytes(bytes(votes))
     assert pool_of_disk(str(votes_at)) == ("tank" if refused else "")
-    calls = [lambda: must_be_usable(str(votes_at), "shop", NODES, KEY),
-             lambda: initialise(str(votes_at), "shop", NODES, KEY, ""),
-             lambda: SlotDisk(str(votes_at), "shop", NODES, "n1", KEY).exchange(Block("n1"))]
+    calls = [
+        lambda: must_be_usable(str(votes_at), "shop", NODES, KEY),
+        lambda: initialise(str(votes_at), "shop", NODES, KEY, ""),
+        lambda: SlotDisk(str(votes_at), "shop", NODES, "n1", KEY).exchange(Block("n1")),
+    ]
     if not refused:
         calls[0]()
         return

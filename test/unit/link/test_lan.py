@@ -3,6 +3,7 @@
 IPv6 has one loopback address, so its sockets are tried with those of IPv4 in it (RFC 4291, 2.5.5.2), and with ::1
 where one node is enough; lab tests have networks of IPv6.
 """
+
 import asyncio
 import random
 import socket
@@ -27,7 +28,7 @@ KEY = bytes(range(32))
 class Family(NamedTuple):
     prefix: str
     bits: int
-    elsewhere: str                      # an address and a network that no host has
+    elsewhere: str  # an address and a network that no host has
 
     def seats(self, n: int) -> tuple[str, str]:
         return f"{self.prefix}127.0.1.{n}", f"{self.prefix}127.0.2.{n}"
@@ -43,8 +44,10 @@ def family(request: pytest.FixtureRequest) -> Family:
 def cluster(family: Family) -> Cluster:
     port = free_port()
     nodes = {f"n{n}": NodeSpec(f"n{n}", family.seats(n)) for n in (1, 2, 3)}
-    links = {name: LanLink(name, f"{family.prefix}127.0.{net}.0/{family.bits}", port)
-             for net, name in enumerate(("private", "public"), 1)}
+    links = {
+        name: LanLink(name, f"{family.prefix}127.0.{net}.0/{family.bits}", port)
+        for net, name in enumerate(("private", "public"), 1)
+    }
     return Cluster("shop", "", nodes, links, {}, Timing(1.0))
 
 
@@ -55,8 +58,7 @@ class Ear:
         self.heard: "asyncio.Queue[Heard]" = asyncio.Queue()
         self.told: list[str] = []
         self.texts: list[str] = []
-        self.lan = Lan(asyncio.get_running_loop(), cluster, name, boot, key, self.hears,
-                       self.tells)
+        self.lan = Lan(asyncio.get_running_loop(), cluster, name, boot, key, self.hears, self.tells)
 
     def tells(self, code: str, severity: str, text: str) -> None:
         self.told.append(code)
@@ -108,14 +110,17 @@ def test_a_body_arrives_once_and_counts_for_every_link(cluster):
             assert {heard.link for heard in got} == {"private", "public"}
             assert [heard.body for heard in got] == [Ask("n1:1", "online", "web"), None]
             assert (got[0].sender, got[0].boot_id, got[0].incarnation) == ("n1", "boot", 1)
+
     asyncio.run(scene())
 
 
 def lose(monkeypatch: pytest.MonkeyPatch, lost: Callable[[bytes, str], bool]) -> None:
     """Sockets opened from now on lose the datagrams for which `lost` holds: their bytes, and the address they go to."""
+
     class Path(socket.socket):
-        def sendto(self, datagram: bytes, to: tuple[str, int]) -> int:      # type: ignore[override]
+        def sendto(self, datagram: bytes, to: tuple[str, int]) -> int:  # type: ignore[override]
             return len(datagram) if lost(datagram, to[0]) else super().sendto(datagram, to)
+
     monkeypatch.setattr(socket, "socket", Path)
 
 
@@ -124,6 +129,7 @@ LARGE = Told("n1:1", True, random.Random(1).randbytes(5000).hex())
 
 def test_a_large_body_arrives_where_the_network_loses_every_large_datagram(cluster, monkeypatch):
     """Jumbo frames on the hosts and none on the switch, or a filter that drops fragments."""
+
     async def scene() -> None:
         one = Ear(cluster, "n1")
         two = Ear(cluster, "n2")
@@ -136,6 +142,7 @@ def test_a_large_body_arrives_where_the_network_loses_every_large_datagram(clust
             assert [heard.body for heard in got if heard.body is not None] == [LARGE]
             links = Counter(heard.link for heard in got)
             assert links["private"] == links["public"] == len(got) / 2, "each part counts for the link it came over"
+
     lose(monkeypatch, lambda datagram, to: len(datagram) > 1472)
     asyncio.run(scene())
 
@@ -155,6 +162,7 @@ def test_a_body_is_whole_when_each_of_its_parts_has_come_over_any_link(cluster, 
             return False
         parts[to] += 1
         return parts[to] % 2 == to.endswith("127.0.1.2")
+
     parts: "Counter[str]" = Counter()
     lose(monkeypatch, every_other)
     asyncio.run(scene())
@@ -178,11 +186,13 @@ def test_a_frame_of_another_key_is_counted_and_dropped_and_its_sender_is_told_of
             assert one.told == two.told == ["WRONG-KEY", "WRONG-KEY"], "once of each address"
             assert one.heard.empty()
             assert two.heard.empty()
+
     asyncio.run(asyncio.wait_for(scene(), 5))
 
 
 def test_a_node_with_another_timeout_is_as_good_as_dead_and_told_of_once(cluster):
     """It was forgotten when the file was changed: its leases would be longer than the others wait."""
+
     async def scene() -> None:
         one = Ear(cluster, "n1")
         two = Ear(replace(cluster, timing=Timing(3.0)), "n2")
@@ -190,6 +200,7 @@ def test_a_node_with_another_timeout_is_as_good_as_dead_and_told_of_once(cluster
             await ignored(one, two, "unknown")
             assert one.told == two.told == ["WRONG-CLUSTER", "WRONG-CLUSTER"], "once of each address"
             assert one.heard.empty() and two.heard.empty()
+
     asyncio.run(asyncio.wait_for(scene(), 5))
 
 
@@ -206,11 +217,13 @@ def test_garbage_and_frames_of_another_cluster_are_counted_and_dropped(cluster):
             while one.lan.received < 3:
                 await asyncio.sleep(0)
             assert one.lan.dropped == {"garbage": 1, "unknown": 2}
+
     asyncio.run(asyncio.wait_for(scene(), 5))
 
 
 def test_a_node_that_only_one_side_has_is_heard_and_answered_and_greeted_once_both_have_it(cluster):
     """It has come to the cluster, or gone, and not everybody knows."""
+
     async def scene() -> None:
         alone = replace(cluster, nodes={"n1": cluster.nodes["n1"]})
         one = Ear(alone, "n1")
@@ -228,6 +241,7 @@ def test_a_node_that_only_one_side_has_is_heard_and_answered_and_greeted_once_bo
             assert "n2" in one.lan._peers
             one.lan.follow(alone)
             assert not one.lan._peers
+
     asyncio.run(asyncio.wait_for(scene(), 5))
 
 
@@ -248,6 +262,7 @@ def test_what_was_recorded_before_a_restart_is_not_let_in_after_it(cluster):
             while again.lan.received < 1:
                 await asyncio.sleep(0)
             assert again.heard.empty()
+
     asyncio.run(asyncio.wait_for(scene(), 10))
 
 
@@ -266,6 +281,7 @@ def test_a_restarted_node_is_heard_again_at_once(cluster):
                 again.lan.send("n1", Ask("n2:1", "online"))
                 heard = await one.body()
                 assert (heard.incarnation, heard.body.ask) == (2, "n2:1")
+
     asyncio.run(scene())
 
 
@@ -284,6 +300,7 @@ def test_a_refusal_reaches_the_boot_that_is_meant_and_not_the_rightful_bearer_of
             assert (await impostor.body()).body.reason == "two hosts are called n2"
             leader.lan.send("n2", Ask("n1:1", "online"))
             assert isinstance((await rightful.body()).body, Ask)
+
     asyncio.run(asyncio.wait_for(scene(), 10))
 
 
@@ -298,8 +315,11 @@ def test_an_address_that_is_not_there_is_told_once_and_the_other_link_serves(clu
         with opened(one, two):
             await acquainted(one, two)
             assert one.told == ["LINK-NO-ADDRESS"]
-            assert one.texts[0].endswith(": Cannot assign requested address; 'ipadm show-addr' lists the addresses of "
-                                         "this host and whether they are up")
+            assert one.texts[0].endswith(
+                ": Cannot assign requested address; 'ipadm show-addr' lists the addresses of "
+                "this host and whether they are up"
+            )
+
     asyncio.run(scene())
 
 
@@ -310,6 +330,7 @@ def test_a_port_that_another_program_has_is_told_with_what_to_do(cluster):
         with opened(one, again):
             assert again.told == ["LINK-NO-ADDRESS"] * 2
             assert "Address already in use; 'netstat -an' shows that port in use" in again.texts[0]
+
     asyncio.run(scene())
 
 
@@ -319,11 +340,14 @@ def test_the_same_datagram_counts_once_for_each_link_however_often_it_comes(clus
         packed = pack_body(Ask("n2:1", "online", "web"))
         frame = Frame("n2", "boot", 1, bytes(range(8)), ear.lan.gate.session, 7, packed)
         datagram = seal(frame, ear.lan.ids.own, KEY)
-        heard = [ear.lan._receive(link, ("127.0.1.2", 1), datagram)
-                 for link in ("private", "public", "private", "private", "public")]
+        heard = [
+            ear.lan._receive(link, ("127.0.1.2", 1), datagram)
+            for link in ("private", "public", "private", "private", "public")
+        ]
         heard.append(ear.lan._receive("public", ("127.0.1.2", 1), datagram[:-1] + bytes([datagram[-1] ^ 1])))
         assert [one.body is not None for one in heard if one is not None] == [True, False]
         assert dict(ear.lan.dropped) == {"stale": 3, "key": 1}
+
     asyncio.run(scene())
 
 
@@ -346,4 +370,5 @@ def test_a_frame_over_ipv6_is_taken_and_answered_where_it_came_from():
                 heard = await one.body()
                 assert (heard.link, heard.sender, heard.body) == ("six", "n2", Ask("n2:1", "online", "web"))
                 assert one.told == []
+
     asyncio.run(scene())

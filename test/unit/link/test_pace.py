@@ -43,7 +43,7 @@ def test_it_looks_soon_after_a_write_and_just_before_the_next() -> None:
     times = looks(leader(), 1.0, 10)
     assert len(times) == 30
     for beat in range(10):
-        first, _, last = (at - 1.0 - beat * BEAT_S for at in times[3 * beat:3 * beat + 3])
+        first, _, last = (at - 1.0 - beat * BEAT_S for at in times[3 * beat : 3 * beat + 3])
         assert 0.005 < first < 0.02 and 0.19 < last < BEAT_S
 
 

@@ -1,4 +1,5 @@
 """Large bodies in parts: in any order they make the body whole, once; those that miss others cost a bounded memory."""
+
 import random
 
 import pytest
@@ -11,8 +12,9 @@ from sundog.link.codec import ROOM, FrameError, pack_body
 from sundog.link.frame import NO_SESSION, Frame, seal
 from sundog.link.parts import LARGEST, MARK, MOST, FrameTooLarge, Parts, cut
 
-larges = st.builds(lambda seed, size: random.Random(seed).randbytes(size), st.integers(0, 99),
-                   st.integers(ROOM + 1, 9000))
+larges = st.builds(
+    lambda seed, size: random.Random(seed).randbytes(size), st.integers(0, 99), st.integers(ROOM + 1, 9000)
+)
 
 
 def numbered(*bodies: bytes) -> list[tuple[int, bytes]]:
@@ -37,8 +39,10 @@ def test_a_body_that_has_room_in_a_datagram_is_not_cut():
 
 def test_no_part_makes_a_datagram_that_a_path_may_lose_for_its_size():
     """1200 bytes with the longest names that a node and a boot can have."""
-    sizes = [len(seal(Frame("n" * 32, "b" * 32, 1, NO_SESSION, NO_SESSION, 1, part), bytes(8), bytes(32)))
-             for part in (*cut(bytes(LARGEST)), *cut(bytes(ROOM)))]
+    sizes = [
+        len(seal(Frame("n" * 32, "b" * 32, 1, NO_SESSION, NO_SESSION, 1, part), bytes(8), bytes(32)))
+        for part in (*cut(bytes(LARGEST)), *cut(bytes(ROOM)))
+    ]
     assert 1100 < max(sizes) <= 1200
 
 
@@ -60,8 +64,9 @@ def test_any_authentic_bytes_for_a_part_are_a_frame_error_or_wait(noise, seq):
 
 
 def test_a_ledger_of_a_hundred_groups_is_sent_in_a_few_parts():
-    entry = GroupEntry("online", "n1", 12, "b" * 32, True, "n2 was silent for 2.1 s on all links",
-                       failures=(Failure("n2", 1, "x"),))
+    entry = GroupEntry(
+        "online", "n1", 12, "b" * 32, True, "n2 was silent for 2.1 s on all links", failures=(Failure("n2", 1, "x"),)
+    )
     members = {f"n{n}": Member(f"{random.Random(n).getrandbits(128):032x}", 1, "00bab10c") for n in range(32)}
     ledger = Ledger(9, 1, "d" * 64, members, {f"group{n}": entry for n in range(100)})
     assert 1 < len(cut(pack_body(frames.LedgerIs(ledger, (4, "n1"))))) < 5

@@ -1,4 +1,5 @@
 """A serial port that carries heartbeats is closed to other users."""
+
 import os
 
 from sundog.link import port

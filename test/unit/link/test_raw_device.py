@@ -1,4 +1,5 @@
 """Slots on a real block device, which takes whole sectors only."""
+
 import errno
 import os
 
@@ -8,7 +9,7 @@ from sundog.link.partition.disk import DiskFailed, DiskUnusable
 from sundog.link.partition.initdisk import held, initialise
 from unit.link.test_disk import KEY, NODES, block, disk, partition
 
-__all__ = ["partition"]           # fixtures
+__all__ = ["partition"]  # fixtures
 
 
 @pytest.fixture(params=[512, 4096])
@@ -21,6 +22,7 @@ def raw_partition(partition, monkeypatch, request):
             if size_of(what) % request.param or at % request.param:
                 raise OSError(errno.EINVAL, os.strerror(errno.EINVAL))
             return real[name](fd, what, at)
+
         monkeypatch.setattr(os, name, call)
 
     checked("pread", int)

@@ -1,4 +1,5 @@
 """Serial lines: packets survive noise, the newest of a kind goes first, a device that fails is tried again."""
+
 import asyncio
 import os
 import pty
@@ -22,7 +23,7 @@ from sundog.link.serial import LARGEST, PIECE, Outbox, Receiver, SerialLine, pie
 def test_datagrams_come_out_as_they_went_in_however_the_bytes_are_cut(datagrams: list[bytes], step: int) -> None:
     line = b"".join(packet for number, one in enumerate(datagrams) for packet in pieces(number, one))
     receiver = Receiver()
-    came = [one for at in range(0, len(line), step) for one in receiver.feed(line[at:at + step])]
+    came = [one for at in range(0, len(line), step) for one in receiver.feed(line[at : at + step])]
     assert came == datagrams
     assert receiver.damaged == 0
 
@@ -88,8 +89,9 @@ class End:
         self.told: "asyncio.Queue[str]" = asyncio.Queue()
         self.texts: list[str] = []
         self.unsent: "Counter[str]" = Counter()
-        self.line = SerialLine(asyncio.get_running_loop(), "com1", path, 115200, self.came.put_nowait, lambda: None,
-                               self.tell, self.unsent)
+        self.line = SerialLine(
+            asyncio.get_running_loop(), "com1", path, 115200, self.came.put_nowait, lambda: None, self.tell, self.unsent
+        )
 
     def tell(self, code: str, severity: str, text: str) -> None:
         self.told.put_nowait(code)
@@ -112,8 +114,10 @@ def test_a_line_carries_datagrams_over_a_terminal_and_says_once_when_it_is_not_t
         end.line.open()
         try:
             assert await asyncio.wait_for(end.told.get(), 5) == "LINK-NO-DEVICE"
-            assert end.texts == [f"link com1: cannot use {place}: No such file or directory; 'ls -lL {place}' shows "
-                                 f"whether it is there and whose it is, 'fuser {place}' who else uses it"]
+            assert end.texts == [
+                f"link com1: cannot use {place}: No such file or directory; 'ls -lL {place}' shows "
+                f"whether it is there and whose it is, 'fuser {place}' who else uses it"
+            ]
             assert not end.line.send("Ask", b"x")
             place.symlink_to(name)
             assert await asyncio.wait_for(end.told.get(), 5) == "LINK-BOUND"
@@ -131,6 +135,7 @@ def test_a_line_carries_datagrams_over_a_terminal_and_says_once_when_it_is_not_t
             end.line.close()
             os.close(outer)
             os.close(inner)
+
     asyncio.run(scene())
 
 
@@ -139,7 +144,7 @@ def test_a_line_needs_no_package_and_is_raw_and_its_owners_alone(monkeypatch) ->
     monkeypatch.setitem(sys.modules, "serial", None)
 
     async def scene() -> None:
-        outer, inner = pty.openpty()                        # with echo and line editing, as a login leaves it
+        outer, inner = pty.openpty()  # with echo and line editing, as a login leaves it
         end = End(os.ttyname(inner))
         other = End(os.ttyname(inner))
         end.line.open()
@@ -156,6 +161,7 @@ def test_a_line_needs_no_package_and_is_raw_and_its_owners_alone(monkeypatch) ->
             other.line.close()
             os.close(outer)
             os.close(inner)
+
     asyncio.run(scene())
 
 
@@ -172,6 +178,7 @@ def test_a_line_that_is_opened_again_and_again_keeps_no_descriptor() -> None:
         finally:
             os.close(outer)
             os.close(inner)
+
     asyncio.run(scene())
 
 
@@ -198,6 +205,7 @@ def test_a_device_that_cannot_be_set_up_is_tried_again(monkeypatch, call: str, e
             end.line.close()
             os.close(outer)
             os.close(inner)
+
     asyncio.run(scene())
 
 
@@ -223,24 +231,37 @@ def test_a_line_that_nobody_reads_stalls_nothing_and_keeps_the_newest() -> None:
             end.line.close()
             os.close(outer)
             os.close(inner)
+
     asyncio.run(scene())
 
 
-@pytest.mark.parametrize("body", [
-    Ask("n1:1", "online", "web"), Told("n1:1", True, random.Random(1).randbytes(2500).hex())],
-    ids=["in one datagram", "in parts"])
+@pytest.mark.parametrize(
+    "body",
+    [Ask("n1:1", "online", "web"), Told("n1:1", True, random.Random(1).randbytes(2500).hex())],
+    ids=["in one datagram", "in parts"],
+)
 def test_two_nodes_hear_each_other_over_a_serial_line_alone(body: Body) -> None:
     async def scene() -> None:
         ends: dict[str, tuple[int, int, str]] = {node: terminal() for node in ("n1", "n2")}
         loop = asyncio.get_running_loop()
         for node, other in (("n1", "n2"), ("n2", "n1")):
+
             def carry(source: int, sink: int) -> None:
                 os.write(sink, os.read(source, 4096))
+
             loop.add_reader(ends[node][0], carry, ends[node][0], ends[other][0])
         # A LAN whose addresses this host does not have: only the line works.
-        cluster = Cluster("shop", "", {node: NodeSpec(node, (f"192.0.2.{at}",)) for at, node in enumerate(ends, 1)},
-                          {"lan": LanLink("lan", "192.0.2.0/24"),
-                           "com1": SerialLink("com1", {node: end[2] for node, end in ends.items()})}, {}, Timing(1.0))
+        cluster = Cluster(
+            "shop",
+            "",
+            {node: NodeSpec(node, (f"192.0.2.{at}",)) for at, node in enumerate(ends, 1)},
+            {
+                "lan": LanLink("lan", "192.0.2.0/24"),
+                "com1": SerialLink("com1", {node: end[2] for node, end in ends.items()}),
+            },
+            {},
+            Timing(1.0),
+        )
         heard: "asyncio.Queue[object]" = asyncio.Queue()
         lans = [Lan(loop, cluster, node, ("boot", 1), b"k" * 32, heard.put_nowait, lambda *_: None) for node in ends]
         try:
@@ -261,4 +282,5 @@ def test_two_nodes_hear_each_other_over_a_serial_line_alone(body: Body) -> None:
                 loop.remove_reader(outer)
                 os.close(outer)
                 os.close(inner)
+
     asyncio.run(scene())

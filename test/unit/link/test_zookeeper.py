@@ -1,4 +1,5 @@
 """The exchange with real ZooKeeper servers: compare-and-set, a killed server, an expired session, a foreign path."""
+
 import ssl
 import subprocess
 import time
@@ -17,9 +18,12 @@ from sundog.link.holder import HolderFailed, HolderRefused
 from sundog.link.zookeeper import ZooKeeper, trimmed
 from unit.link.zookeeper_servers import Relay, Servers, installed
 
-pytestmark = [pytest.mark.slow,
-              pytest.mark.timeout(240), pytest.mark.xdist_group("zookeeper"),
-              pytest.mark.skipif(not installed(), reason="Debian's zookeeper is not installed (bin/bootstrap test)")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.timeout(240),
+    pytest.mark.xdist_group("zookeeper"),
+    pytest.mark.skipif(not installed(), reason="Debian's zookeeper is not installed (bin/bootstrap test)"),
+]
 KEY = bytes(range(32))
 
 
@@ -83,6 +87,7 @@ def test_each_node_reads_what_every_node_wrote_last(nodes: Nodes) -> None:
 
 def test_two_writers_at_once_lose_nothing(nodes: Nodes) -> None:
     import threading
+
     made = {name: nodes.node() for name in ("n1", "n2", "n3")}
     seen = {}
 
@@ -163,14 +168,32 @@ def test_a_login_that_was_refused_is_tried_again(nodes: Nodes, tmp_path: Path, m
     assert persistent(one, block("n1", 2)) == (block("n1", 2),)
 
 
-def test_a_server_is_reached_by_tls_and_known_by_its_certificate(nodes: Nodes, ensemble: Servers,
-                                                                 tmp_path: Path) -> None:
+def test_a_server_is_reached_by_tls_and_known_by_its_certificate(
+    nodes: Nodes, ensemble: Servers, tmp_path: Path
+) -> None:
     """Each side asks for the other's certificate, as ZooKeeper does by itself."""
     for name in ("server", "client"):
         pem = tmp_path / f"{name}.pem"
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1",
-                        "-nodes", "-subj", f"/CN={name}", "-keyout", str(pem), "-out", f"{pem}.crt"], check=True,
-                       capture_output=True)
+        subprocess.run(
+            [
+                "openssl",
+                "req",
+                "-x509",
+                "-newkey",
+                "ec",
+                "-pkeyopt",
+                "ec_paramgen_curve:prime256v1",
+                "-nodes",
+                "-subj",
+                f"/CN={name}",
+                "-keyout",
+                str(pem),
+                "-out",
+                f"{pem}.crt",
+            ],
+            check=True,
+            capture_output=True,
+        )
         pem.write_text(pem.read_text() + Path(f"{pem}.crt").read_text())
         pem.chmod(0o600)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -179,8 +202,11 @@ def test_a_server_is_reached_by_tls_and_known_by_its_certificate(nodes: Nodes, e
     context.verify_mode = ssl.CERT_REQUIRED
     secure = Relay(ensemble.names[0], context)
     try:
-        known = {"servers": (secure.name,), "certificate": str(tmp_path / "server.pem.crt"),
-                 "client_certificate": str(tmp_path / "client.pem")}
+        known = {
+            "servers": (secure.name,),
+            "certificate": str(tmp_path / "server.pem.crt"),
+            "client_certificate": str(tmp_path / "client.pem"),
+        }
         assert nodes.node(**known).exchange(block("n1", 1)) == (block("n1", 1),)
         known["certificate"] = str(tmp_path / "client.pem.crt")
         stranger = ZooKeeper(replace(nodes.holder, **known), "shop", KEY, 1.0)
@@ -193,6 +219,7 @@ def test_a_server_is_reached_by_tls_and_known_by_its_certificate(nodes: Nodes, e
 
 def test_an_expired_session_is_a_failed_exchange_or_a_new_session(nodes: Nodes) -> None:
     from kazoo.client import KazooClient
+
     one = nodes.node()
     one.exchange(block("n1", 1))
     # As ZooKeeper's own tests expire a session: a second connection takes it over and ends it.
@@ -221,6 +248,7 @@ def test_another_key_is_refused_and_overwrites_nothing(nodes: Nodes) -> None:
 
 def test_a_path_of_somebody_else_is_refused_and_left_alone(nodes: Nodes) -> None:
     from kazoo.client import KazooClient
+
     client = KazooClient(",".join(nodes.holder.servers))
     client.start(30)
     try:
@@ -246,6 +274,7 @@ def test_with_a_password_nobody_else_reads_or_writes(nodes: Nodes, tmp_path: Pat
 
 def test_a_path_that_is_gone_is_made_again_by_nobody_who_knew_it(nodes: Nodes) -> None:
     from kazoo.client import KazooClient
+
     one = nodes.node()
     one.exchange(block("n1", 1))
     life = one.life
@@ -284,8 +313,9 @@ def test_only_the_ledger_that_the_next_ballot_carries_on_is_kept() -> None:
 
 def test_a_restore_deletes_the_old_ledger_unless_it_is_written_to(nodes: Nodes) -> None:
     def stale(cleanup: ExitStack) -> list[votes.StaleHolder]:
-        survey = votes.Survey(Cluster("shop", "", {}, {}, {}, holders={"zookeeper": nodes.holder}), "n1", KEY, {}, (),
-                              cleanup)
+        survey = votes.Survey(
+            Cluster("shop", "", {}, {}, {}, holders={"zookeeper": nodes.holder}), "n1", KEY, {}, (), cleanup
+        )
         survey.inspect_all()
         assert survey.warnings == []
         return survey.stale

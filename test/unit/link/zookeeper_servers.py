@@ -1,4 +1,5 @@
 """Real ZooKeeper servers (Debian's package), each a process of its own with its files in a folder."""
+
 import contextlib
 import os
 import socket
@@ -11,11 +12,19 @@ from typing import Callable, Optional, Sequence
 
 from unit.ports import free_port
 
-JAR = "/usr/share/java/zookeeper.jar"     # its manifest names the others
+JAR = "/usr/share/java/zookeeper.jar"  # its manifest names the others
 #: A small heap: three of them run side by side.
-JAVA = ("/usr/bin/java", "-Xmx96m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-        "-Dzookeeper.4lw.commands.whitelist=*", "-Dzookeeper.admin.enableServer=false", "-cp", JAR,
-        "org.apache.zookeeper.server.quorum.QuorumPeerMain")
+JAVA = (
+    "/usr/bin/java",
+    "-Xmx96m",
+    "-XX:+UseSerialGC",
+    "-XX:TieredStopAtLevel=1",
+    "-Dzookeeper.4lw.commands.whitelist=*",
+    "-Dzookeeper.admin.enableServer=false",
+    "-cp",
+    JAR,
+    "org.apache.zookeeper.server.quorum.QuorumPeerMain",
+)
 
 Popen = Callable[[Sequence[str]], "subprocess.Popen[bytes]"]
 
@@ -27,24 +36,47 @@ def here(argv: Sequence[str]) -> "subprocess.Popen[bytes]":
 class Servers:
     """An ensemble of `count` servers at `address`. `popen` starts a command where the servers are to be."""
 
-    def __init__(self, folder: Path, count: int, address: str = "127.0.0.1", ports: Optional[list[int]] = None,
-                 popen: Popen = here) -> None:
+    def __init__(
+        self,
+        folder: Path,
+        count: int,
+        address: str = "127.0.0.1",
+        ports: Optional[list[int]] = None,
+        popen: Popen = here,
+    ) -> None:
         self.folder = folder
         self.address = address
         self.popen = popen
         self.ports = ports or [free_port() for _ in range(3 * count)]
         self.names = tuple(f"{address}:{self.ports[3 * number]}" for number in range(count))
         self.processes: dict[int, "subprocess.Popen[bytes]"] = {}
-        members = [f"server.{number + 1}={address}:{self.ports[3 * number + 1]}:{self.ports[3 * number + 2]}"
-                   for number in range(count)] if count > 1 else []
+        members = (
+            [
+                f"server.{number + 1}={address}:{self.ports[3 * number + 1]}:{self.ports[3 * number + 2]}"
+                for number in range(count)
+            ]
+            if count > 1
+            else []
+        )
         for number in range(count):
             data = folder / f"zk{number}"
             data.mkdir(parents=True)
             (data / "myid").write_text(str(number + 1))
-            (data / "zoo.cfg").write_text("\n".join([
-                "tickTime=500", "initLimit=20", "syncLimit=10", f"dataDir={data}",
-                f"clientPort={self.ports[3 * number]}", f"clientPortAddress={address}",
-                "minSessionTimeout=1000", *members, ""]))
+            (data / "zoo.cfg").write_text(
+                "\n".join(
+                    [
+                        "tickTime=500",
+                        "initLimit=20",
+                        "syncLimit=10",
+                        f"dataDir={data}",
+                        f"clientPort={self.ports[3 * number]}",
+                        f"clientPortAddress={address}",
+                        "minSessionTimeout=1000",
+                        *members,
+                        "",
+                    ]
+                )
+            )
 
     def start(self, *numbers: int) -> None:
         for number in numbers or range(len(self.names)):

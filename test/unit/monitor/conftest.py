@@ -1,4 +1,5 @@
 """What the tests with real servers share."""
+
 import os
 from contextlib import ExitStack
 from pathlib import Path
@@ -15,12 +16,14 @@ from unit.monitor.real_servers import running, zlogin
 def start():
     """Starts a real server for this test, and waits until its monitor finds it good, or as a claim says."""
     with ExitStack() as stack:
+
         def started(real, *claim):
             if os.geteuid() != 0 or not Path(real.program).exists():
                 pytest.skip(f"needs root and {real.program}")
             server = stack.enter_context(running(real))
             server.until(*claim)
             return server
+
         yield started
 
 

@@ -1,4 +1,5 @@
 """Real servers of Debian's packages, each on loopback and in a folder of its own, for the monitors to ask."""
+
 import ctypes
 import os
 import pwd
@@ -24,6 +25,7 @@ SECRET = "right"
 
 class Real(NamedTuple):
     """`lay_out` writes its files and gives its command. `wrong`: what makes it refuse. `type`: of its monitor."""
+
     type: str
     program: str
     lay_out: Callable[[Path, int], list[str]]
@@ -38,7 +40,8 @@ def nginx(top: Path, port: int) -> list[str]:
     (top / "conf").write_text(
         f"daemon off; user root; pid {top}/pid; error_log {top}/log; events {{}}\nhttp {{ access_log off; {temporary}\n"
         f"server {{ listen 127.0.0.1:{port}; location / {{ auth_basic shop; auth_basic_user_file {top}/users; "
-        f"root {top}/www; }} }} }}\n")
+        f"root {top}/www; }} }} }}\n"
+    )
     (top / "www").mkdir()
     (top / "www/index.html").write_text("Welcome to the shop")
     return ["/usr/sbin/nginx", "-e", f"{top}/log", "-c", f"{top}/conf"]
@@ -48,7 +51,8 @@ def vsftpd(top: Path, port: int) -> list[str]:
     (top / "empty").mkdir()
     (top / "conf").write_text(
         f"listen=YES\nbackground=NO\nlisten_address=127.0.0.1\nlisten_port={port}\nanonymous_enable=YES\n"
-        f"local_enable=NO\nsecure_chroot_dir={top}/empty\nanon_root={top}/empty\nxferlog_enable=NO\nseccomp_sandbox=NO\n")
+        f"local_enable=NO\nsecure_chroot_dir={top}/empty\nanon_root={top}/empty\nxferlog_enable=NO\nseccomp_sandbox=NO\n"
+    )
     return ["/usr/sbin/vsftpd", str(top / "conf")]
 
 
@@ -80,6 +84,7 @@ service {protocol}-login {{
         (top / "mail").mkdir()
         shutil.chown(top / "mail", "mail", "mail")
         return ["/usr/sbin/dovecot", "-F", "-c", str(top / "conf")]
+
     return lay_out
 
 
@@ -87,19 +92,22 @@ def slapd(top: Path, port: int) -> list[str]:
     (top / "data").mkdir()
     (top / "conf").write_text(
         f"include /etc/ldap/schema/core.schema\npidfile {top}/pid\ndatabase ldif\nsuffix dc=example,dc=com\n"
-        f"directory {top}/data\nrootdn cn=shop,dc=example,dc=com\nrootpw {SECRET}\n")
+        f"directory {top}/data\nrootdn cn=shop,dc=example,dc=com\nrootpw {SECRET}\n"
+    )
     entry = "dn: dc=example,dc=com\nobjectClass: dcObject\nobjectClass: organization\ndc: example\no: example\n"
     subprocess.run(["/usr/sbin/slapadd", "-f", f"{top}/conf"], input=entry.encode(), check=True, capture_output=True)
     return ["/usr/sbin/slapd", "-d", "0", "-f", str(top / "conf"), "-h", f"ldap://127.0.0.1:{port}"]
 
 
 def named(top: Path, port: int) -> list[str]:
-    (top / "zone").write_text("$TTL 60\n@ IN SOA ns hostmaster 1 60 60 60 60\n@ IN NS ns\nns IN A 10.0.0.80\n"
-                              "www IN CNAME ns\n")
+    (top / "zone").write_text(
+        "$TTL 60\n@ IN SOA ns hostmaster 1 60 60 60 60\n@ IN NS ns\nns IN A 10.0.0.80\nwww IN CNAME ns\n"
+    )
     (top / "conf").write_text(
         f'options {{ directory "{top}"; listen-on port {port} {{ 127.0.0.1; }}; listen-on-v6 {{ none; }};\n'
         f'recursion no; pid-file none; session-keyfile "{top}/key"; dnssec-validation no; }};\ncontrols {{}};\n'
-        f'zone "example.com" {{ type primary; file "{top}/zone"; }};\n')
+        f'zone "example.com" {{ type primary; file "{top}/zone"; }};\n'
+    )
     return ["/usr/sbin/named", "-f", "-c", str(top / "conf")]
 
 
@@ -111,26 +119,38 @@ def postfix(top: Path, port: int) -> list[str]:
         f"compatibility_level = 3.6\nqueue_directory = {top}/queue\ndata_directory = {top}/data\n"
         f"myhostname = mx.example.com\ninet_interfaces = 127.0.0.1\ninet_protocols = ipv4\n"
         f"mynetworks = 127.0.0.0/8\nmaillog_file = {top}/log\nmaillog_file_prefixes = {top}\n"
-        "alias_maps =\nsmtpd_relay_restrictions = reject\nsmtpd_peername_lookup = no\n")
+        "alias_maps =\nsmtpd_relay_restrictions = reject\nsmtpd_peername_lookup = no\n"
+    )
     master = Path("/usr/share/postfix/master.cf.dist").read_text().splitlines()
-    ours = (f"127.0.0.1:{port} inet n - n - - smtpd\n127.0.0.2:{port} inet n - n - - smtpd "
-            "-o smtpd_delay_reject=no -o smtpd_helo_restrictions=reject")
-    (top / "conf/master.cf").write_text("".join(
-        (ours if line.startswith("smtp      inet") else line) + "\n" for line in master if not line.startswith("#")))
+    ours = (
+        f"127.0.0.1:{port} inet n - n - - smtpd\n127.0.0.2:{port} inet n - n - - smtpd "
+        "-o smtpd_delay_reject=no -o smtpd_helo_restrictions=reject"
+    )
+    (top / "conf/master.cf").write_text(
+        "".join(
+            (ours if line.startswith("smtp      inet") else line) + "\n" for line in master if not line.startswith("#")
+        )
+    )
     return ["/usr/sbin/postfix", "-c", str(top / "conf"), "start-fg"]
 
 
 def smbd(top: Path, port: int) -> list[str]:
     folders = "".join(f"{name} directory = {top}/{name}\n" for name in ("lock", "state", "cache", "private", "pid"))
-    (top / "conf").write_text(f"[global]\n{folders}ncalrpc dir = {top}/ncalrpc\ninterfaces = 127.0.0.1/8\n"
-                              f"bind interfaces only = yes\nsmb ports = {port}\nlog file = {top}/log\n"
-                              f"private dir = {top}/private\nload printers = no\nserver signing = mandatory\n"
-                              f"[files]\npath = {top}/files\nread only = no\n[archive]\npath = {top}/files\n")
+    (top / "conf").write_text(
+        f"[global]\n{folders}ncalrpc dir = {top}/ncalrpc\ninterfaces = 127.0.0.1/8\n"
+        f"bind interfaces only = yes\nsmb ports = {port}\nlog file = {top}/log\n"
+        f"private dir = {top}/private\nload printers = no\nserver signing = mandatory\n"
+        f"[files]\npath = {top}/files\nread only = no\n[archive]\npath = {top}/files\n"
+    )
     for name in ("lock", "state", "cache", "private", "pid", "files"):
         (top / name).mkdir()
     shutil.chown(top / "files", "daemon")
-    subprocess.run(["/usr/bin/smbpasswd", "-c", f"{top}/conf", "-s", "-a", "daemon"], check=True, capture_output=True,
-                   input=f"{SECRET}\n{SECRET}\n".encode())
+    subprocess.run(
+        ["/usr/bin/smbpasswd", "-c", f"{top}/conf", "-s", "-a", "daemon"],
+        check=True,
+        capture_output=True,
+        input=f"{SECRET}\n{SECRET}\n".encode(),
+    )
     return ["/usr/sbin/smbd", "--foreground", "--no-process-group", f"--configfile={top}/conf"]
 
 
@@ -144,11 +164,21 @@ NFS_KRB5 {{ Active_krb5 = false; }}
 EXPORT {{ Export_Id = 1; Path = "{top}/files"; Pseudo = "/export/files"; Access_Type = RW; Squash = No_Root_Squash;
     SecType = sys; Protocols = 3, 4; FSAL {{ Name = VFS; }} }}
 """)
-    return ["/usr/bin/unshare", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "/bin/sh", "-ec", f"""
+    return [
+        "/usr/bin/unshare",
+        "--mount",
+        "--pid",
+        "--fork",
+        "--kill-child",
+        "--mount-proc",
+        "/bin/sh",
+        "-ec",
+        f"""
         for folder in /run /var/lib/nfs {top}/files; do mount -t tmpfs -o mode=755 tmpfs $folder; done
         mkdir -p /run/ganesha /run/rpcbind /var/lib/nfs/sm /var/lib/nfs/sm.bak; mkdir -m 700 {top}/files/private
         /sbin/rpcbind; /sbin/rpc.statd --no-notify
-        exec /usr/bin/ganesha.nfsd -F -f {top}/conf -L STDERR -p /run/ganesha.pid"""]
+        exec /usr/bin/ganesha.nfsd -F -f {top}/conf -L STDERR -p /run/ganesha.pid""",
+    ]
 
 
 @contextmanager
@@ -170,7 +200,8 @@ def tomcat(top: Path, port: int) -> list[str]:
     shutil.copy(f"{TOMCAT}/etc/web.xml", top / "conf")
     (top / "webapps/broken/WEB-INF/web.xml").write_text("<web-app>")
     (top / "conf/tomcat-users.xml").write_text(
-        f'<tomcat-users><user username="shop" password="{SECRET}" roles="manager-script"/></tomcat-users>')
+        f'<tomcat-users><user username="shop" password="{SECRET}" roles="manager-script"/></tomcat-users>'
+    )
     (top / "conf/server.xml").write_text(f"""<Server port="-1"><Service name="Catalina">
 <Connector address="127.0.0.1" port="{port}"/><Engine name="Catalina" defaultHost="localhost">
 <Realm className="org.apache.catalina.realm.MemoryRealm"/><Host name="localhost" appBase="webapps">
@@ -183,27 +214,72 @@ def postgres(top: Path, port: int) -> list[str]:
     shutil.chown(top, "postgres")
     (top / "password").write_text(SECRET)
     (top / "password").chmod(0o644)
-    subprocess.run([*user, f"{POSTGRES}/initdb", "-D", f"{top}/db", "-A", "scram-sha-256", "-U", "shop", "--no-sync",
-                    "--no-locale", "-E", "UTF8", f"--pwfile={top}/password"], check=True, capture_output=True)
-    return [*user, f"{POSTGRES}/postgres", "-D", f"{top}/db", "-p", str(port), "-k", str(top), "-h", "127.0.0.1",
-            "-F", "-c", "dynamic_shared_memory_type=mmap"]
+    subprocess.run(
+        [
+            *user,
+            f"{POSTGRES}/initdb",
+            "-D",
+            f"{top}/db",
+            "-A",
+            "scram-sha-256",
+            "-U",
+            "shop",
+            "--no-sync",
+            "--no-locale",
+            "-E",
+            "UTF8",
+            f"--pwfile={top}/password",
+        ],
+        check=True,
+        capture_output=True,
+    )
+    return [
+        *user,
+        f"{POSTGRES}/postgres",
+        "-D",
+        f"{top}/db",
+        "-p",
+        str(port),
+        "-k",
+        str(top),
+        "-h",
+        "127.0.0.1",
+        "-F",
+        "-c",
+        "dynamic_shared_memory_type=mmap",
+    ]
 
 
 def mariadb(top: Path, port: int) -> list[str]:
     shutil.chown(top, "mysql", "mysql")
     base = ["--no-defaults", f"--datadir={top}/db", "--user=mysql"]
     subprocess.run(["/usr/bin/mariadb-install-db", *base, "--skip-test-db"], check=True, capture_output=True)
-    (top / "init").write_text(f"create database shop; create user shop@'127.0.0.1' identified by '{SECRET}'; "
-                              "grant all on shop.* to shop@'127.0.0.1';\n".replace("; ", ";\n"))
+    (top / "init").write_text(
+        f"create database shop; create user shop@'127.0.0.1' identified by '{SECRET}'; "
+        "grant all on shop.* to shop@'127.0.0.1';\n".replace("; ", ";\n")
+    )
     (top / "init").chmod(0o644)
-    return ["/usr/sbin/mariadbd", *base, f"--port={port}", "--bind-address=127.0.0.1", f"--socket={top}/socket",
-            f"--pid-file={top}/pid", f"--init-file={top}/init", "--skip-name-resolve"]
+    return [
+        "/usr/sbin/mariadbd",
+        *base,
+        f"--port={port}",
+        "--bind-address=127.0.0.1",
+        f"--socket={top}/socket",
+        f"--pid-file={top}/pid",
+        f"--init-file={top}/init",
+        "--skip-name-resolve",
+    ]
 
 
 def expired_certificate(top: Path, owner: str) -> str:
     """A file with a key, and a certificate that ended yesterday."""
-    subprocess.run("umask 077; openssl ecparam -genkey -name prime256v1 -noout -out key && openssl x509 -new -key key "
-                   "-subj /CN=db -days -1 -out crt && cat key crt > tls.pem", shell=True, check=True, cwd=top)
+    subprocess.run(
+        "umask 077; openssl ecparam -genkey -name prime256v1 -noout -out key && openssl x509 -new -key key "
+        "-subj /CN=db -days -1 -out crt && cat key crt > tls.pem",
+        shell=True,
+        check=True,
+        cwd=top,
+    )
     shutil.chown(top / "tls.pem", owner)
     return str(top / "tls.pem")
 
@@ -219,12 +295,18 @@ SHARE = {"share": "/export/files", "level": "write"}
 STRANGER = {"share": "/export/files/private", "uid": "1234"}
 SOURCE = "Driver=PostgreSQL Unicode;Server=@HOST@;Port=@PORT@;Database=postgres;CommLog=0"
 SERVERS: dict[str, Real] = {
-    "postgresql": Real("postgresql", f"{POSTGRES}/postgres", postgres,
-                       {**LOGIN, "database": "postgres", "level": "write"}, WRONG),
+    "postgresql": Real(
+        "postgresql", f"{POSTGRES}/postgres", postgres, {**LOGIN, "database": "postgres", "level": "write"}, WRONG
+    ),
     "odbc": Real("odbc", f"{POSTGRES}/postgres", postgres, {**LOGIN, "source": SOURCE, "level": "write"}, WRONG),
     "mysql": Real("mysql", "/usr/sbin/mariadbd", mariadb, {**LOGIN, "database": "shop", "level": "write"}, WRONG),
-    "smb": Real("smb", "/usr/sbin/smbd", smbd, {**LOGIN, "user": "daemon", "share": "files", "level": "write"},
-                {"password_file": "wrong"}),
+    "smb": Real(
+        "smb",
+        "/usr/sbin/smbd",
+        smbd,
+        {**LOGIN, "user": "daemon", "share": "files", "level": "write"},
+        {"password_file": "wrong"},
+    ),
     "nfs3": Real("nfs", "/usr/bin/ganesha.nfsd", ganesha, {**SHARE, "version": "3"}, STRANGER),
     "nfs4": Real("nfs", "/usr/bin/ganesha.nfsd", ganesha, SHARE, STRANGER),
     "ftp": Real("ftp", "/usr/sbin/vsftpd", vsftpd, {"user": "anonymous", "directory": "/"}, WRONG),
@@ -232,10 +314,16 @@ SERVERS: dict[str, Real] = {
     "smtp": Real("smtp", "/usr/sbin/postfix", postfix, {}, {"host": "127.0.0.2"}),
     "imap": Real("imap", "/usr/sbin/dovecot", dovecot("imap"), LOGIN, WRONG),
     "pop3": Real("pop3", "/usr/sbin/dovecot", dovecot("pop3"), LOGIN, WRONG),
-    "ldap": Real("ldap", "/usr/sbin/slapd", slapd, {"user": "cn=shop,dc=example,dc=com", "password_file": SECRET,
-                                                    "entry": "dc=example,dc=com"}, {"password_file": "wrong"}),
-    "dns": Real("dns", "/usr/sbin/named", named, {"name": "www.example.com", "expect": "10.0.0.80"},
-                {"name": "www.example.net"}),
+    "ldap": Real(
+        "ldap",
+        "/usr/sbin/slapd",
+        slapd,
+        {"user": "cn=shop,dc=example,dc=com", "password_file": SECRET, "entry": "dc=example,dc=com"},
+        {"password_file": "wrong"},
+    ),
+    "dns": Real(
+        "dns", "/usr/sbin/named", named, {"name": "www.example.com", "expect": "10.0.0.80"}, {"name": "www.example.net"}
+    ),
     "tomcat": Real("tomcat", f"{TOMCAT}-admin/manager", tomcat, {**LOGIN, "application": "/shop"}, WRONG),
 }
 
@@ -249,8 +337,9 @@ class Running:
         self.top = top
         argv = real.lay_out(top, self.port)
         with open(top / "said", "wb") as log:
-            self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            start_new_session=True)
+            self.process = subprocess.Popen(
+                argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
+            )
         self.began_at = time.monotonic()
 
     def look(self, within_s=30.0, again=False, zone="", reserve=None, real=None, verified=False, **changed) -> State:
@@ -325,7 +414,7 @@ def has_files(pid: int) -> bool:
 def zlogin(folder: Path) -> str:
     """The zlogin of a zone that is this host."""
     file = folder / "zlogin"
-    file.write_text(f"#!/bin/sh\necho $1 >> {folder}/entered\nshift\nexec /bin/sh -c \"$*\"\n")
+    file.write_text(f'#!/bin/sh\necho $1 >> {folder}/entered\nshift\nexec /bin/sh -c "$*"\n')
     file.chmod(0o755)
     return str(file)
 

@@ -1,4 +1,5 @@
 """Host monitors against sample output in the formats of Solaris and illumos, and against real files and processes."""
+
 import mmap
 import os
 import subprocess
@@ -33,8 +34,11 @@ Jan 09 2021     1a1b2c3d-1111-4222-8333-a4b5c6d7e8f9  SMF-8000-YX    critical
 """
 SWAP = "total: 600000k bytes allocated + 324000k reserved = 924000k used, 100000k available\n"
 TABLE = "unix:0:system_misc:nproc\t300\nunix:0:var:v_proc\t30000\n"
-CAPS = "".join(f"caps:{n}:nprocs_zone_{n}:{key}\t{value}\n" for n, name, cap in ((1, "db", 2**31 - 1), (2, "web1", 100))
-               for key, value in (("usage", 95), ("value", cap), ("zonename", name)))
+CAPS = "".join(
+    f"caps:{n}:nprocs_zone_{n}:{key}\t{value}\n"
+    for n, name, cap in ((1, "db", 2**31 - 1), (2, "web1", 100))
+    for key, value in (("usage", 95), ("value", cap), ("zonename", name))
+)
 
 
 def pool(state="ONLINE", message="9P", errors="0", used=10):
@@ -43,8 +47,10 @@ def pool(state="ONLINE", message="9P", errors="0", used=10):
 
 def memory(free, cache):
     pages = {"physmem": 100, "freemem": free, "lotsfree": 2}
-    return {"kstat": "".join(f"unix:0:system_pages:{key}\t{n * GIB // mmap.PAGESIZE}\n" for key, n in pages.items())
-            + f"zfs:0:arcstats:c_min\t{GIB}\nzfs:0:arcstats:size\t{cache * GIB}\n"}
+    return {
+        "kstat": "".join(f"unix:0:system_pages:{key}\t{n * GIB // mmap.PAGESIZE}\n" for key, n in pages.items())
+        + f"zfs:0:arcstats:c_min\t{GIB}\nzfs:0:arcstats:size\t{cache * GIB}\n"
+    }
 
 
 @pytest.fixture
@@ -61,30 +67,43 @@ def prints(monkeypatch, tmp_path):
     return outputs
 
 
-@pytest.mark.parametrize(("kind", "keys", "outputs", "condition", "said", "warning"), [
-    ("pool", "pool=data", pool(), GOOD, "10 % full, ONLINE", ""),
-    ("pool", "pool=data", pool(errors="1.2K"), GOOD, "", "E3d0 has 1.2K checksum errors"),
-    ("pool", "pool=data", pool("DEGRADED"), GOOD, "", "mirror-0 is DEGRADED"),
-    ("pool", "pool=data", pool(message="HC"), BAD, "SUSPENDED", ""),
-    ("pool", "pool=data", pool(used=100), GOOD, "", "100 % full"),
-    ("pool", "pool=data bad=95", pool(used=95), BAD, "95 % full", ""),
-    ("memory", "", memory(3, 78), GOOD, "20 % of 102400 MiB", ""),
-    ("memory", "bad=99%", memory(1, 1), BAD, "99 %", "paging"),
-    ("swap", "", {"-s": SWAP}, GOOD, "90 % of 1000 MiB", "90 %"),
-    ("process-table", "zone=web1 bad=95%", {"caps": CAPS, "v_proc": TABLE}, BAD, "95 of at most 100 ", ""),
-    ("process-table", "zone=db", {"caps": CAPS, "v_proc": TABLE}, GOOD, "300 of at most 30000", ""),
-    ("zombies", "zone=db bad=2", {"ppid": "Z 7\nS 7\nZ 9\nZ 7\n", "-z db": "7\n"}, BAD, "2 zombies, 2 of them", ""),
-    ("faults", "", {"faulty": ""}, GOOD, "no faults", ""),
-    ("faults", "bad=critical", {"faulty": FAULTS}, GOOD, "", "ZFS-8000-D3 (major)"),
-    ("faults", "bad=minor", {"faulty": FAULTS}, BAD, "ZFS-8000-D3", ""),
-    ("faults", "bad=minor ignore=zfs,", {"faulty": FAULTS}, GOOD, "no faults", ""),
-    ("nic", "link=aggr0", {"show-link": "aggr:up\n", "show-aggr": ":up\nnet0:up\nnet1:down\n"}, GOOD, "", "port net1"),
-    ("nic", "link=net9", {}, UNSURE, "failed", "net9"),
-    ("ipmp", "interface=ipmp0", {"-g": "ipmp0:failed:[net0 net1]\n"}, BAD, "unusable: net0 net1", ""),
-    ("ping", "targets=10.0.0.1,10.0.0.2,", {"0.1": "alive"}, GOOD, "1 of 2", "no answer from 10.0.0.2"),
-    ("ping", "targets=10.0.0.1,10.0.0.2, least=2", {"0.1": "alive"}, BAD, "no answer from 10.0.0.2", ""),
-    *((kind, "pool=data" * (kind == "pool"), {"": "what?"}, UNSURE, "not understood", "what?")
-      for kind in ("pool", "memory", "swap", "process-table", "faults", "root-disk"))])
+@pytest.mark.parametrize(
+    ("kind", "keys", "outputs", "condition", "said", "warning"),
+    [
+        ("pool", "pool=data", pool(), GOOD, "10 % full, ONLINE", ""),
+        ("pool", "pool=data", pool(errors="1.2K"), GOOD, "", "E3d0 has 1.2K checksum errors"),
+        ("pool", "pool=data", pool("DEGRADED"), GOOD, "", "mirror-0 is DEGRADED"),
+        ("pool", "pool=data", pool(message="HC"), BAD, "SUSPENDED", ""),
+        ("pool", "pool=data", pool(used=100), GOOD, "", "100 % full"),
+        ("pool", "pool=data bad=95", pool(used=95), BAD, "95 % full", ""),
+        ("memory", "", memory(3, 78), GOOD, "20 % of 102400 MiB", ""),
+        ("memory", "bad=99%", memory(1, 1), BAD, "99 %", "paging"),
+        ("swap", "", {"-s": SWAP}, GOOD, "90 % of 1000 MiB", "90 %"),
+        ("process-table", "zone=web1 bad=95%", {"caps": CAPS, "v_proc": TABLE}, BAD, "95 of at most 100 ", ""),
+        ("process-table", "zone=db", {"caps": CAPS, "v_proc": TABLE}, GOOD, "300 of at most 30000", ""),
+        ("zombies", "zone=db bad=2", {"ppid": "Z 7\nS 7\nZ 9\nZ 7\n", "-z db": "7\n"}, BAD, "2 zombies, 2 of them", ""),
+        ("faults", "", {"faulty": ""}, GOOD, "no faults", ""),
+        ("faults", "bad=critical", {"faulty": FAULTS}, GOOD, "", "ZFS-8000-D3 (major)"),
+        ("faults", "bad=minor", {"faulty": FAULTS}, BAD, "ZFS-8000-D3", ""),
+        ("faults", "bad=minor ignore=zfs,", {"faulty": FAULTS}, GOOD, "no faults", ""),
+        (
+            "nic",
+            "link=aggr0",
+            {"show-link": "aggr:up\n", "show-aggr": ":up\nnet0:up\nnet1:down\n"},
+            GOOD,
+            "",
+            "port net1",
+        ),
+        ("nic", "link=net9", {}, UNSURE, "failed", "net9"),
+        ("ipmp", "interface=ipmp0", {"-g": "ipmp0:failed:[net0 net1]\n"}, BAD, "unusable: net0 net1", ""),
+        ("ping", "targets=10.0.0.1,10.0.0.2,", {"0.1": "alive"}, GOOD, "1 of 2", "no answer from 10.0.0.2"),
+        ("ping", "targets=10.0.0.1,10.0.0.2, least=2", {"0.1": "alive"}, BAD, "no answer from 10.0.0.2", ""),
+        *(
+            (kind, "pool=data" * (kind == "pool"), {"": "what?"}, UNSURE, "not understood", "what?")
+            for kind in ("pool", "memory", "swap", "process-table", "faults", "root-disk")
+        ),
+    ],
+)
 def test_what_a_command_prints_is_judged(prints, kind, keys, outputs, condition, said, warning):
     prints.update(outputs)
     found = look(kind, **dict(pair.split("=") for pair in keys.split()))
@@ -119,8 +138,9 @@ def test_a_disk_is_really_written_and_read_and_a_wrong_path_is_no_failure(tmp_pa
 @pytest.mark.parametrize(("failing", "condition"), [("E3d0s0", GOOD), ("/dev/rdsk", BAD)])
 def test_the_root_disk_is_bad_when_no_half_of_its_mirror_is_left(prints, monkeypatch, failing, condition):
     prints.update(pool(), list="data/ROOT/be\n", df="data/ROOT/be/var  900 100 400 20% /var\n")
-    monkeypatch.setattr(diskio, "PROGRAM", f"import sys; sys.exit('I/O error' if '{failing}' in sys.argv[2] "
-                        "else print(0))")
+    monkeypatch.setattr(
+        diskio, "PROGRAM", f"import sys; sys.exit('I/O error' if '{failing}' in sys.argv[2] else print(0))"
+    )
     found = look("root-disk", within_s=90)
     assert found.condition is condition and "E3d0s0 failed: I/O error" in found.warning
 
@@ -136,12 +156,16 @@ def test_real_zombies_and_open_files_are_counted(monkeypatch):
 CONNECTED = "echo \"[Connected to zone 'web1' console]\"; read line; "
 
 
-@pytest.mark.parametrize(("script", "condition", "said"), [
-    (CONNECTED + "printf 'web1 console login: '; read line", GOOD, "login prompt"),
-    (CONNECTED + "printf 'root@web1:~# '; read line", GOOD, "a shell answers"),
-    (CONNECTED + "printf 'Enter user name for system maintenance: '; read line", BAD, "maintenance mode"),
-    (CONNECTED + "exec yes", UNSURE, "more than 64 KiB"),
-    ("echo 'zlogin: Console is already in use by process ID 7.'", UNSURE, "already in use")])
+@pytest.mark.parametrize(
+    ("script", "condition", "said"),
+    [
+        (CONNECTED + "printf 'web1 console login: '; read line", GOOD, "login prompt"),
+        (CONNECTED + "printf 'root@web1:~# '; read line", GOOD, "a shell answers"),
+        (CONNECTED + "printf 'Enter user name for system maintenance: '; read line", BAD, "maintenance mode"),
+        (CONNECTED + "exec yes", UNSURE, "more than 64 KiB"),
+        ("echo 'zlogin: Console is already in use by process ID 7.'", UNSURE, "already in use"),
+    ],
+)
 def test_a_console_is_judged_by_what_it_answers(tmp_path, monkeypatch, script, condition, said):
     (tmp_path / "zlogin").write_text(f"#!/bin/sh\n{script}\n")
     (tmp_path / "zlogin").chmod(0o755)

@@ -1,4 +1,5 @@
 """A server that has lost its data is bad once the same question has been good. A refused login never is."""
+
 import os
 import shutil
 import signal
@@ -117,16 +118,26 @@ def test_a_mysql_database_or_table_is_gone(number, condition):
         assert look("mysql", True, port=str(port), user="shop").condition is condition
 
 
-@pytest.mark.parametrize(("type_name", "replies", "params", "text"), [
-    ("tomcat", [LISTED], {"application": "/wiki"}, "no application /wiki"),
-    ("wildfly", ["running", page(b'{"failure-description": "WFLYCTL0216"}', "500 Error")], {"application": "a.war"},
-     "no deployment a.war"),
-    ("weblogic", [page(b"", "404 Not Found")], {}, "no page /management"),
-    ("websphere", [page(b"", "404 Not Found")], {"edition": "traditional"}, "no page /snoop")])
+@pytest.mark.parametrize(
+    ("type_name", "replies", "params", "text"),
+    [
+        ("tomcat", [LISTED], {"application": "/wiki"}, "no application /wiki"),
+        (
+            "wildfly",
+            ["running", page(b'{"failure-description": "WFLYCTL0216"}', "500 Error")],
+            {"application": "a.war"},
+            "no deployment a.war",
+        ),
+        ("weblogic", [page(b"", "404 Not Found")], {}, "no page /management"),
+        ("websphere", [page(b"", "404 Not Found")], {"edition": "traditional"}, "no page /snoop"),
+    ],
+)
 def test_an_application_is_gone(type_name, replies, params, text):
     with server(pages(*replies, *replies, page(b"", "403 Forbidden"))) as port:
+
         def look_here(**more):
             return look(type_name, url=f"http://127.0.0.1:{port}", **params, **more)
+
         assert_missing(look_here, text)
         assert_never_bad(look_here)
 
@@ -137,6 +148,7 @@ def test_a_link_an_ipmp_group_or_a_directory_is_gone(tmp_path, monkeypatch):
     def run(argv, **_):
         error = "dladm: link net9 is not valid: object not found\n" if "show-link" in argv else ""
         return Done(tuple(argv), int(bool(error)), "", error, False, 0.0)
+
     monkeypatch.setattr(host, "run", run)
     assert_missing(lambda **more: look("nic", **more), "no link net9", link="net9")
     assert_missing(lambda **more: look("ipmp", **more), "no IPMP group ipmp9", interface="ipmp9")

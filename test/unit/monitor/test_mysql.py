@@ -1,4 +1,5 @@
 """Levels, the reserved connection and replication, with a real MariaDB. test/bench/servers.py installs it."""
+
 import pytest
 
 from sundog.kinds import Condition
@@ -27,6 +28,7 @@ def test_an_expired_certificate_rights_locks_and_a_full_server_are_no_failure(st
     def with_tls(top, port):
         file = expired_certificate(top, "mysql")
         return [*mariadb(top, port), f"--ssl-cert={file}", f"--ssl-key={file}"]
+
     server = start(SERVERS["mysql"]._replace(lay_out=with_tls))
     assert warns("ended on")(server.look(certificate="any"))
     assert "doesn't exist" in server.look(table="orders").warning
@@ -47,8 +49,10 @@ def test_a_replica_that_lags_or_is_disconnected_is_a_warning(start):
     with as_root(source) as first, as_root(replica) as second:
         for root in first, second:
             root.query("grant all on *.* to shop@'127.0.0.1'")
-        second.query(f"change master to master_host='127.0.0.1', master_port={source.port}, master_user='shop', "
-                     f"master_password='{SECRET}', master_delay=600")
+        second.query(
+            f"change master to master_host='127.0.0.1', master_port={source.port}, master_user='shop', "
+            f"master_password='{SECRET}', master_delay=600"
+        )
         replica.until(warns("this replica is not connected; it is read-only"))
         source.until(warns("0 of 1 replicas are connected"), replicas="1")
         second.query("start slave")

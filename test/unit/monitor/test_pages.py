@@ -1,4 +1,5 @@
 """What the http monitor takes for the page: the final answer, whole, in the character set that it declares."""
+
 import pytest
 
 from sundog.kinds import Condition, State
@@ -25,15 +26,20 @@ def test_an_interim_answer_is_not_the_answer() -> None:
     assert look(HINTS).condition is BAD
 
 
-@pytest.mark.parametrize(("charset", "body"), [
-    ("; charset=Shift_JIS", f"{WELCOME} ①".encode("cp932")),
-    ('; charset="Windows-31J"', f"{WELCOME} ①".encode("cp932")),
-    ("", f'<meta charset="Shift_JIS">{WELCOME} ①'.encode("cp932")),
-    ("", f'<meta http-equiv="Content-Type" content="text/html; charset=x-sjis">{WELCOME} ①'.encode("cp932")),
-    ("", f"<?xml version='1.0' encoding='GB18030'?>{WELCOME} ①".encode("gb18030")),
-    ("; charset=ISO-8859-1", f"{WELCOME} ①".encode()),
-    ("; charset=unheard-of", f"{WELCOME} ①".encode()),
-    ("; charset=zlib", f"{WELCOME} ①".encode())], ids=range(8))
+@pytest.mark.parametrize(
+    ("charset", "body"),
+    [
+        ("; charset=Shift_JIS", f"{WELCOME} ①".encode("cp932")),
+        ('; charset="Windows-31J"', f"{WELCOME} ①".encode("cp932")),
+        ("", f'<meta charset="Shift_JIS">{WELCOME} ①'.encode("cp932")),
+        ("", f'<meta http-equiv="Content-Type" content="text/html; charset=x-sjis">{WELCOME} ①'.encode("cp932")),
+        ("", f"<?xml version='1.0' encoding='GB18030'?>{WELCOME} ①".encode("gb18030")),
+        ("; charset=ISO-8859-1", f"{WELCOME} ①".encode()),
+        ("; charset=unheard-of", f"{WELCOME} ①".encode()),
+        ("; charset=zlib", f"{WELCOME} ①".encode()),
+    ],
+    ids=range(8),
+)
 def test_a_text_is_found_in_the_character_set_that_the_page_declares(charset: str, body: bytes) -> None:
     answer = page(body, "200 OK", f"Content-Type: text/html{charset}")
     assert look(answer, expect=f"{WELCOME}*①").condition is GOOD

@@ -1,4 +1,5 @@
 """Levels, the reserved connection and replication, with a real PostgreSQL: by its own driver, and by unixODBC."""
+
 import os
 import re
 import resource
@@ -20,8 +21,10 @@ from unit.ports import free_port
 from unit.two_nodes import TWO
 
 native = pytest.importorskip("pg8000.native")
-pytestmark = [pytest.mark.slow,
-              pytest.mark.skipif(os.geteuid() != 0 or not Path(POSTGRES).exists(), reason="needs root and PostgreSQL")]
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(os.geteuid() != 0 or not Path(POSTGRES).exists(), reason="needs root and PostgreSQL"),
+]
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
 UNSURE = Condition.UNKNOWN
@@ -79,8 +82,10 @@ def test_a_user_who_may_not_write_falls_back_to_read_whatever_its_password(look,
     assert (found.condition, found.detail) == (GOOD, "it reads") and "falls back to level read" in found.warning
 
 
-@pytest.mark.parametrize(("changed", "named"), [({"password_file": "wrong"}, "password authentication failed"),
-                                                ({"table": "orders"}, '"orders" does not exist')])
+@pytest.mark.parametrize(
+    ("changed", "named"),
+    [({"password_file": "wrong"}, "password authentication failed"), ({"table": "orders"}, '"orders" does not exist')],
+)
 def test_a_mistake_in_the_monitor_is_named_and_never_bad(look, changed, named):
     found = look(again=True, **changed)
     assert found.condition is UNSURE and named in found.warning, found
@@ -170,14 +175,47 @@ def test_nobody_listening_is_bad_also_in_a_zone(look, entered_zone):
 def test_a_standby_that_lags_or_is_disconnected_is_a_warning_on_both_sides(server, sql, start):
     def standby(top, port):
         shutil.chown(top, "postgres")
-        subprocess.run([*as_user("postgres"), f"{POSTGRES}/pg_basebackup", "-D", f"{top}/db", "-RNC", "-S", "second",
-                        "-c", "fast", "-h", "127.0.0.1", "-p", str(server.port), "-U", "shop"], check=True, cwd=top,
-                       env={"PGPASSWORD": SECRET})
-        return [*as_user("postgres"), f"{POSTGRES}/postgres", "-D", f"{top}/db", "-p", str(port), "-k", str(top), "-F",
-                "-h", "127.0.0.1", "-c", "dynamic_shared_memory_type=mmap"]
+        subprocess.run(
+            [
+                *as_user("postgres"),
+                f"{POSTGRES}/pg_basebackup",
+                "-D",
+                f"{top}/db",
+                "-RNC",
+                "-S",
+                "second",
+                "-c",
+                "fast",
+                "-h",
+                "127.0.0.1",
+                "-p",
+                str(server.port),
+                "-U",
+                "shop",
+            ],
+            check=True,
+            cwd=top,
+            env={"PGPASSWORD": SECRET},
+        )
+        return [
+            *as_user("postgres"),
+            f"{POSTGRES}/postgres",
+            "-D",
+            f"{top}/db",
+            "-p",
+            str(port),
+            "-k",
+            str(top),
+            "-F",
+            "-h",
+            "127.0.0.1",
+            "-c",
+            "dynamic_shared_memory_type=mmap",
+        ]
 
     def warns(text):
         return lambda found: found.condition is GOOD and text in found.warning
+
     replica = start(server.real._replace(lay_out=standby))
     server.until(lambda found: not found.warning, replicas="1")
     replica.until(lambda found: not found.warning, level="read", lag="1ms")
@@ -195,10 +233,16 @@ def test_a_standby_that_lags_or_is_disconnected_is_a_warning_on_both_sides(serve
 
 def test_odbc_finds_a_named_source_and_the_lag_by_a_query(server, tmp_path):
     pytest.importorskip("pyodbc")
-    (tmp_path / "odbc.ini").write_text("[shop]\nDriver=PostgreSQL Unicode\nServername=127.0.0.1\nDatabase=postgres\n"
-                                       f"Port={server.port}\nCommLog=0\n")
-    found = server.look(real=SERVERS["odbc"], source="shop", port=None, environment=f"ODBCINI={tmp_path}/odbc.ini,",
-                        lag_query="select 61.5")
+    (tmp_path / "odbc.ini").write_text(
+        f"[shop]\nDriver=PostgreSQL Unicode\nServername=127.0.0.1\nDatabase=postgres\nPort={server.port}\nCommLog=0\n"
+    )
+    found = server.look(
+        real=SERVERS["odbc"],
+        source="shop",
+        port=None,
+        environment=f"ODBCINI={tmp_path}/odbc.ini,",
+        lag_query="select 61.5",
+    )
     assert (found.condition, found.warning) == (GOOD, "this replica is more than 1m behind")
 
 
@@ -211,8 +255,10 @@ def test_the_task_in_the_manual_works_as_typed(server, sql, tmp_path, monkeypatc
     password_file = server.params({"password_file": SECRET})["password_file"]
     monitor = monitor.replace("/etc/sundog/db-password", f"{password_file}, port: {server.port}")
     monkeypatch.chdir(tmp_path)
-    Path("cluster.yaml").write_text(TWO + "groups: {db: {nodes: [n1, n2], resources: {server: {type: exec, "
-                                    "start: /opt/db}}, monitors: {" + monitor + "}}}")
+    Path("cluster.yaml").write_text(
+        TWO + "groups: {db: {nodes: [n1, n2], resources: {server: {type: exec, "
+        "start: /opt/db}}, monitors: {" + monitor + "}}}"
+    )
     assert run(command.split()) == 0 and "it reads and writes" in capsys.readouterr().out
 
 
@@ -225,6 +271,7 @@ def setting(server, sql):
         names.append(name)
         sql(f"alter system set {name} = '{value}'")
         sql("select pg_reload_conf()")
+
     yield change
     for name in names:
         sql(f"alter system reset {name}")
@@ -241,9 +288,18 @@ def test_a_missing_synchronous_standby_is_a_warning(server, sql, setting):
     server.until(lambda found: not found.warning)
 
 
-@pytest.mark.parametrize(("names", "connected", "counts"), [
-    ("", ["a"], (0, 0)), ("a, b", ["B"], (1, 1)), ("*", ["a", "b"], (2, 1)), ("2 (a,b,c)", ["a", "x"], (1, 2)),
-    ('FIRST 1 ("my, ""db""")', ['my, "db"'], (1, 1)), ("any 3(*)", [], (0, 3)), ("2", ["2"], (1, 1))])
+@pytest.mark.parametrize(
+    ("names", "connected", "counts"),
+    [
+        ("", ["a"], (0, 0)),
+        ("a, b", ["B"], (1, 1)),
+        ("*", ["a", "b"], (2, 1)),
+        ("2 (a,b,c)", ["a", "x"], (1, 2)),
+        ('FIRST 1 ("my, ""db""")', ['my, "db"'], (1, 1)),
+        ("any 3(*)", [], (0, 3)),
+        ("2", ["2"], (1, 1)),
+    ],
+)
 def test_synchronous_standbys_are_counted_as_the_server_does(names, connected, counts):
     assert synchronous_standbys(names, connected) == counts
 
@@ -251,8 +307,25 @@ def test_synchronous_standbys_are_counted_as_the_server_does(names, connected, c
 def test_a_logical_reader_is_no_replica(start):
     real = SERVERS["postgresql"]
     server = start(real._replace(lay_out=lambda top, port: [*real.lay_out(top, port), "-c", "wal_level=logical"]))
-    command = [f"{POSTGRES}/pg_recvlogical", "-d", "postgres", "-h", "127.0.0.1", "-p", str(server.port), "-U", "shop",
-               "-S", "reader", "-P", "test_decoding", "--create-slot", "--start", "-f", os.devnull]
+    command = [
+        f"{POSTGRES}/pg_recvlogical",
+        "-d",
+        "postgres",
+        "-h",
+        "127.0.0.1",
+        "-p",
+        str(server.port),
+        "-U",
+        "shop",
+        "-S",
+        "reader",
+        "-P",
+        "test_decoding",
+        "--create-slot",
+        "--start",
+        "-f",
+        os.devnull,
+    ]
     with subprocess.Popen(command, env={"PGPASSWORD": SECRET}) as reader, connected(server) as connection:
         try:
             streaming = "select count(*) from pg_stat_replication where state = 'streaming'"
@@ -266,6 +339,7 @@ def test_a_logical_reader_is_no_replica(start):
 def test_a_postmaster_that_cannot_fork_has_no_free_connection(server, certificate):
     def limit_processes(soft):
         subprocess.run([*as_user("postgres"), "prlimit", f"--pid={server.process.pid}", f"--nproc={soft}:"], check=True)
+
     limit_processes(1)
     try:
         found = server.look(certificate=certificate)
@@ -310,10 +384,12 @@ def pgbouncer(server, database_port, settings):
         (top / "users").write_text(f'"shop" "{SECRET}"\n')
         (top / "conf").write_text(
             f"[databases]\npostgres = host=127.0.0.1 port={database_port}\n[pgbouncer]\nlisten_addr = 127.0.0.1\n"
-            f"listen_port = {port}\nunix_socket_dir =\nauth_type = scram-sha-256\nauth_file = {top}/users\n{settings}")
+            f"listen_port = {port}\nunix_socket_dir =\nauth_type = scram-sha-256\nauth_file = {top}/users\n{settings}"
+        )
         for name in "users", "conf":
             (top / name).chmod(0o644)
         return [*as_user("postgres"), "/usr/sbin/pgbouncer", f"{top}/conf"]
+
     return server.real._replace(program="/usr/sbin/pgbouncer", lay_out=lay_out)
 
 

@@ -1,4 +1,5 @@
 """Monitors of mail, files, directories and names: what each says, and what it makes of the replies."""
+
 import socket
 import ssl
 import threading
@@ -29,41 +30,50 @@ def look(type_name: str, port: int, within_s: float = 10.0, **params: str) -> St
 @pytest.fixture()
 def login(tmp_path: Path) -> dict[str, str]:
     file = tmp_path / "password"
-    file.write_text("pass \"word\"\n")
+    file.write_text('pass "word"\n')
     file.chmod(0o600)
     return {"user": "shop", "password_file": str(file)}
 
 
-@pytest.mark.parametrize(("type_name", "replies", "condition", "said"), [
-    ("smtp", [b"220-mx\r\n220 mx\r\n", b"250-mx\r\n250 SIZE\r\n", b"221 bye\r\n"], GOOD, "takes mail: '250 SIZE'"),
-    ("smtp", [b"421 too many connections\r\n"], UNSURE, "it has no time: '421 too many connections'"),
-    ("smtp", [b"554 no service\r\n"], BAD, "it answers '554 no service'"),
-    ("smtp", [b"220 mx\r\n", b"502 what?\r\n"], BAD, "it answers '502 what?'"),
-    ("smtp", [b"220 mx\r\n", b"550 you are not localhost\r\n"], UNSURE, "it refuses this host: '550 you are"),
-    ("smtp", [b"* OK Dovecot\r\n"], UNSURE, "does not speak SMTP: it says '* OK Dovecot'"),
-    ("ftp", [b"220 files\r\n", b"530 Please login with USER and PASS.\r\n", b"221 bye\r\n"], GOOD, "it greets"),
-    ("ftp", [b"421 there are too many connected users\r\n"], UNSURE, "no time"),
-    ("pop3", [b"+OK ready\r\n", b"+OK bye\r\n"], GOOD, "it greets"),
-    ("pop3", [b"-ERR [SYS/TEMP] later\r\n"], UNSURE, "no time"),
-    ("imap", [b"* OK ready\r\n", b"* 3 EXISTS\r\na OK done\r\n", b"* BYE\r\na OK\r\n"], GOOD, "it answers"),
-    ("ftp", [b"220-Welcome\r\n\r\n2027 rules\r\n220 files\r\n", b"200 ok\r\n", b"221 bye\r\n"], GOOD, "it greets"),
-    ("imap", [b"* OK Waiting\r\n* OK ready\r\n", b"a OK done\r\n", b"* BYE\r\n"], GOOD, "it answers"),
-    ("imap", [b"* BYE [UNAVAILABLE] later\r\n"], UNSURE, "no time"),
-    ("imap", [b"* BYE disabled\r\n"], BAD, "it answers '* BYE disabled'"),
-])
+@pytest.mark.parametrize(
+    ("type_name", "replies", "condition", "said"),
+    [
+        ("smtp", [b"220-mx\r\n220 mx\r\n", b"250-mx\r\n250 SIZE\r\n", b"221 bye\r\n"], GOOD, "takes mail: '250 SIZE'"),
+        ("smtp", [b"421 too many connections\r\n"], UNSURE, "it has no time: '421 too many connections'"),
+        ("smtp", [b"554 no service\r\n"], BAD, "it answers '554 no service'"),
+        ("smtp", [b"220 mx\r\n", b"502 what?\r\n"], BAD, "it answers '502 what?'"),
+        ("smtp", [b"220 mx\r\n", b"550 you are not localhost\r\n"], UNSURE, "it refuses this host: '550 you are"),
+        ("smtp", [b"* OK Dovecot\r\n"], UNSURE, "does not speak SMTP: it says '* OK Dovecot'"),
+        ("ftp", [b"220 files\r\n", b"530 Please login with USER and PASS.\r\n", b"221 bye\r\n"], GOOD, "it greets"),
+        ("ftp", [b"421 there are too many connected users\r\n"], UNSURE, "no time"),
+        ("pop3", [b"+OK ready\r\n", b"+OK bye\r\n"], GOOD, "it greets"),
+        ("pop3", [b"-ERR [SYS/TEMP] later\r\n"], UNSURE, "no time"),
+        ("imap", [b"* OK ready\r\n", b"* 3 EXISTS\r\na OK done\r\n", b"* BYE\r\na OK\r\n"], GOOD, "it answers"),
+        ("ftp", [b"220-Welcome\r\n\r\n2027 rules\r\n220 files\r\n", b"200 ok\r\n", b"221 bye\r\n"], GOOD, "it greets"),
+        ("imap", [b"* OK Waiting\r\n* OK ready\r\n", b"a OK done\r\n", b"* BYE\r\n"], GOOD, "it answers"),
+        ("imap", [b"* BYE [UNAVAILABLE] later\r\n"], UNSURE, "no time"),
+        ("imap", [b"* BYE disabled\r\n"], BAD, "it answers '* BYE disabled'"),
+    ],
+)
 def test_a_server_of_lines_is_asked_in_its_own_language(
-        type_name: str, replies: list[bytes], condition: Condition, said: str) -> None:
+    type_name: str, replies: list[bytes], condition: Condition, said: str
+) -> None:
     with server(says(*replies)) as port:
         found = look(type_name, port)
     assert found.condition is condition and said in found.detail, found
 
 
 @pytest.mark.parametrize("type_name", LINES)
-@pytest.mark.parametrize(("act", "condition", "said"), [
-    (goes_on_for_ever, UNSURE, "it does not speak"), (keeps_silent, UNSURE, "says nothing within 0.2 s"),
-    (says(b"SSH-2.0-x\r\n"), UNSURE, "it does not speak"),
-    (lambda line: None, BAD, "hangs up after saying nothing"),
-    (lambda line: line.sendall(b"220 hal"), BAD, "hangs up after half a line: '220 hal'")])
+@pytest.mark.parametrize(
+    ("act", "condition", "said"),
+    [
+        (goes_on_for_ever, UNSURE, "it does not speak"),
+        (keeps_silent, UNSURE, "says nothing within 0.2 s"),
+        (says(b"SSH-2.0-x\r\n"), UNSURE, "it does not speak"),
+        (lambda line: None, BAD, "hangs up after saying nothing"),
+        (lambda line: line.sendall(b"220 hal"), BAD, "hangs up after half a line: '220 hal'"),
+    ],
+)
 def test_what_is_no_answer_is_named_and_bounded(type_name: str, act: Act, condition: Condition, said: str) -> None:
     with server(act) as port:
         found = look(type_name, port, 0.2 if act is keeps_silent else 10.0)
@@ -75,12 +85,17 @@ def test_half_a_line_is_no_answer_yet(timed_from_first_answer: None) -> None:
         assert "has not answered to the end within 1 s" in look("smtp", port, 1.0).detail
 
 
-@pytest.mark.parametrize(("type_name", "replies", "heard"), [
-    ("ftp", [b"220 f\r\n", b"331 password\r\n", b"530 wrong\r\n"], b'PASS pass "word"\r\n'),
-    ("pop3", [b"+OK\r\n", b"+OK\r\n", b"-ERR [AUTH] wrong\r\n"], b'PASS pass "word"\r\n'),
-    ("imap", [b"* OK\r\n", b"a NO wrong\r\n"], b'a LOGIN "shop" "pass \\"word\\""\r\n')])
+@pytest.mark.parametrize(
+    ("type_name", "replies", "heard"),
+    [
+        ("ftp", [b"220 f\r\n", b"331 password\r\n", b"530 wrong\r\n"], b'PASS pass "word"\r\n'),
+        ("pop3", [b"+OK\r\n", b"+OK\r\n", b"-ERR [AUTH] wrong\r\n"], b'PASS pass "word"\r\n'),
+        ("imap", [b"* OK\r\n", b"a NO wrong\r\n"], b'a LOGIN "shop" "pass \\"word\\""\r\n'),
+    ],
+)
 def test_a_login_that_is_refused_makes_nothing_ill_and_is_told(
-        type_name: str, replies: list[bytes], heard: bytes, login: dict[str, str]) -> None:
+    type_name: str, replies: list[bytes], heard: bytes, login: dict[str, str]
+) -> None:
     lines: list[bytes] = []
 
     def act(line: socket.socket) -> None:
@@ -88,6 +103,7 @@ def test_a_login_that_is_refused_makes_nothing_ill_and_is_told(
             for reply in replies:
                 line.sendall(reply)
                 lines.append(file.readline())
+
     with server(act) as port:
         found = look(type_name, port, **login)
     assert found.condition is UNSURE and "it refuses the login: " in found.detail
@@ -95,17 +111,22 @@ def test_a_login_that_is_refused_makes_nothing_ill_and_is_told(
     assert heard in lines
 
 
-@pytest.mark.parametrize(("type_name", "greeting", "asks", "goes_on", "rest"), [
-    ("smtp", b"220 mx\r\n", b"STARTTLS\r\n", b"220 go\r\n", [b"250 mx\r\n", b"221 bye\r\n"]),
-    ("imap", b"* OK\r\n", b"a STARTTLS\r\n", b"a OK\r\n", [b"a OK\r\n", b"a OK\r\n"]),
-    ("pop3", b"+OK\r\n", b"STLS\r\n", b"+OK\r\n", [b"+OK\r\n"])])
+@pytest.mark.parametrize(
+    ("type_name", "greeting", "asks", "goes_on", "rest"),
+    [
+        ("smtp", b"220 mx\r\n", b"STARTTLS\r\n", b"220 go\r\n", [b"250 mx\r\n", b"221 bye\r\n"]),
+        ("imap", b"* OK\r\n", b"a STARTTLS\r\n", b"a OK\r\n", [b"a OK\r\n", b"a OK\r\n"]),
+        ("pop3", b"+OK\r\n", b"STLS\r\n", b"+OK\r\n", [b"+OK\r\n"]),
+    ],
+)
 def test_a_conversation_goes_on_by_tls(
-        type_name: str, greeting: bytes, asks: bytes, goes_on: bytes, rest: list[bytes]) -> None:
+    type_name: str, greeting: bytes, asks: bytes, goes_on: bytes, rest: list[bytes]
+) -> None:
     context = certificate().context
 
     def act(line: socket.socket) -> None:
         line.sendall(greeting)
-        if type_name == "smtp":         # Exim takes STARTTLS only after it has offered it
+        if type_name == "smtp":  # Exim takes STARTTLS only after it has offered it
             assert line.recv(100).startswith(b"EHLO ")
             line.sendall(b"250 STARTTLS\r\n")
         assert line.recv(100) == asks
@@ -114,6 +135,7 @@ def test_a_conversation_goes_on_by_tls(
             for reply in rest:
                 safe.recv(100)
                 safe.sendall(reply)
+
     with server(act) as port:
         found = look(type_name, port, tls="starttls")
     assert found.condition is GOOD and "ends on 20" in found.warning
@@ -128,6 +150,7 @@ def test_a_server_that_wants_a_client_certificate_has_not_failed() -> None:
             context.wrap_socket(line.dup(), server_side=True)
         except ssl.SSLError:
             keeps_silent(line)
+
     with server(act) as port:
         found = look("imap", port, tls="direct")
     assert found.condition is UNSURE and "wants a client certificate" in found.warning, found
@@ -139,9 +162,14 @@ def says_goodbye(line: socket.socket) -> None:
     line.sendall(b"\x15\3\3\0\2\1\0")
 
 
-@pytest.mark.parametrize(("act", "condition", "said"), [
-    (hangs_up, BAD, "hangs up instead of TLS"), (says_goodbye, BAD, "hangs up instead of TLS"),
-    (says(b"* OK no TLS here\r\n"), UNSURE, "does not agree on TLS")])
+@pytest.mark.parametrize(
+    ("act", "condition", "said"),
+    [
+        (hangs_up, BAD, "hangs up instead of TLS"),
+        (says_goodbye, BAD, "hangs up instead of TLS"),
+        (says(b"* OK no TLS here\r\n"), UNSURE, "does not agree on TLS"),
+    ],
+)
 def test_a_server_that_hangs_up_instead_of_tls_has_failed(act: Act, condition: Condition, said: str) -> None:
     with server(act) as port:
         found = look("imap", port, tls="direct")
@@ -151,22 +179,31 @@ def test_a_server_that_hangs_up_instead_of_tls_has_failed(act: Act, condition: C
 LDAP_OK = bytes.fromhex("0a0100 0400 0400")
 
 
-@pytest.mark.parametrize(("replies", "condition", "said"), [
-    ([b"\x30\x0c\2\1\1\x61\7" + LDAP_OK, b"\x30\x05\2\1\2\x64\0\x30\x84\0\0\0\x0c\2\1\2\x65\7" + LDAP_OK],
-     GOOD, "it has 'dc=x'"),
-    ([b"\x30\x0f\2\1\1\x61\x0a\x0a\1\x31\4\0\4\3bad"], UNSURE, "it refuses: wrong user or password, 'bad'"),
-    ([b"\x30\x0c\2\1\1\x61\7\x0a\1\x33\4\0\4\0"], UNSURE, "it refuses: busy"),
-    ([b"\x30\x0c\2\1\1\x61\7\x0a\1\x0a\4\0\4\0"], UNSURE, "it refuses: another server has it"),
-    ([b"\x30\x0c\2\1\1\x61\7\x0a\1\x34\4\0\4\0"], BAD, "it answers error 52"),
-    ([b"HTTP/1.1 400 Bad Request\r\n\r\n"], UNSURE, "it does not speak LDAP: it says 'HTTP/1.1 400"),
-    ([b"\x30\x84\xff\xff\xff\xff" + b"x" * 300_000], UNSURE, "it does not speak LDAP"),
-    ([b"\x30\x80"], UNSURE, "it does not speak LDAP"), ([b"\x30\x0c\2"], BAD, "hangs up after half an answer"),
-    ([], BAD, "127.0.0.1:")])
+@pytest.mark.parametrize(
+    ("replies", "condition", "said"),
+    [
+        (
+            [b"\x30\x0c\2\1\1\x61\7" + LDAP_OK, b"\x30\x05\2\1\2\x64\0\x30\x84\0\0\0\x0c\2\1\2\x65\7" + LDAP_OK],
+            GOOD,
+            "it has 'dc=x'",
+        ),
+        ([b"\x30\x0f\2\1\1\x61\x0a\x0a\1\x31\4\0\4\3bad"], UNSURE, "it refuses: wrong user or password, 'bad'"),
+        ([b"\x30\x0c\2\1\1\x61\7\x0a\1\x33\4\0\4\0"], UNSURE, "it refuses: busy"),
+        ([b"\x30\x0c\2\1\1\x61\7\x0a\1\x0a\4\0\4\0"], UNSURE, "it refuses: another server has it"),
+        ([b"\x30\x0c\2\1\1\x61\7\x0a\1\x34\4\0\4\0"], BAD, "it answers error 52"),
+        ([b"HTTP/1.1 400 Bad Request\r\n\r\n"], UNSURE, "it does not speak LDAP: it says 'HTTP/1.1 400"),
+        ([b"\x30\x84\xff\xff\xff\xff" + b"x" * 300_000], UNSURE, "it does not speak LDAP"),
+        ([b"\x30\x80"], UNSURE, "it does not speak LDAP"),
+        ([b"\x30\x0c\2"], BAD, "hangs up after half an answer"),
+        ([], BAD, "127.0.0.1:"),
+    ],
+)
 def test_a_directory_finds_an_entry(replies: list[bytes], condition: Condition, said: str) -> None:
     def act(line: socket.socket) -> None:
         for reply in replies:
             line.recv(1000)
             line.sendall(reply)
+
     with server(act) as port:
         found = look("ldap", port, entry="dc=x")
     assert found.condition is condition and said in found.detail, found
@@ -182,6 +219,7 @@ def name_server(flags: bytes, records: bytes, count: int, loses: int = 0, port: 
             asked, client = line.recvfrom(1000)
         line.sendto(b"??", client)
         line.sendto(asked[:2] + flags + b"\0\1" + bytes((0, count)) + bytes(4) + asked[12:] + records, client)
+
     threading.Thread(target=serve, daemon=True).start()
     return line
 
@@ -190,11 +228,17 @@ ALIAS = b"\xc0\x0c\0\5\0\1\0\0\0\1\0\2\xc0\x0c"
 ADDRESS = b"\3www\xc0\x0c\0\1\0\1\0\0\0\1\0\4\x0a\0\0\x50"
 
 
-@pytest.mark.parametrize(("flags", "records", "count", "condition", "said"), [
-    (b"\x81\x80", ALIAS + ADDRESS, 2, GOOD, "www.example.com has 10.0.0.80"),
-    (b"\x81\x80", ALIAS, 1, BAD, "no address, and not 10.0.0.80"), (b"\x81\x82", b"", 0, BAD, "error 2, server"),
-    (b"\x81\x83", b"", 0, UNSURE, "it has no such name: www.example.com"),
-    (b"\x81\x80", b"\xc0", 1, UNSURE, "its answer breaks off"), (b"\x81\x80", ADDRESS, 9, UNSURE, "breaks off")])
+@pytest.mark.parametrize(
+    ("flags", "records", "count", "condition", "said"),
+    [
+        (b"\x81\x80", ALIAS + ADDRESS, 2, GOOD, "www.example.com has 10.0.0.80"),
+        (b"\x81\x80", ALIAS, 1, BAD, "no address, and not 10.0.0.80"),
+        (b"\x81\x82", b"", 0, BAD, "error 2, server"),
+        (b"\x81\x83", b"", 0, UNSURE, "it has no such name: www.example.com"),
+        (b"\x81\x80", b"\xc0", 1, UNSURE, "its answer breaks off"),
+        (b"\x81\x80", ADDRESS, 9, UNSURE, "breaks off"),
+    ],
+)
 def test_a_name_server_knows_a_name(flags: bytes, records: bytes, count: int, condition: Condition, said: str) -> None:
     with name_server(flags, records, count) as line:
         found = look("dns", line.getsockname()[1], name="www.example.com", expect="10.0.0.80")
@@ -206,24 +250,30 @@ def by_tcp(records: bytes) -> Act:
         asked = line.recv(1000)[2:]
         reply = asked[:2] + b"\x81\x80\0\1\0\1" + bytes(4) + asked[12:] + records
         line.sendall(len(reply).to_bytes(2, "big") + reply)
+
     return act
 
 
-@pytest.mark.parametrize(("act", "params", "condition", "said"), [
-    (by_tcp(ADDRESS), {"expect": "10.0.0.80"}, GOOD, "x has 10.0.0.80"),
-    (by_tcp(ADDRESS), {"expect": "10.0.0.81"}, BAD, "and not 10.0.0.81"),
-    (hangs_up, {"expect": "10.0.0.80"}, UNSURE, "its answer is truncated"),
-    (lambda line: line.sendall(b"\0\1?"), {"expect": "10.0.0.80"}, UNSURE, "its answer is truncated"),
-    (hangs_up, {}, GOOD, "it answers")])
+@pytest.mark.parametrize(
+    ("act", "params", "condition", "said"),
+    [
+        (by_tcp(ADDRESS), {"expect": "10.0.0.80"}, GOOD, "x has 10.0.0.80"),
+        (by_tcp(ADDRESS), {"expect": "10.0.0.81"}, BAD, "and not 10.0.0.81"),
+        (hangs_up, {"expect": "10.0.0.80"}, UNSURE, "its answer is truncated"),
+        (lambda line: line.sendall(b"\0\1?"), {"expect": "10.0.0.80"}, UNSURE, "its answer is truncated"),
+        (hangs_up, {}, GOOD, "it answers"),
+    ],
+)
 def test_a_truncated_answer_is_asked_for_again_by_tcp(
-        act: Act, params: dict[str, str], condition: Condition, said: str) -> None:
+    act: Act, params: dict[str, str], condition: Condition, said: str
+) -> None:
     with ExitStack() as stack:
         while True:
             port = stack.enter_context(server(act))
             try:
                 stack.enter_context(name_server(b"\x83\x80", b"", 0, port=port))
                 break
-            except OSError:             # free for TCP, but taken for UDP
+            except OSError:  # free for TCP, but taken for UDP
                 continue
         found = look("dns", port, name="x", **params)
     assert found.condition is condition and said in found.detail, found

@@ -1,4 +1,5 @@
 """Monitors ask real servers of Debian's packages, which serve, refuse a login, and are gone."""
+
 import os
 from pathlib import Path
 

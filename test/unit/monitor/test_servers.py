@@ -1,4 +1,5 @@
 """Servers that Debian does not package, played by small ones: Oracle's listener, application servers; bad input."""
+
 import json
 import re
 import socket
@@ -40,10 +41,23 @@ def look(tmp_path):
         kind = MONITORS.module(name)
         for package in getattr(kind, "NEEDS", ()):
             pytest.importorskip(package)
-        given = {"url": f"http://127.0.0.1:{port}", "port": str(port), "user": "shop", "password_file": str(file),
-                 "service": "shop", "source": "Driver=PostgreSQL Unicode;Server=@HOST@;Port=@PORT@;CommLog=0", **params}
-        return ask(name, made(kind.Params, {key: given[key] for key in kind.Params._fields if key in given}),
-                   within_s, again, zone)
+        given = {
+            "url": f"http://127.0.0.1:{port}",
+            "port": str(port),
+            "user": "shop",
+            "password_file": str(file),
+            "service": "shop",
+            "source": "Driver=PostgreSQL Unicode;Server=@HOST@;Port=@PORT@;CommLog=0",
+            **params,
+        }
+        return ask(
+            name,
+            made(kind.Params, {key: given[key] for key in kind.Params._fields if key in given}),
+            within_s,
+            again,
+            zone,
+        )
+
     return looked
 
 
@@ -55,6 +69,7 @@ def listener_refuses(number):
         line.recv(4096)
         line.sendall((len(text) + 12).to_bytes(2, "big") + b"\0\0\4\0\0\0\x22\0" + len(text).to_bytes(2, "big") + text)
         keeps_silent(line)
+
     return act
 
 
@@ -106,6 +121,7 @@ def test_a_db2_client_without_a_catalogue_is_no_failure_of_the_server():
 
 def mysql_8(line: socket.socket, tls_works: bool = True) -> None:
     """caching_sha2_password with an empty cache: it takes the password by TLS, or encrypted with its RSA key."""
+
     def reply(body: bytes) -> bytes:
         line.sendall(len(body).to_bytes(3, "little") + bytes(((head[3] + 1) % 256,)) + body)
         return heard()
@@ -113,10 +129,14 @@ def mysql_8(line: socket.socket, tls_works: bool = True) -> None:
     def heard() -> bytes:
         head[:] = line.recv(4)
         return line.recv(int.from_bytes(head[:3], "little")) if head else b""
+
     head = bytearray(b"\0\0\0\xff")
-    login = reply(b"\x0a8.4.0\0\1\0\0\0saltsalt\0\xff\xff\xff\2\0\x0f\0\x15" + bytes(10)
-                  + b"saltsaltsalt\0caching_sha2_password\0")
-    if len(login) == 32:                # the request for TLS
+    login = reply(
+        b"\x0a8.4.0\0\1\0\0\0saltsalt\0\xff\xff\xff\2\0\x0f\0\x15"
+        + bytes(10)
+        + b"saltsaltsalt\0caching_sha2_password\0"
+    )
+    if len(login) == 32:  # the request for TLS
         if not tls_works:
             return
         line = certificate().context.wrap_socket(line, server_side=True)
@@ -130,7 +150,7 @@ def mysql_8(line: socket.socket, tls_works: bool = True) -> None:
 
 
 def test_mysql_8_is_entered_by_the_tls_that_it_offers(look, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(pytest.importorskip("pymysql._auth"), "_have_cryptography", False)      # as in the package
+    monkeypatch.setattr(pytest.importorskip("pymysql._auth"), "_have_cryptography", False)  # as in the package
     with server(mysql_8) as port:
         assert look("mysql", port, level="connect").condition is GOOD
         assert look("mysql", port, level="connect", certificate="any").condition is GOOD
@@ -152,6 +172,7 @@ def pages(*answers):
         line.recv(4096)
         answer = left.pop(0)
         line.sendall(answer if isinstance(answer, bytes) else page(json.dumps(answer).encode()))
+
     return act
 
 
@@ -159,24 +180,33 @@ LISTED = page(b"OK - Listed applications\r\n/shop:stopped:0:shop##1\r\n/shop:run
 DOWN = page(b'{"status": "DOWN"}', "503 Service Unavailable")
 
 
-@pytest.mark.parametrize(("name", "answers", "params", "condition", "text"), [
-    ("tomcat", [LISTED], {"application": "shop"}, GOOD, "/shop is running"),
-    ("tomcat", [LISTED], {"application": "/old"}, BAD, "/old is stopped"),
-    ("tomcat", [LISTED], {"application": "/shpo"}, UNSURE, "no application /shpo"),
-    ("tomcat", [LISTED], {}, GOOD, "'/old' is stopped"),
-    ("wildfly", [page(b'{"failure-description": "WFLYCTL0379"}', "500 Error")], {}, UNSURE, "starting"),
-    ("wildfly", ["starting"], {}, UNSURE, "starting"),
-    ("wildfly", ["reload-required", "OK"], {"application": "shop.war"}, GOOD, "reload-required"),
-    ("wildfly", ["running", "FAILED"], {"application": "shop.war"}, BAD, "shop.war is FAILED"),
-    ("weblogic", [{"state": "RUNNING", "healthState": {"state": "overloaded"}}], {}, GOOD, "overloaded"),
-    ("weblogic", [{"state": "RUNNING", "healthState": {"state": "failed"}}], {}, BAD, "failed"),
-    ("weblogic", [{"state": "RUNNING", "healthState": {"state": "ok"}, "overallHealthState": {"state": "failed"}}], {},
-     GOOD, "a subsystem is 'failed'"),
-    ("weblogic", [{"state": "ADMIN", "healthState": {"state": "ok"}}], {}, UNSURE, "resume it"),
-    ("websphere", [{"status": "UP"}], {}, GOOD, "UP"),
-    ("websphere", [DOWN, {"status": "UP"}], {}, UNSURE, "not ready"),
-    ("websphere", [DOWN, DOWN], {}, BAD, "DOWN"),
-    ("websphere", [page(b"<h1>Snoop Servlet</h1>")], {"edition": "traditional"}, GOOD, "snoop")])
+@pytest.mark.parametrize(
+    ("name", "answers", "params", "condition", "text"),
+    [
+        ("tomcat", [LISTED], {"application": "shop"}, GOOD, "/shop is running"),
+        ("tomcat", [LISTED], {"application": "/old"}, BAD, "/old is stopped"),
+        ("tomcat", [LISTED], {"application": "/shpo"}, UNSURE, "no application /shpo"),
+        ("tomcat", [LISTED], {}, GOOD, "'/old' is stopped"),
+        ("wildfly", [page(b'{"failure-description": "WFLYCTL0379"}', "500 Error")], {}, UNSURE, "starting"),
+        ("wildfly", ["starting"], {}, UNSURE, "starting"),
+        ("wildfly", ["reload-required", "OK"], {"application": "shop.war"}, GOOD, "reload-required"),
+        ("wildfly", ["running", "FAILED"], {"application": "shop.war"}, BAD, "shop.war is FAILED"),
+        ("weblogic", [{"state": "RUNNING", "healthState": {"state": "overloaded"}}], {}, GOOD, "overloaded"),
+        ("weblogic", [{"state": "RUNNING", "healthState": {"state": "failed"}}], {}, BAD, "failed"),
+        (
+            "weblogic",
+            [{"state": "RUNNING", "healthState": {"state": "ok"}, "overallHealthState": {"state": "failed"}}],
+            {},
+            GOOD,
+            "a subsystem is 'failed'",
+        ),
+        ("weblogic", [{"state": "ADMIN", "healthState": {"state": "ok"}}], {}, UNSURE, "resume it"),
+        ("websphere", [{"status": "UP"}], {}, GOOD, "UP"),
+        ("websphere", [DOWN, {"status": "UP"}], {}, UNSURE, "not ready"),
+        ("websphere", [DOWN, DOWN], {}, BAD, "DOWN"),
+        ("websphere", [page(b"<h1>Snoop Servlet</h1>")], {"edition": "traditional"}, GOOD, "snoop"),
+    ],
+)
 def test_a_status_page_is_understood(look, name, answers, params, condition, text):
     with server(pages(*answers)) as port:
         found = look(name, port, **params)
@@ -196,11 +226,15 @@ def test_a_digest_login_never_sends_the_password(look):
 
     def act(line):
         heard.append(line.recv(4096).decode())
-        line.sendall(page(b'"running"') if len(heard) > 1 else
-                     page(b"", "401 Unauthorized", 'WWW-Authenticate: Digest realm="R", nonce="N", algorithm=MD5'))
+        line.sendall(
+            page(b'"running"')
+            if len(heard) > 1
+            else page(b"", "401 Unauthorized", 'WWW-Authenticate: Digest realm="R", nonce="N", algorithm=MD5')
+        )
 
     def digest(text):
         return md5(text.encode()).hexdigest()
+
     with server(act) as port:
         assert look("wildfly", port).condition is GOOD
     expected = digest(f"{digest('shop:R:secret')}:N:{digest('GET:' + heard[0].split()[1])}")
@@ -226,6 +260,7 @@ def test_an_nfs_file_operation_that_hangs_alone_is_bad(look):
         if request[24:28] == packed(0):
             line.sendall(packed(0x80000018) + request[4:8] + packed(1, 0, 0, 0, 0))
         keeps_silent(line)
+
     with server(only_null_calls) as port:
         assert look("nfs", port).condition is GOOD
         founds = (look("nfs", port, within_s, again=True, share="/export") for within_s in (0.05, 0.5, 3))
@@ -240,20 +275,30 @@ def test_a_server_whose_first_answers_took_most_of_the_time_is_slow_and_not_sile
         assert call.late("mountd", heard=False).silent is silent
 
 
-@pytest.mark.parametrize(("kind", "text"), [(Table, "orders; drop table orders"), (Table, "orders\n"), (Table, ""),
-                                            (Source, "DSN=shop; Pwd = secret")])
+@pytest.mark.parametrize(
+    ("kind", "text"),
+    [(Table, "orders; drop table orders"), (Table, "orders\n"), (Table, ""), (Source, "DSN=shop; Pwd = secret")],
+)
 def test_sql_in_a_table_name_and_a_password_in_a_source_are_refused(kind, text):
     with pytest.raises(SundogError) as refused:
         kind.parse(text)
     assert "secret" not in str(refused.value)
 
 
-@pytest.mark.parametrize(("keys", "named"), [
-    ("odbc, source: shop, zone: db1", "needs @HOST@"), ("odbc, source: shop, port: 5000", "need each other"),
-    ("mysql, user: shop, socket: /tmp/mysql.sock, zone: db1", "exclude each other"),
-    ("nfs, level: write", "level write needs"), ("smb, share: files", "'share' needs 'user'"),
-    ("ftp, directory: /pub", "'directory' needs 'user'")])
+@pytest.mark.parametrize(
+    ("keys", "named"),
+    [
+        ("odbc, source: shop, zone: db1", "needs @HOST@"),
+        ("odbc, source: shop, port: 5000", "need each other"),
+        ("mysql, user: shop, socket: /tmp/mysql.sock, zone: db1", "exclude each other"),
+        ("nfs, level: write", "level write needs"),
+        ("smb, share: files", "'share' needs 'user'"),
+        ("ftp, directory: /pub", "'directory' needs 'user'"),
+    ],
+)
 def test_a_key_that_would_have_no_effect_is_refused(keys, named):
-    text = TWO + ("groups: {db: {nodes: [n1, n2], resources: {server: {type: exec, start: /opt/db}}, "
-                  "monitors: {it: {type: " + keys + "}}}}")
+    text = TWO + (
+        "groups: {db: {nodes: [n1, n2], resources: {server: {type: exec, start: /opt/db}}, "
+        "monitors: {it: {type: " + keys + "}}}}"
+    )
     assert named in str(examine(text, name="c.yaml", types=parameters(), fetch=lambda name: ""))

@@ -1,4 +1,5 @@
 """The smb monitor against Samba as sites harden it, with and without the package cryptography."""
+
 import os
 import shutil
 import signal
@@ -24,6 +25,7 @@ def samba(*options):
         conf = top / "conf"
         conf.write_text(conf.read_text().replace("server signing = mandatory", "\n".join(options)))
         return argv
+
     return SERVERS["smb"]._replace(lay_out=lay_out)
 
 
@@ -34,9 +36,16 @@ def remove_cryptography(monkeypatch):
     monkeypatch.setitem(sys.modules, "cryptography", None)
 
 
-@pytest.mark.parametrize("options", [
-    ["server min protocol = SMB3_11"], ["server min protocol = SMB2_10", "server max protocol = SMB2_10"],
-    ["server max protocol = SMB3_00", "server smb encrypt = required"], ["server smb encrypt = required"]], ids=str)
+@pytest.mark.parametrize(
+    "options",
+    [
+        ["server min protocol = SMB3_11"],
+        ["server min protocol = SMB2_10", "server max protocol = SMB2_10"],
+        ["server max protocol = SMB3_00", "server smb encrypt = required"],
+        ["server smb encrypt = required"],
+    ],
+    ids=str,
+)
 def test_a_hardened_share_is_really_opened(start, options):
     running = start(samba(*options))
     files = running.top / "files"
@@ -78,8 +87,10 @@ def test_a_server_that_stands_still_is_bad_in_the_long_look(start):
 
 
 def test_a_server_that_speaks_only_smb_1_has_not_failed(start):
-    running = start(samba("server min protocol = NT1", "server max protocol = NT1"),
-                    lambda found: "nobody listens" not in found.detail)
+    running = start(
+        samba("server min protocol = NT1", "server max protocol = NT1"),
+        lambda found: "nobody listens" not in found.detail,
+    )
     for verified in False, True:
         found = running.look(verified=verified)
         assert found.condition is UNSURE and "only SMB 1" in found.warning, found

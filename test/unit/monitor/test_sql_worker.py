@@ -1,4 +1,5 @@
 """What the process of a database driver answers."""
+
 from types import SimpleNamespace
 
 from sundog.monitor.parts.sql.worker import LONGEST_MESSAGE, Worker
@@ -7,6 +8,7 @@ from sundog.monitor.parts.sql.worker import LONGEST_MESSAGE, Worker
 def test_a_long_error_is_cut_between_words(monkeypatch):
     def refuse(request):
         raise OSError("refused " * 200)
+
     worker = Worker()
     monkeypatch.setattr(worker, "_result", refuse)
     worker._driver = SimpleNamespace(explain=lambda error: (SimpleNamespace(name="OTHER"), "", f"error: {error}"))

@@ -1,4 +1,5 @@
 """Monitors of shared files, processes, services, and by a command of the operator's own."""
+
 import shlex
 from typing import Any
 
@@ -22,20 +23,29 @@ def look(type_name: str, zone: str = "", within_s: float = 10.0, **params: str) 
 
 def rpc(*words: int) -> Act:
     """Answers a call with these, after its own mark."""
+
     def act(line: Any) -> None:
         mark = line.recv(1000)[4:8]
         reply = mark + b"".join(word.to_bytes(4, "big") for word in words)
         line.sendall((0x80000000 | len(reply)).to_bytes(4, "big") + reply)
+
     return act
 
 
-@pytest.mark.parametrize(("act", "condition", "said"), [
-    (rpc(1, 0, 0, 0, 0), GOOD, "nfsd answers"), (rpc(1, 0, 0, 0, 1), BAD, "nfsd is not served"),
-    (rpc(1, 0, 0, 0, 5), BAD, "system error"), (rpc(1, 0, 0, 0, 3), UNSURE, "does not understand the call"),
-    (rpc(1, 0, 0, 0, 4), UNSURE, "does not understand the call"),
-    (rpc(1, 1, 0, 3, 3), UNSURE, "another version of RPC"), (rpc(0), UNSURE, "it does not speak RPC"),
-    (says(b"SSH-2.0-x\r\n"), UNSURE, "it does not speak RPC: it says 'SSH-2.0-x'"),
-    (goes_on_for_ever, UNSURE, "it does not speak RPC")])
+@pytest.mark.parametrize(
+    ("act", "condition", "said"),
+    [
+        (rpc(1, 0, 0, 0, 0), GOOD, "nfsd answers"),
+        (rpc(1, 0, 0, 0, 1), BAD, "nfsd is not served"),
+        (rpc(1, 0, 0, 0, 5), BAD, "system error"),
+        (rpc(1, 0, 0, 0, 3), UNSURE, "does not understand the call"),
+        (rpc(1, 0, 0, 0, 4), UNSURE, "does not understand the call"),
+        (rpc(1, 1, 0, 3, 3), UNSURE, "another version of RPC"),
+        (rpc(0), UNSURE, "it does not speak RPC"),
+        (says(b"SSH-2.0-x\r\n"), UNSURE, "it does not speak RPC: it says 'SSH-2.0-x'"),
+        (goes_on_for_ever, UNSURE, "it does not speak RPC"),
+    ],
+)
 def test_a_server_of_files_answers_the_call_that_does_nothing(act: Act, condition: Condition, said: str) -> None:
     with server(act) as port:
         found = look("nfs", port=str(port))
@@ -52,28 +62,39 @@ def test_a_server_of_another_nfs_version_has_not_failed(lowest: int, highest: in
 AGREES = b"\0\0\0\x80\xfeSMB" + bytes(64) + b"\x02\x03" + bytes(58)
 
 
-@pytest.mark.parametrize(("reply", "condition", "said"), [
-    (AGREES, GOOD, "it speaks SMB 3.0.2"),
-    (AGREES[:12] + b"\xbb\0\0\xc0" + AGREES[16:], GOOD, "only newer than 3.0.2"),
-    (AGREES[:12] + b"\x0d\0\0\xc0" + AGREES[16:], GOOD, "only newer than 3.0.2"),
-    (AGREES[:12] + b"\x05\2\0\xc0" + AGREES[16:], BAD, "it answers status 0xc0000205"),
-    (AGREES.replace(b"\xfeSMB", b"\xffSMB"), UNSURE, "it does not speak SMB 2"),
-    (b"SSH-2.0-x\r\n", UNSURE, "it does not speak SMB"), (AGREES[:50], BAD, "hangs up after half an answer")])
+@pytest.mark.parametrize(
+    ("reply", "condition", "said"),
+    [
+        (AGREES, GOOD, "it speaks SMB 3.0.2"),
+        (AGREES[:12] + b"\xbb\0\0\xc0" + AGREES[16:], GOOD, "only newer than 3.0.2"),
+        (AGREES[:12] + b"\x0d\0\0\xc0" + AGREES[16:], GOOD, "only newer than 3.0.2"),
+        (AGREES[:12] + b"\x05\2\0\xc0" + AGREES[16:], BAD, "it answers status 0xc0000205"),
+        (AGREES.replace(b"\xfeSMB", b"\xffSMB"), UNSURE, "it does not speak SMB 2"),
+        (b"SSH-2.0-x\r\n", UNSURE, "it does not speak SMB"),
+        (AGREES[:50], BAD, "hangs up after half an answer"),
+    ],
+)
 def test_a_server_of_windows_shares_agrees_on_a_protocol(reply: bytes, condition: Condition, said: str) -> None:
     def act(line: Any) -> None:
         line.recv(1000)
         line.sendall(reply)
+
     with server(act) as port:
         found = look("smb", port=str(port))
     assert found.condition is condition and said in found.detail, found
 
 
-@pytest.mark.parametrize(("command", "condition", "said"), [
-    ("echo; echo all is well", GOOD, "it says 'all is well'"), ("echo no such order; exit 3", BAD, "(status 3)"),
-    ("sleep 5", UNSURE, "did not end within 0.5 s"), ("kill -9 $$", UNSURE, "ended with status -9"),
-    ("exec /no/such/command", UNSURE, "ended with status 127")])
-def test_a_command_of_the_operators_own_tells_by_its_status(
-        command: str, condition: Condition, said: str) -> None:
+@pytest.mark.parametrize(
+    ("command", "condition", "said"),
+    [
+        ("echo; echo all is well", GOOD, "it says 'all is well'"),
+        ("echo no such order; exit 3", BAD, "(status 3)"),
+        ("sleep 5", UNSURE, "did not end within 0.5 s"),
+        ("kill -9 $$", UNSURE, "ended with status -9"),
+        ("exec /no/such/command", UNSURE, "ended with status 127"),
+    ],
+)
+def test_a_command_of_the_operators_own_tells_by_its_status(command: str, condition: Condition, said: str) -> None:
     found = look("command", within_s=0.5 if "sleep" in command else 20.0, run=command)
     assert found.condition is condition and said in found.detail, found
     assert bool(found.warning) == ("127" in said)
@@ -88,6 +109,7 @@ class Host:
         monkeypatch.setattr(talk, "run", self)
         monkeypatch.setattr("sundog.monitor.parts.host.run", self)
         import sundog.solaris.user
+
         monkeypatch.setattr(sundog.solaris.user, "run_as", lambda user, argv, **more: self(argv, **more))
 
     def __call__(self, argv: Any, **_: Any) -> Done:
@@ -95,11 +117,18 @@ class Host:
         return Done(tuple(argv), self.answer[0], self.answer[1], "", False, 0.0)
 
 
-@pytest.mark.parametrize(("rc", "out", "condition", "said"), [
-    (0, "12\n13\n", GOOD, "2 run"), (0, "12\n", BAD, "1 processes httpd run, not 2"), (1, "", BAD, "0 processes"),
-    (2, "", UNSURE, "cannot be counted")])
+@pytest.mark.parametrize(
+    ("rc", "out", "condition", "said"),
+    [
+        (0, "12\n13\n", GOOD, "2 run"),
+        (0, "12\n", BAD, "1 processes httpd run, not 2"),
+        (1, "", BAD, "0 processes"),
+        (2, "", UNSURE, "cannot be counted"),
+    ],
+)
 def test_processes_are_counted_in_one_zone(
-        rc: int, out: str, condition: Condition, said: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    rc: int, out: str, condition: Condition, said: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     host = Host(monkeypatch, rc, out)
     found = look("process", "web1", name="httpd", least="2")
     assert found.condition is condition and said in found.detail, found
@@ -130,12 +159,19 @@ def test_services_that_smf_has_given_up_are_named_by_the_host_or_the_zone(monkey
 STARTING = "svc:/site/app:default (?)\n State: offline since Monday\nReason: Start method is running.\n\n"
 
 
-@pytest.mark.parametrize(("rc", "out", "condition", "said"), [
-    (0, STARTING, UNSURE, "app:default is starting"), (0, STARTING + ILL, BAD, "apache24 is not online"),
-    (0, ILL.replace("maintenance", "degraded"), GOOD, "apache24 is degraded"),
-    (3, ILL, BAD, "apache24 is not online"), (1, "", UNSURE, "does not tell")])
+@pytest.mark.parametrize(
+    ("rc", "out", "condition", "said"),
+    [
+        (0, STARTING, UNSURE, "app:default is starting"),
+        (0, STARTING + ILL, BAD, "apache24 is not online"),
+        (0, ILL.replace("maintenance", "degraded"), GOOD, "apache24 is degraded"),
+        (3, ILL, BAD, "apache24 is not online"),
+        (1, "", UNSURE, "does not tell"),
+    ],
+)
 def test_not_every_service_that_svcs_explains_has_failed(
-        rc: int, out: str, condition: Condition, said: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    rc: int, out: str, condition: Condition, said: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     Host(monkeypatch, rc, out)
     found = look("services")
     assert found.condition is condition and said in str(found), found
@@ -163,6 +199,7 @@ def test_a_command_that_the_zone_ends_first_has_run_out_of_time_too() -> None:
 def test_a_zone_that_lets_nobody_in_says_nothing_of_what_runs_there(err: str, monkeypatch: pytest.MonkeyPatch) -> None:
     def run(argv: Any, **_: Any) -> Done:
         return Done(tuple(argv), 1, "", err, False, 0.0)
+
     monkeypatch.setattr(talk, "run", run)
     found = look("command", "web1", run="/opt/ask")
     assert found.condition is UNSURE and "zone web1 cannot be entered" in found.detail

@@ -1,4 +1,5 @@
 """Monitors ask small servers on loopback: good, bad, or could not tell, within their time and a few bytes."""
+
 import os
 import socket
 import time
@@ -35,13 +36,16 @@ def look(type_name: str, port: int, within_s: float = 10.0, again: bool = False,
     return ask(type_name, made(MONITORS.module(type_name).Params, {**given, **params}), within_s, again)
 
 
-@pytest.mark.parametrize(("act", "params", "condition", "said"), [
-    (says(b"+PONG\r\n"), {"expect": "PONG"}, GOOD, "'+PONG'"),
-    (says(b"+PO"), {"expect": "PO"}, GOOD, "'+PO'"),                        # half a line may be enough
-    (says(b"-LOADING\r\n"), {"expect": "PONG"}, BAD, "only '-LOADING', without 'PONG'"),
-    (hangs_up, {"say": "PING", "expect": "PONG"}, BAD, "hangs up after saying nothing"),
-    (goes_on_for_ever, {"expect": "PONG"}, UNSURE, "not in the first 256 KiB"),
-])
+@pytest.mark.parametrize(
+    ("act", "params", "condition", "said"),
+    [
+        (says(b"+PONG\r\n"), {"expect": "PONG"}, GOOD, "'+PONG'"),
+        (says(b"+PO"), {"expect": "PO"}, GOOD, "'+PO'"),  # half a line may be enough
+        (says(b"-LOADING\r\n"), {"expect": "PONG"}, BAD, "only '-LOADING', without 'PONG'"),
+        (hangs_up, {"say": "PING", "expect": "PONG"}, BAD, "hangs up after saying nothing"),
+        (goes_on_for_ever, {"expect": "PONG"}, UNSURE, "not in the first 256 KiB"),
+    ],
+)
 def test_a_server_says_what_it_should(act: Act, params: Any, condition: Condition, said: str) -> None:
     with server(act) as port:
         if act is not hangs_up and "say" not in params:
@@ -50,25 +54,28 @@ def test_a_server_says_what_it_should(act: Act, params: Any, condition: Conditio
     assert found.condition is condition and said in found.detail
 
 
-@pytest.mark.parametrize(("text", "params", "condition", "said"), [
-    (page(b"Welcome to the shop"), {"expect": "Welcome * shop"}, GOOD, "status 200 OK"),
-    (page(b"", "302 Found"), {}, GOOD, "status 302"),
-    (page(b"", "503 Service Unavailable"), {}, BAD, "it answers status 503 Service Unavailable"),
-    (page(b"", "503 Service Unavailable"), {"status": "503"}, GOOD, "503"),
-    (page(b""), {"status": "204"}, BAD, "status 200"),
-    (page(b"It works!"), {"expect": "Welcome"}, BAD, "the page is without 'Welcome'"),
-    (page(b"x" * 300_000), {"expect": "Welcome"}, UNSURE, "first 256 KiB"),
-    (page(b"", "401 Unauthorized"), {}, UNSURE, "status 401"),
-    (page(b"", "401 Unauthorized"), {"status": "200"}, UNSURE, "status 401"),
-    (page(b"", "400 Bad Request"), {}, UNSURE, "status 400"),
-    (page(b"", "400 Bad Request"), {"status": "400"}, GOOD, "status 400"),
-    (CHUNKED, {"expect": "Welcome"}, GOOD, "200"),
-    (CHUNKED[:-20], {"expect": "Welcome"}, BAD, "in the middle of the page"),
-    (b"HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\nWel", {"expect": "Welcome"}, BAD, "in the middle"),
-    (b"SSH-2.0-OpenSSH_9.2\r\n", {}, UNSURE, "does not speak HTTP: it says 'SSH-2.0-OpenSSH_9.2'"),
-    (b"HTTP/1.1 200 OK\r\n" + b"X: y\r\n" * 5000 + b"\r\n", {}, UNSURE, "does not speak HTTP"),
-    (b"", {}, BAD, "hangs up without an answer"),
-])
+@pytest.mark.parametrize(
+    ("text", "params", "condition", "said"),
+    [
+        (page(b"Welcome to the shop"), {"expect": "Welcome * shop"}, GOOD, "status 200 OK"),
+        (page(b"", "302 Found"), {}, GOOD, "status 302"),
+        (page(b"", "503 Service Unavailable"), {}, BAD, "it answers status 503 Service Unavailable"),
+        (page(b"", "503 Service Unavailable"), {"status": "503"}, GOOD, "503"),
+        (page(b""), {"status": "204"}, BAD, "status 200"),
+        (page(b"It works!"), {"expect": "Welcome"}, BAD, "the page is without 'Welcome'"),
+        (page(b"x" * 300_000), {"expect": "Welcome"}, UNSURE, "first 256 KiB"),
+        (page(b"", "401 Unauthorized"), {}, UNSURE, "status 401"),
+        (page(b"", "401 Unauthorized"), {"status": "200"}, UNSURE, "status 401"),
+        (page(b"", "400 Bad Request"), {}, UNSURE, "status 400"),
+        (page(b"", "400 Bad Request"), {"status": "400"}, GOOD, "status 400"),
+        (CHUNKED, {"expect": "Welcome"}, GOOD, "200"),
+        (CHUNKED[:-20], {"expect": "Welcome"}, BAD, "in the middle of the page"),
+        (b"HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\nWel", {"expect": "Welcome"}, BAD, "in the middle"),
+        (b"SSH-2.0-OpenSSH_9.2\r\n", {}, UNSURE, "does not speak HTTP: it says 'SSH-2.0-OpenSSH_9.2'"),
+        (b"HTTP/1.1 200 OK\r\n" + b"X: y\r\n" * 5000 + b"\r\n", {}, UNSURE, "does not speak HTTP"),
+        (b"", {}, BAD, "hangs up without an answer"),
+    ],
+)
 def test_a_page_is_served(text: bytes, params: Any, condition: Condition, said: str) -> None:
     with server(answers(text)) as port:
         found = look("http", port, **params)
@@ -95,6 +102,7 @@ def test_who_has_begun_to_answer_is_slow_and_not_ill(timed_from_first_answer: No
     def begins(line: Any) -> None:
         line.sendall(b"HTTP/1.1 200 OK\r\n")
         keeps_silent(line)
+
     with server(begins) as port:
         assert look("http", port, 0.1, again=True).condition is UNSURE
 
@@ -117,6 +125,7 @@ def test_a_password_comes_from_a_file_that_is_the_hosts_own(tmp_path: Path) -> N
     def login(line: Any) -> None:
         heard.append(line.recv(4096))
         line.sendall(page(b""))
+
     file = tmp_path / "password"
     file.write_bytes("\ufeffsécret\r\n".encode())
     with server(login) as port:

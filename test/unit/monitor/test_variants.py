@@ -1,4 +1,5 @@
 """Real servers that are set up otherwise than by default: old TLS, compression, IPv6, a full queue, StartTLS."""
+
 import gzip
 import os
 import subprocess
@@ -27,6 +28,7 @@ as_root = pytest.mark.skipif(os.geteuid() != 0, reason="a network namespace need
 
 def variant(name, file, old, new, prepare=lambda top: None):
     """The server with one text of its configuration replaced. {top} and {port} are filled in."""
+
     def lay_out(top, port):
         argv = SERVERS[name].lay_out(top, port)
         prepare(top)
@@ -35,12 +37,19 @@ def variant(name, file, old, new, prepare=lambda top: None):
         assert before in text
         (top / file).write_text(text.replace(before, after))
         return argv
+
     return SERVERS[name]._replace(lay_out=lay_out)
 
 
 def make_certificate(top):
-    subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout key -out crt "
-                   "-subj /CN=shop -days 90", shell=True, check=True, cwd=top, capture_output=True)
+    subprocess.run(
+        "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout key -out crt "
+        "-subj /CN=shop -days 90",
+        shell=True,
+        check=True,
+        cwd=top,
+        capture_output=True,
+    )
 
 
 def listens(found):
@@ -56,8 +65,16 @@ CERTIFICATE = "ssl_certificate {top}/crt; ssl_certificate_key {top}/key;"
 
 @pytest.mark.slow
 def test_a_server_with_only_tls_1_0_is_checked(start, monkeypatch):
-    nginx = start(variant("http", "conf", ":{port};", ":{port} ssl; ssl_protocols TLSv1; ssl_ciphers ALL:@SECLEVEL=0; "
-                          + CERTIFICATE, make_certificate), listens)
+    nginx = start(
+        variant(
+            "http",
+            "conf",
+            ":{port};",
+            ":{port} ssl; ssl_protocols TLSv1; ssl_ciphers ALL:@SECLEVEL=0; " + CERTIFICATE,
+            make_certificate,
+        ),
+        listens,
+    )
     url = f"https://127.0.0.1:{nginx.port}/"
     assert nginx.look(url=url) == State(GOOD, "status 200 OK")
     monkeypatch.setenv("SSL_CERT_FILE", str(nginx.top / "crt"))
@@ -67,9 +84,18 @@ def test_a_server_with_only_tls_1_0_is_checked(start, monkeypatch):
 
 @pytest.mark.slow
 def test_a_server_that_needs_the_sites_name_says_so_and_gets_it_with_the_port(start):
-    nginx = start(variant("http", "conf", ":{port};", ":{port} ssl default_server; ssl_reject_handshake on; } server { "
-                          "listen 127.0.0.1:{port} ssl; server_name shop; if ($http_host != shop:{port}) "
-                          "{ return 404; } " + CERTIFICATE, make_certificate), listens)
+    nginx = start(
+        variant(
+            "http",
+            "conf",
+            ":{port};",
+            ":{port} ssl default_server; ssl_reject_handshake on; } server { "
+            "listen 127.0.0.1:{port} ssl; server_name shop; if ($http_host != shop:{port}) "
+            "{ return 404; } " + CERTIFICATE,
+            make_certificate,
+        ),
+        listens,
+    )
     url = f"https://127.0.0.1:{nginx.port}/"
     assert_warns(nginx.look(url=url), UNSURE, "set 'name'")
     assert nginx.look(url=url, name="shop").condition is GOOD
@@ -86,6 +112,7 @@ def test_a_proxy_that_knows_the_site_only_without_a_port_stays_good(start):
 def test_a_page_that_is_always_compressed_is_searched(start):
     def compress(top):
         (top / "www/index.html.gz").write_bytes(gzip.compress(b"Welcome to the compressed shop" * 10))
+
     nginx = start(variant("http", "conf", ":{port};", ":{port}; gzip_static always;", compress), listens)
     assert nginx.look(expect="Welcome to the compressed shop").condition is GOOD
     assert nginx.look(expect="Goodbye").condition is BAD
@@ -94,12 +121,20 @@ def test_a_page_that_is_always_compressed_is_searched(start):
 TEXT = b"Welcome, welcome, " * 20
 
 
-@pytest.mark.parametrize(("encoding", "body", "condition", "said"), [
-    ("deflate", zlib.compress(TEXT), GOOD, "200"), ("deflate", zlib.compress(TEXT)[2:-4], GOOD, "200"),
-    ("gzip", gzip.compress(b"<html>") + gzip.compress(TEXT), GOOD, "200"), ("gzip", TEXT, GOOD, "200"),
-    ("gzip", gzip.compress(bytes(1 << 20) + TEXT), UNSURE, "first 256 KiB"),
-    ("gzip", b"\x1f\x8b\xff\xff\xff", UNSURE, "cannot be unpacked"), ("br", b"\x1b\x0c", UNSURE, "cannot be unpacked"),
-    ("utf-8", b"Goodbye", BAD, "without 'Welcome'")], ids=range(8))
+@pytest.mark.parametrize(
+    ("encoding", "body", "condition", "said"),
+    [
+        ("deflate", zlib.compress(TEXT), GOOD, "200"),
+        ("deflate", zlib.compress(TEXT)[2:-4], GOOD, "200"),
+        ("gzip", gzip.compress(b"<html>") + gzip.compress(TEXT), GOOD, "200"),
+        ("gzip", TEXT, GOOD, "200"),
+        ("gzip", gzip.compress(bytes(1 << 20) + TEXT), UNSURE, "first 256 KiB"),
+        ("gzip", b"\x1f\x8b\xff\xff\xff", UNSURE, "cannot be unpacked"),
+        ("br", b"\x1b\x0c", UNSURE, "cannot be unpacked"),
+        ("utf-8", b"Goodbye", BAD, "without 'Welcome'"),
+    ],
+    ids=range(8),
+)
 def test_unpacking_has_a_limit_and_what_cannot_be_unpacked_is_not_bad(encoding, body, condition, said):
     found = test_pages.look(page(body, "200 OK", f"Content-Encoding: {encoding}"), expect="Welcome")
     assert found.condition is condition and said in found.detail, found
@@ -123,8 +158,10 @@ def test_a_sender_that_is_put_off_is_not_good():
         assert_warns(test_protocols.look("smtp", port), UNSURE, "check the space for its queue")
 
 
-@pytest.mark.parametrize("reply", [b"530 5.7.0 Authentication required", b"550 no null sender", b"450 4.7.1 too fast",
-                                   b"451 4.7.1 greylisted"])
+@pytest.mark.parametrize(
+    "reply",
+    [b"530 5.7.0 Authentication required", b"550 no null sender", b"450 4.7.1 too fast", b"451 4.7.1 greylisted"],
+)
 def test_a_mail_server_that_only_refuses_the_monitor_stays_good(reply):
     with server(says(b"220 mx\r\n", b"250 mx\r\n", reply + b"\r\n", b"221 bye\r\n")) as port:
         found = test_protocols.look("smtp", port)
@@ -141,8 +178,16 @@ def test_a_referral_and_an_empty_answer_are_no_address(start):
 
 @pytest.mark.slow
 def test_a_directory_that_requires_tls_is_entered_by_starttls(start):
-    slapd = start(variant("ldap", "conf", "database ldif", "TLSCertificateFile {top}/crt\nTLSCertificateKeyFile "
-                          "{top}/key\nsecurity tls=1\ndatabase ldif", make_certificate), listens)
+    slapd = start(
+        variant(
+            "ldap",
+            "conf",
+            "database ldif",
+            "TLSCertificateFile {top}/crt\nTLSCertificateKeyFile {top}/key\nsecurity tls=1\ndatabase ldif",
+            make_certificate,
+        ),
+        listens,
+    )
     assert_warns(slapd.look(), UNSURE, "set tls to starttls")
     assert slapd.look(tls="starttls") == State(GOOD, "it has 'dc=example,dc=com'")
     assert_warns(slapd.look(tls="starttls", certificate="trusted"), GOOD, "not trusted")
@@ -166,6 +211,7 @@ def test_nfs_version_3_is_checked_over_ipv6(start):
 def test_nfs_version_3_without_a_lock_manager_is_bad_only_where_one_is_required(start):
     def serves(found):
         return found.condition is GOOD and "statd" not in found.warning
+
     with private_network():
         ganesha = start(variant("nfs3", "conf", "Enable_RQUOTA", "Enable_NLM = false; Enable_RQUOTA"), serves)
         for host in "127.0.0.1", "::1":
@@ -174,11 +220,15 @@ def test_nfs_version_3_without_a_lock_manager_is_bad_only_where_one_is_required(
         assert ganesha.look(lock_manager="unused") == State(GOOD, "it reads and writes /export/files")
 
 
-@pytest.mark.parametrize(("keys", "named"), [("ldap, tls: starttls", "tls: starttls"),
-                                             ("nfs, version: 3, lock_manager: unused", "lock_manager")])
+@pytest.mark.parametrize(
+    ("keys", "named"),
+    [("ldap, tls: starttls", "tls: starttls"), ("nfs, version: 3, lock_manager: unused", "lock_manager")],
+)
 def test_a_new_key_is_refused_while_a_node_may_have_an_earlier_version(keys, named):
-    text = TWO + ("groups: {db: {nodes: [n1, n2], resources: {server: {type: exec, start: /opt/db}}, "
-                  "monitors: {it: {type: " + keys + "}}}}")
+    text = TWO + (
+        "groups: {db: {nodes: [n1, n2], resources: {server: {type: exec, start: /opt/db}}, "
+        "monitors: {it: {type: " + keys + "}}}}"
+    )
     cluster = examine(text, name="c.yaml", types=parameters(), fetch=lambda name: "").cluster
     with pytest.raises(ConfigProblem, match=f"groups.db.monitors.it.{named}: not every node"):
         must_be_readable_by_all(cluster, Ledger(format=formats.SECOND))

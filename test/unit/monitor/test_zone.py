@@ -1,4 +1,5 @@
 """Monitors ask from inside a zone: here the zlogin of a zone that is this host."""
+
 import os
 import socket
 from pathlib import Path
@@ -37,11 +38,17 @@ def children() -> int:
     return len(found)
 
 
-@pytest.mark.parametrize(("act", "condition", "said"), [
-    (answers(page(b"x" * 200_000 + bytes(range(256)) + b"Welcome")), GOOD, "status 200 OK"),
-    (hangs_up, BAD, "in zone web1 hangs up without an answer"), (keeps_silent, UNSURE, "says nothing within 0.5 s")])
+@pytest.mark.parametrize(
+    ("act", "condition", "said"),
+    [
+        (answers(page(b"x" * 200_000 + bytes(range(256)) + b"Welcome")), GOOD, "status 200 OK"),
+        (hangs_up, BAD, "in zone web1 hangs up without an answer"),
+        (keeps_silent, UNSURE, "says nothing within 0.5 s"),
+    ],
+)
 def test_a_server_in_a_zone_is_asked_there_and_nothing_stays_behind(
-        timed_from_first_answer: None, act: Act, condition: Condition, said: str) -> None:
+    timed_from_first_answer: None, act: Act, condition: Condition, said: str
+) -> None:
     before = children()
     with server(act) as port:
         found = look(port, within_s=0.5 if act is keeps_silent else 30.0, expect="Welcome")
@@ -66,9 +73,11 @@ def test_a_name_server_in_a_zone_is_asked_too() -> None:
     def answer(line: Any) -> None:
         asked, client = line.recvfrom(1000)
         line.sendto(asked[:2] + b"\x81\x80\0\1" + bytes(6) + asked[12:], client)
+
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as line:
         line.bind(("127.0.0.1", 0))
         import threading
+
         threading.Thread(target=answer, args=(line,), daemon=True).start()
         params = made(MONITORS.module("dns").Params, {"name": "x", "port": str(line.getsockname()[1])})
         assert ask("dns", params, 30.0, zone="web1").condition is GOOD

@@ -1,4 +1,5 @@
 """Commands in a zone, by a zlogin that behaves as that of illumos: own process group, status 0 after a signal."""
+
 import os
 import shutil
 import socket
@@ -52,13 +53,21 @@ def look(type_name: str, within_s: float, **params: str) -> State:
     return ask(type_name, made(MONITORS.module(type_name).Params, params), within_s, zone="web1")
 
 
-@pytest.mark.parametrize(("command", "condition", "said"), [
-    ("cat; echo 'a  b' \"it's\" '$HOME'", GOOD, "a  b it's $HOME"), ("true", GOOD, "it says nothing"),
-    ("echo no order >&2; exit 3", BAD, "it says 'no order' (status 3)"), ("exit 250", UNSURE, "status 251"),
-    ("kill -9 $$", UNSURE, "status 137"), ("kill -TERM $$", UNSURE, "status 143"),
-    ("kill -9 0", UNSURE, "status -9")])
+@pytest.mark.parametrize(
+    ("command", "condition", "said"),
+    [
+        ("cat; echo 'a  b' \"it's\" '$HOME'", GOOD, "a  b it's $HOME"),
+        ("true", GOOD, "it says nothing"),
+        ("echo no order >&2; exit 3", BAD, "it says 'no order' (status 3)"),
+        ("exit 250", UNSURE, "status 251"),
+        ("kill -9 $$", UNSURE, "status 137"),
+        ("kill -TERM $$", UNSURE, "status 143"),
+        ("kill -9 0", UNSURE, "status -9"),
+    ],
+)
 def test_only_a_command_that_ends_well_is_good_and_nothing_stays_behind(
-        shell: None, until_empty: Wait, command: str, condition: Condition, said: str) -> None:
+    shell: None, until_empty: Wait, command: str, condition: Condition, said: str
+) -> None:
     found = look("command", 300.0, run=command)
     assert found.condition is condition and said in found.detail, found
     until_empty()

@@ -1,4 +1,5 @@
 """Stored answers: what is written is read again, the store is bounded, and a replay agrees with the live monitor."""
+
 import random
 
 import pytest
@@ -56,8 +57,15 @@ def live(server, within_s=5.0, tries=2):
     watch = Watch()
     now = 0.0
     failed = []
-    monitor = {"type": "tcp", "params": {}, "every_s": 60, "within_s": within_s, "needs": [], "tries": tries,
-               "start_wait_s": 100}
+    monitor = {
+        "type": "tcp",
+        "params": {},
+        "every_s": 60,
+        "within_s": within_s,
+        "needs": [],
+        "tries": tries,
+        "start_wait_s": 100,
+    }
     for answer, took_s in server:
         watch.follow(now, {"db": {"epoch": 1, "run": len(failed), "resources": {}, "monitors": {"sql": monitor}}})
         while not watch.orders:
@@ -95,10 +103,17 @@ def test_stricter_settings_would_have_acted_where_nothing_happened():
 def test_laxer_settings_are_undecided_where_a_restart_came_first():
     watch, _ = live([WELL, REFUSED, REFUSED, WELL, *[HUNG] * 4, WELL])
     assert [(one.decided, one.why) for one in replayed(watch, 20, 3)] == [
-        (False, "the record ends after 2 bad answers in a row"), (False, "the record ends after 30 s of silence")]
+        (False, "the record ends after 2 bad answers in a row"),
+        (False, "the record ends after 30 s of silence"),
+    ]
 
 
 def test_failures_climb_the_steps_of_recovery_and_age():
     failures = [replay.Failure(at, "") for at in (0, 10, 20, 30, 5000)]
     assert [one["action"] for one in replay.actions(failures, Steps(), 3600)] == [
-        "restart", "restart", "move", "nothing", "restart"]
+        "restart",
+        "restart",
+        "move",
+        "nothing",
+        "restart",
+    ]

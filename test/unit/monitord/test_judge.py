@@ -99,11 +99,11 @@ def test_a_monitor_is_starved_when_its_own_timers_are_late() -> None:
     lateness = Lateness()
     for second in range(30):
         lateness.late(100.0 + second, 0.01)
-    assert not lateness.starved(100.0, 130.0)           # an ordinary busy host
+    assert not lateness.starved(100.0, 130.0)  # an ordinary busy host
     lateness.late(131.0, 2.0)
     assert lateness.starved(100.0, 131.0)
     assert lateness.starved(128.0, 131.0)
-    assert not lateness.starved(130.9, 131.0)           # a short look cannot have been held up for long
+    assert not lateness.starved(130.9, 131.0)  # a short look cannot have been held up for long
     assert not lateness.starved(131.5, 160.0)
 
 

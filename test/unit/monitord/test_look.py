@@ -1,4 +1,5 @@
 """Looks by the modules of the types, and answers that they share."""
+
 import threading
 import time
 from pathlib import Path
@@ -50,22 +51,29 @@ def test_all_who_ask_the_same_in_a_round_cost_one_command() -> None:
     assert commands.asked == 1
     _, newest = answers.ask(["/usr/sbin/ipadm"], began_at, 30.0, None)
     assert commands.asked == 1
-    answers.ask(["/usr/sbin/ipadm"], newest, 30.0, None)              # who confirms wants another answer
+    answers.ask(["/usr/sbin/ipadm"], newest, 30.0, None)  # who confirms wants another answer
     assert commands.asked == 2
 
 
 def test_a_command_that_cannot_be_asked_is_that_for_all() -> None:
     def refuse(*_: Any, **__: Any) -> Done:
         raise SundogError("no process")
+
     answers = Answers(refuse)
     for after in (0.0, 0.0):
         with pytest.raises(SundogError, match="no process"):
             answers.ask(["/usr/bin/svcs"], after, 30.0, None)
 
 
-@pytest.mark.parametrize(("state", "answer"), [
-    (State(Condition.ONLINE, "fine"), GOOD), (State(Condition.OFFLINE, "away"), BAD),
-    (State(Condition.FAILED, "broken"), BAD), (State(Condition.UNKNOWN, "moving"), UNSURE)])
+@pytest.mark.parametrize(
+    ("state", "answer"),
+    [
+        (State(Condition.ONLINE, "fine"), GOOD),
+        (State(Condition.OFFLINE, "away"), BAD),
+        (State(Condition.FAILED, "broken"), BAD),
+        (State(Condition.UNKNOWN, "moving"), UNSURE),
+    ],
+)
 def test_a_look_is_what_the_type_finds(state: State, answer: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zpool, "probe", lambda host, p: state)
     monkeypatch.setattr(zpool, "known", lambda host, p: {f"pool {p.pool}": "17"}, raising=False)
@@ -80,6 +88,7 @@ def test_what_the_next_host_needs_is_kept_after_good_looks_and_spoils_none(monke
     def keep(host: Any, p: Any) -> None:
         kept.append(p.pool)
         raise SundogError("the disk is full")
+
     monkeypatch.setattr(zpool, "keep", keep, raising=False)
     keeping = Keeping()
     for state, answer in ((Condition.ONLINE, GOOD), (Condition.OFFLINE, BAD), (Condition.ONLINE, GOOD)):
@@ -101,6 +110,7 @@ def test_a_pool_that_hangs_holds_one_process_and_no_look_at_its_share(monkeypatc
         begun.set()
         assert back.wait(60)
         return Done(tuple(argv), 1, "", "No space left on device", False, 0.0)
+
     keeping = Keeping(hangs)
     share = order("nfs-share", path="/shop")
     looked = look(Answers(hangs), share)
@@ -120,20 +130,23 @@ def test_what_a_command_that_was_killed_has_not_said_speaks_against_nobody(monke
     def hasty(host: Any, p: Any) -> State:
         done = host.run(["/usr/sbin/zpool"], timeout_s=60.0)
         return State(Condition.ONLINE if done.out else Condition.FAILED, "nothing is listed")
+
     monkeypatch.setattr(zpool, "probe", hasty)
     commands = Commands(timed_out=True)
     assert look(Answers(commands), order(pool="tank", within_s=5.0)).look.answer == UNSURE
-    assert commands.limits == [5.0]                     # its own time, whatever the type would wait
+    assert commands.limits == [5.0]  # its own time, whatever the type would wait
 
 
 def test_a_look_tells_how_long_a_command_may_take_to_come_up() -> None:
     def settles_s(**params: str) -> float:
         return look(Answers(Commands()), order("exec", start="/opt/run &", **params)).look.settles_s
+
     assert (settles_s(), settles_s(timeout="5m")) == (60.0, 300.0)
 
 
 def test_a_server_that_is_stopped_before_its_first_answer_gets_no_time_to_come_up(
-        monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     monkeypatch.setattr(exec_, "stopped", lambda run, fmri: (4711,))
     found = look(Answers(Commands()), order("exec", how=SECOND, start="/opt/run &", probe="/opt/ask")).look
     assert (found.answer, found.settles_s) == (BAD, 0.0)

@@ -1,4 +1,5 @@
 """The monitor as a whole, before a coordinator that only listens: its processes, its connections, real commands."""
+
 import contextlib
 import json
 import os
@@ -50,7 +51,7 @@ class Coordinator:
             threading.Thread(target=self.serve, args=(connection,), daemon=True).start()
 
     def serve(self, connection: socket.socket) -> None:
-        with contextlib.suppress(ConnectionError):      # the monitor is killed
+        with contextlib.suppress(ConnectionError):  # the monitor is killed
             self.answer(connection)
 
     def answer(self, connection: socket.socket) -> None:
@@ -83,16 +84,26 @@ def until(claim: Callable[[], Any], within_s: float = 20.0) -> Any:
 
 
 def command(probe: str, within_s: float = 20.0) -> dict[str, Any]:
-    return {"type": "exec", "params": {"start": "true", "probe": probe, "timeout": "1s"}, "every_s": 1.0,
-            "within_s": within_s, "needs": []}
+    return {
+        "type": "exec",
+        "params": {"start": "true", "probe": probe, "timeout": "1s"},
+        "every_s": 1.0,
+        "within_s": within_s,
+        "needs": [],
+    }
 
 
 @pytest.fixture()
 def coordinator(tmp_path: Path) -> Coordinator:
     ip = {"type": "floating-ip", "params": {"address": "10.0.0.9/24"}, "every_s": 3600.0, "within_s": 5.0, "needs": []}
-    resources = {"well": command("echo serves"), "ill": command("echo refused; exit 1"),
-                 "hangs": command("sleep 60", 0.3), "loud": command("yes"), "absent": command("/nowhere/probe"),
-                 "ip": ip}
+    resources = {
+        "well": command("echo serves"),
+        "ill": command("echo refused; exit 1"),
+        "hangs": command("sleep 60", 0.3),
+        "loud": command("yes"),
+        "absent": command("/nowhere/probe"),
+        "ip": ip,
+    }
     return Coordinator(str(tmp_path / "control"), {"web": {"epoch": 4, "run": 1, "resources": resources}})
 
 
@@ -102,9 +113,11 @@ def monitor(tmp_path: Path, coordinator: Coordinator) -> "Iterator[subprocess.Po
     route.write_text(ROUTE.format(gone=tmp_path / "gone"))
     route.chmod(0o755)
     (tmp_path / "version").write_text("1")
-    process = subprocess.Popen([sys.executable, "-S", "-c", MONITOR, str(tmp_path / "control"), str(route),
-                                str(tmp_path / "version")],
-                               env={"PYTHONPATH": LIB}, start_new_session=True)
+    process = subprocess.Popen(
+        [sys.executable, "-S", "-c", MONITOR, str(tmp_path / "control"), str(route), str(tmp_path / "version")],
+        env={"PYTHONPATH": LIB},
+        start_new_session=True,
+    )
     try:
         yield process
     finally:
@@ -117,13 +130,14 @@ def looker(monitor: "subprocess.Popen[bytes]") -> int:
 
 
 def test_the_monitor_tells_what_it_finds_and_goes_on_whatever_ends(
-        tmp_path: Path, coordinator: Coordinator, monitor: "subprocess.Popen[bytes]") -> None:
+    tmp_path: Path, coordinator: Coordinator, monitor: "subprocess.Popen[bytes]"
+) -> None:
     until(lambda: coordinator.said("ill") == "bad: refused" and coordinator.said("well") == "good: serves")
     until(lambda: "did not end within 0 s" in coordinator.said("hangs"))
     until(lambda: "prints without end: y" in coordinator.said("loud"))
     until(lambda: "cannot be run" in coordinator.said("absent"))
 
-    assert coordinator.said("ip") == ""                 # its turn is within the hour
+    assert coordinator.said("ip") == ""  # its turn is within the hour
     (tmp_path / "gone").touch()
     until(lambda: coordinator.said("ip").startswith("unknown: /usr/sbin/ipadm cannot be run"))
     assert {"op": "network"} in coordinator.told
@@ -133,7 +147,7 @@ def test_the_monitor_tells_what_it_finds_and_goes_on_whatever_ends(
     until(lambda: coordinator.said("well") and coordinator.said("ill") == "bad: refused")
 
     first = looker(monitor)
-    (tmp_path / "version").write_text("2")              # an upgrade, and its coordinator
+    (tmp_path / "version").write_text("2")  # an upgrade, and its coordinator
     coordinator.hang_up()
     until(lambda: not Path(f"/proc/{first}").exists())
 

@@ -1,4 +1,5 @@
 """What monitord reports with a result: the question that was asked, whether it is new, and clean text."""
+
 from sundog.monitor import command
 from sundog.monitord.judge import BAD, LONGEST_TEXT, UNSURE, Look
 from sundog.monitord.trial import ask_once
@@ -46,8 +47,11 @@ def test_a_changed_monitor_is_unverified_until_its_first_good_result():
 
 def test_escape_sequences_and_endless_text_end_here_and_the_remedy_stays():
     world = World(db=resource("exec"))
-    world.answers["db"] = Look(BAD, "\x1b]0;title\x07\x1b[31mrefused\x1b[0m\r\n" + "again " * 1_000_000,
-                               warning="replica " * 200 + "is behind; see its log")
+    world.answers["db"] = Look(
+        BAD,
+        "\x1b]0;title\x07\x1b[31mrefused\x1b[0m\r\n" + "again " * 1_000_000,
+        warning="replica " * 200 + "is behind; see its log",
+    )
     world.pass_s(20)
     said = told(world, "db")["said"]
     warning = told(world, "db")["warning"]

@@ -1,4 +1,5 @@
 """A server that begins to answer and then hangs, and a "could not tell" that lasts."""
+
 import socket
 
 import pytest
@@ -61,8 +62,9 @@ def test_a_server_that_still_sends_has_not_stalled(heard_at: float, stalled: boo
 
 
 @pytest.mark.parametrize(("is_overdue", "answer"), [(False, UNSURE), (True, BAD)])
-def test_a_hang_behind_tls_or_in_a_command_is_bad_when_overdue(is_overdue: bool, answer: str,
-                                                               monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_hang_behind_tls_or_in_a_command_is_bad_when_overdue(
+    is_overdue: bool, answer: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(Call, "left_s", lambda _call, _where, heard: 0.02 if heard else 60.0)
     with server(keeps_silent, certificate().context) as port:
         for kind, params in ("http", {"url": f"https://127.0.0.1:{port}/"}), ("command", {"run": "/bin/sleep 60"}):
@@ -87,13 +89,15 @@ def test_a_lasting_could_not_tell_is_a_warning_until_it_ends() -> None:
 
 def test_a_driver_that_says_goodbye_too_late_does_not_hide_the_stall() -> None:
     def lets_in(line: socket.socket) -> None:
-        line.sendall(b"R\0\0\0\x08\0\0\0\0")           # AuthenticationOk
+        line.sendall(b"R\0\0\0\x08\0\0\0\0")  # AuthenticationOk
         keeps_silent(line)
 
     class Hurried(Call):
         def progress(self) -> None:
             instants.append(60.0)
+
     instants = [0.0]
     with server(lets_in) as port, pytest.raises(Stalled):
-        postgresql.ask(made(postgresql.Params, {"user": "shop", "port": str(port)}),
-                       Hurried(60.0, clock=lambda: instants[-1]))
+        postgresql.ask(
+            made(postgresql.Params, {"user": "shop", "port": str(port)}), Hurried(60.0, clock=lambda: instants[-1])
+        )

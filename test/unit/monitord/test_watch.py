@@ -1,4 +1,5 @@
 """When the monitor looks at what, and what it tells: a world of looks that answer at once, or never."""
+
 from typing import Any, Callable, Optional
 
 import pytest
@@ -64,8 +65,9 @@ def test_each_is_looked_at_in_every_round_and_told_of_once() -> None:
 
 
 def test_looks_that_ask_the_same_commands_are_made_together_and_others_spread() -> None:
-    world = World(**{f"ip{n}": resource("floating-ip") for n in range(50)},
-                  **{f"db{n}": resource("exec") for n in range(50)})
+    world = World(
+        **{f"ip{n}": resource("floating-ip") for n in range(50)}, **{f"db{n}": resource("exec") for n in range(50)}
+    )
     world.pass_s(10)
     at = {kind: sorted(when for when, name, _ in world.looks if name.startswith(kind)) for kind in ("ip", "db")}
     assert at["ip"][-1] - at["ip"][0] < 1e-6
@@ -107,7 +109,8 @@ def test_what_a_resource_is_known_by_is_asked_again_in_its_own_turn() -> None:
     def note(now: float, order: Order, *more: Any) -> None:
         asked.extend([now] * order.identify)
         found(now, order, *more)
-    world.watch.found = note        # type: ignore[method-assign]
+
+    world.watch.found = note  # type: ignore[method-assign]
     world.pass_s(1300)
     later = asked[40:]
     assert min(later) >= 1600 and len(later) >= 40
@@ -127,7 +130,7 @@ def test_a_look_that_comes_back_after_all_is_followed_by_others() -> None:
     world = World(data=resource())
     world.answers["data"] = None
     world.pass_s(60)
-    (_, order), = world.watch._out.values()
+    ((_, order),) = world.watch._out.values()
     world.watch.found(world.now, order, WELL, world.now, {})
     world.answers["data"] = WELL
     world.pass_s(10)
@@ -157,7 +160,7 @@ def test_a_server_has_the_time_of_its_start_to_come_up_and_none_once_it_has_serv
     assert {state for _, state, _ in world.told} == {UNSURE} and "yet to come up: refused" in world.last("db")[1]
     world.pass_s(12)
     assert world.last("db") == (BAD, "refused")
-    world.run = 2                                       # it was restarted
+    world.run = 2  # it was restarted
     world.line()
     world.answers["db"] = WELL
     world.pass_s(11)
@@ -196,7 +199,7 @@ def test_what_it_needs_is_looked_at_before_a_resource_is_called_ill() -> None:
     world = World(data=resource("zpool"), db=resource("exec", "data"))
     world.pass_s(10)
     world.answers["db"] = Look(BAD, "refused")
-    world.answers["data"] = None                        # nobody can tell yet
+    world.answers["data"] = None  # nobody can tell yet
     world.pass_s(20)
     assert world.last("db") == (UNSURE, "refused; is data well, which it needs?")
     world.pass_s(100)
@@ -232,7 +235,7 @@ def test_a_group_that_was_restarted_is_judged_anew() -> None:
     world.run = 2
     world.line()
     world.pass_s(10)
-    assert world.told == [("data", BAD, "gone")]        # though it was said before
+    assert world.told == [("data", BAD, "gone")]  # though it was said before
 
 
 def test_another_coordinator_is_told_all_anew() -> None:
@@ -240,7 +243,7 @@ def test_another_coordinator_is_told_all_anew() -> None:
     world.answers["ip"] = Look(BAD, "gone")
     world.pass_s(10)
     world.told.clear()
-    world.answers["ip"] = WELL                          # somebody has mended it while there was no coordinator
+    world.answers["ip"] = WELL  # somebody has mended it while there was no coordinator
     world.run = 9
     world.line(first=True)
     assert world.told == [("data", GOOD, "fine")]
@@ -252,7 +255,7 @@ def test_a_resource_that_answers_late_is_warned_of_before_it_answers_too_late() 
     world = World(db=resource("exec"))
     world.answers["db"] = None
     world.pass_s(10)
-    (_, order), = world.watch._out.values()
+    ((_, order),) = world.watch._out.values()
     world.watch.found(order.at + 25, order, WELL, order.at, {})
     assert "has taken 25.0 s today, and may take 30 s" in world.watch.says[0]["warning"]
 
@@ -340,8 +343,18 @@ def restarted_by_smf(world: World, name: str, times: int) -> None:
         world.pass_s(75)
         for _ in range(2):
             world.run += 1
-            world.watch.follow(world.now, {"web": {"epoch": 4, "run": world.run, "first_run": 1,
-                                                   "again": {name: world.run}, "resources": world.resources}})
+            world.watch.follow(
+                world.now,
+                {
+                    "web": {
+                        "epoch": 4,
+                        "run": world.run,
+                        "first_run": 1,
+                        "again": {name: world.run},
+                        "resources": world.resources,
+                    }
+                },
+            )
 
 
 def test_a_resource_that_smf_starts_again_and_again_excuses_no_other() -> None:
@@ -367,7 +380,7 @@ def test_what_never_comes_up_between_starts_is_not_excused_for_ever() -> None:
     restarted_by_smf(world, "page", 4)
     assert world.last("page") == (BAD, "refused")
     world.told.clear()
-    world.pass_s(10)                    # the coordinator has forgotten it with the last start
+    world.pass_s(10)  # the coordinator has forgotten it with the last start
     assert world.told == [("page", BAD, "refused")]
 
 

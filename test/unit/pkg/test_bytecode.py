@@ -1,4 +1,5 @@
 """Byte code of the installed library: never stale, compiled only where it is missing, and removed without a trace."""
+
 import os
 import subprocess
 import sys
@@ -46,8 +47,10 @@ def test_only_byte_code_that_belongs_to_no_package_is_removed(library: Path) -> 
     assert not list(library.rglob("__pycache__"))
 
 
-@pytest.mark.parametrize(("installed", "compiled", "chosen"), [
-    ((9, 13), (), 13), ((9, 13), (9,), 9), ((9, 13), (9, 13), 13), ((10, 14), (13,), 14), ((9, 11, 14), (9, 11), 11)])
+@pytest.mark.parametrize(
+    ("installed", "compiled", "chosen"),
+    [((9, 13), (), 13), ((9, 13), (9,), 9), ((9, 13), (9, 13), 13), ((10, 14), (13,), 14), ((9, 11, 14), (9, 11), 11)],
+)
 def test_the_newest_python_with_byte_code_is_chosen(tmp_path: Path, installed, compiled, chosen: int) -> None:
     for minor in installed:
         (tmp_path / f"python3.{minor}").write_text(f"#!/bin/sh\necho {minor}\n")

@@ -1,4 +1,5 @@
 """The programs start from a checkout, and with only what the package carries. test_demo.py runs the wheel."""
+
 import os
 import runpy
 import subprocess
@@ -38,7 +39,8 @@ def test_the_commands_run_from_a_checkout_and_import_nothing_of_the_current_fold
 
 
 def test_the_command_and_the_console_start_with_only_the_carried_versions(
-        tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.syspath_prepend(TOP / "pkg")
     build = runpy.run_path(str(TOP / "pkg/build"), run_name="build")
     layout = build["layout"]
@@ -47,6 +49,7 @@ def test_the_command_and_the_console_start_with_only_the_carried_versions(
     library = tmp_path / layout.LIBRARY
     (library / "sundog").symlink_to(TOP / "lib/sundog")
     python = sys.executable, "-IS"
-    assert "cluster shop is good" in run(*python, library / "sundog/launch.py", "-m", "sundog.cli.main", "check",
-                                         CLUSTER, cwd=tmp_path)
+    assert "cluster shop is good" in run(
+        *python, library / "sundog/launch.py", "-m", "sundog.cli.main", "check", CLUSTER, cwd=tmp_path
+    )
     assert run(*python, "-c", SERVE, library, TOP / "test", cwd=tmp_path) == "200\n"

@@ -1,4 +1,5 @@
 """What the package delivers: manifests that SMF takes, methods that are there, a list of files that is whole."""
+
 import shlex
 import shutil
 import subprocess
@@ -33,8 +34,12 @@ def execs(name: str) -> "dict[str, ElementTree.Element]":
 @pytest.mark.skipif(shutil.which("xmllint") is None, reason="xmllint is not installed: run bin/bootstrap")
 @pytest.mark.parametrize("path", MANIFESTS, ids=ids)
 def test_a_manifest_is_valid(path: Path) -> None:
-    done = subprocess.run(["xmllint", "--noout", "--nonet", "--dtdvalid", TOP / "test/data/service_bundle.dtd.1", path],
-                          capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        ["xmllint", "--noout", "--nonet", "--dtdvalid", TOP / "test/data/service_bundle.dtd.1", path],
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     assert done.returncode == 0, done.stderr
 
 
@@ -50,8 +55,16 @@ def test_a_type_has_its_methods_with_every_parameter(type_name: str) -> None:
     assert service(name).find("create_default_instance") is None
 
 
-@pytest.mark.parametrize(("name", "duration"), [("coordinator", "child"), ("failfast", "child"), ("group", "transient"),
-                                                ("resource-exec", "contract"), ("resource-zpool", "transient")])
+@pytest.mark.parametrize(
+    ("name", "duration"),
+    [
+        ("coordinator", "child"),
+        ("failfast", "child"),
+        ("group", "transient"),
+        ("resource-exec", "contract"),
+        ("resource-zpool", "transient"),
+    ],
+)
 def test_a_service_is_watched_as_its_processes_need(name: str, duration: str) -> None:
     group = next(one for one in service(name).findall("property_group") if one.attrib["name"] == "startd")
     assert [one.attrib["value"] for one in group] == [duration]
@@ -61,11 +74,17 @@ def test_a_service_is_watched_as_its_processes_need(name: str, duration: str) ->
 def test_the_coordinator_writes_on_a_service_what_its_manifest_has(type_name: str) -> None:
     """svccfg ignores a changed manifest of a service that has our instances."""
     name = "group" if type_name == "group" else f"resource-{type_name}"
-    wanted = {f"{method}/{key}": one.attrib[key] for method, one in execs(name).items()
-              for key in ("exec", "timeout_seconds")}
-    wanted.update({f"{group.attrib['name']}/{one.attrib['name']}": one.attrib["value"]
-                   for group in service(name).findall("property_group") for one in group})
-    del wanted["general/action_authorization"]          # each instance has its own
+    wanted = {
+        f"{method}/{key}": one.attrib[key] for method, one in execs(name).items() for key in ("exec", "timeout_seconds")
+    }
+    wanted.update(
+        {
+            f"{group.attrib['name']}/{one.attrib['name']}": one.attrib["value"]
+            for group in service(name).findall("property_group")
+            for one in group
+        }
+    )
+    del wanted["general/action_authorization"]  # each instance has its own
     lines = map(shlex.split, service_batch(type_name).splitlines()[1:])
     assert {words[1]: words[-1] for words in lines} == wanted
 
@@ -91,8 +110,9 @@ def test_a_wrapper_is_a_short_script_that_can_be_run(path: Path) -> None:
 
 def test_every_method_of_a_manifest_is_delivered() -> None:
     delivered = {"/lib/svc/method/" + path.name for path in WRAPPERS}
-    commands = {one.attrib["exec"].split()[0] for path in MANIFESTS for one in
-                ElementTree.parse(path).iter("exec_method")} - {":kill", ":true", "/sbin/sh"}
+    commands = {
+        one.attrib["exec"].split()[0] for path in MANIFESTS for one in ElementTree.parse(path).iter("exec_method")
+    } - {":kill", ":true", "/sbin/sh"}
     assert METHOD in commands
     assert commands <= delivered
 
@@ -106,8 +126,9 @@ def test_a_daemon_whose_end_needs_svc_startd_is_not_stopped_by_kill(name: str) -
 
 
 def test_the_package_lists_what_the_tree_holds() -> None:
-    done = subprocess.run([sys.executable, TOP / "pkg/generate", "--check"], capture_output=True, text=True,
-                          check=False)
+    done = subprocess.run(
+        [sys.executable, TOP / "pkg/generate", "--check"], capture_output=True, text=True, check=False
+    )
     assert done.returncode == 0, done.stderr
 
 

@@ -1,4 +1,5 @@
 """The manual pages, read by mandoc(1), which is the man(1) of illumos."""
+
 import re
 import runpy
 import subprocess
@@ -12,8 +13,11 @@ from sundog.kinds import ALERTS, FENCES, MONITORS
 from sundog.resource import RESOURCES
 
 MAN = runpy.run_path(str(Path(__file__).parents[3] / "pkg/manpages.py"))
-NAMED = {"sundog": [f"sundog {name}" for name in SUBCOMMANDS], "sundogd": list(CODES),
-         "sundog-cluster.yaml": [name for family in (RESOURCES, MONITORS, FENCES, ALERTS) for name in family.names()]}
+NAMED = {
+    "sundog": [f"sundog {name}" for name in SUBCOMMANDS],
+    "sundogd": list(CODES),
+    "sundog-cluster.yaml": [name for family in (RESOURCES, MONITORS, FENCES, ALERTS) for name in family.names()],
+}
 
 
 def shown(roff):

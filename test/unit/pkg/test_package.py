@@ -1,4 +1,5 @@
 """The IPS package installs on every platform, carries what it needs, and leaves an operator's files alone."""
+
 import re
 import runpy
 import shlex
@@ -26,12 +27,17 @@ def build() -> Iterator[dict[str, Any]]:
 def dependencies() -> "list[tuple[str, list[str]]]":
     lines = (TOP / "pkg/sundog.p5m").read_text().splitlines()
     found = [dict.fromkeys(shlex.split(line)[1:]) for line in lines if line.startswith("depend ")]
-    return [(next(iter(words)), [word[len("fmri=pkg:/"):] for word in words if word.startswith("fmri=")])
-            for words in found]
+    return [
+        (next(iter(words)), [word[len("fmri=pkg:/") :] for word in words if word.startswith("fmri=")])
+        for words in found
+    ]
 
 
-@pytest.mark.parametrize(("platform", "release", "packages"), [(one[0], one[1], one[2:]) for one in PLATFORMS],
-                         ids=lambda value: value if isinstance(value, str) else "")
+@pytest.mark.parametrize(
+    ("platform", "release", "packages"),
+    [(one[0], one[1], one[2:]) for one in PLATFORMS],
+    ids=lambda value: value if isinstance(value, str) else "",
+)
 def test_a_platform_has_what_the_package_requires(platform: str, release: str, packages: list[str]) -> None:
     for kind, names in dependencies():
         assert kind in ("type=require", "type=require-any")
@@ -40,14 +46,17 @@ def test_a_platform_has_what_the_package_requires(platform: str, release: str, p
 
 def test_every_python_that_the_package_accepts_is_looked_for() -> None:
     looked_for = re.findall(r"/usr/bin/python3\.(\d+)", (TOP / "pkg/python").read_text())
-    names, = (names for kind, names in dependencies() if kind == "type=require-any")
+    (names,) = (names for kind, names in dependencies() if kind == "type=require-any")
     assert looked_for == sorted(looked_for, key=int, reverse=True)
     assert {f"runtime/python-3{minor}" for minor in looked_for} == set(names)
 
 
 def test_what_the_product_imports_travels_inside_at_one_version() -> None:
-    carried = {re.split("==", line)[0] for line in (TOP / "pkg/carried.txt").read_text().splitlines()
-               if re.fullmatch(r"[\w-]+==[\w.]+ --hash=sha256:[0-9a-f]{64}", line)}
+    carried = {
+        re.split("==", line)[0]
+        for line in (TOP / "pkg/carried.txt").read_text().splitlines()
+        if re.fullmatch(r"[\w-]+==[\w.]+ --hash=sha256:[0-9a-f]{64}", line)
+    }
     assert carried >= {"pg8000", "PyMySQL", "pysmb"}
     assert carried >= {"click", "pysnmp", "rich", "kazoo", "PyYAML"}
     assert carried >= {"starlette", "uvicorn", "jinja2", "prometheus_client"}
@@ -64,14 +73,22 @@ def test_the_folders_of_the_operator_stay_when_the_package_goes() -> None:
 def test_of_a_wheel_the_python_files_and_the_licence_are_carried(build: dict[str, Any], tmp_path: Path) -> None:
     wheel = tmp_path / "thing-1.0-cp39-cp39-linux.whl"
     with zipfile.ZipFile(wheel, "w") as made:
-        for name in ("thing/__init__.py", "thing/fast.so", "thing/tests/test_it.py", "_yaml/__init__.py",
-                     "thing-1.0.dist-info/METADATA", "thing-1.0.dist-info/licenses/LICENSE"):
+        for name in (
+            "thing/__init__.py",
+            "thing/fast.so",
+            "thing/tests/test_it.py",
+            "_yaml/__init__.py",
+            "thing-1.0.dist-info/METADATA",
+            "thing-1.0.dist-info/licenses/LICENSE",
+        ):
             made.writestr(name, name)
     layout = build["layout"]
     path = "usr/lib/sundog/lib/thing/__init__.py"
     lines = [build["pkgfmt"].line(action) for action in layout.write(list(layout.from_wheel(wheel)), tmp_path)]
-    assert lines == [f"file {path} \\\n    path={path} owner=root group=bin mode=0444",
-                     "license licences/thing license=thing"]
+    assert lines == [
+        f"file {path} \\\n    path={path} owner=root group=bin mode=0444",
+        "license licences/thing license=thing",
+    ]
     assert (tmp_path / "licences/thing").read_text() == "thing-1.0.dist-info/licenses/LICENSE"
     assert (tmp_path / path).read_text() == "thing/__init__.py"
 
@@ -87,7 +104,9 @@ set name=variant.opensolaris.zone value=global value=nonglobal
 set name=pkg.description value="Failover groups of IP addresses, ZFS pools, zones and services between hosts"
 set name=pkg.fmri value=pkg:/sundog@0.1.0
 """
-    assert build["pkgfmt"].formatted(build["pkgfmt"].parse(given)) == r"""set name=pkg.fmri value=pkg:/sundog@0.1.0
+    assert (
+        build["pkgfmt"].formatted(build["pkgfmt"].parse(given))
+        == r"""set name=pkg.fmri value=pkg:/sundog@0.1.0
 set name=pkg.description \
     value="Failover groups of IP addresses, ZFS pools, zones and services between hosts"
 set name=variant.opensolaris.zone value=global value=nonglobal
@@ -98,19 +117,26 @@ license LICENSE license=MPL-2.0
 depend type=require-any fmri=pkg:/runtime/python-310 \
     fmri=pkg:/runtime/python-313 fmri=pkg:/runtime/python-39
 """
+    )
 
 
 def test_a_clone_without_its_past_makes_no_package_that_pkg_takes_for_an_old_one(
-        build: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(build["main"].__globals__, "run",
-                        lambda *argv: "true" if "--is-shallow-repository" in argv else "")
+    build: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(
+        build["main"].__globals__, "run", lambda *argv: "true" if "--is-shallow-repository" in argv else ""
+    )
     with pytest.raises(SystemExit, match="git fetch --unshallow"):
         build["main"]([])
 
 
-@pytest.mark.parametrize(("argv", "said"), [
-    (("no-such-tool", "x"), "there is no no-such-tool on this host"),
-    ((sys.executable, "-c", "raise SystemExit(1)"), "has failed, and says above why")])
+@pytest.mark.parametrize(
+    ("argv", "said"),
+    [
+        (("no-such-tool", "x"), "there is no no-such-tool on this host"),
+        ((sys.executable, "-c", "raise SystemExit(1)"), "has failed, and says above why"),
+    ],
+)
 def test_a_tool_that_is_missing_or_fails_is_named(build: dict[str, Any], argv: Any, said: str) -> None:
     with pytest.raises(SystemExit, match=said):
         build["run"](*argv)
@@ -119,8 +145,11 @@ def test_a_tool_that_is_missing_or_fails_is_named(build: dict[str, Any], argv: A
 def test_the_manual_pages_are_delivered(build: dict[str, Any]) -> None:
     layout = build["layout"]
     pages = {action.values("path")[0]: text for action, text in layout.manuals(layout.Release("1.0", "", "2020-01-01"))}
-    assert list(pages) == ["usr/share/man/man8/sundog.8", "usr/share/man/man8/sundogd.8",
-                           "usr/share/man/man5/sundog-cluster.yaml.5"]
+    assert list(pages) == [
+        "usr/share/man/man8/sundog.8",
+        "usr/share/man/man8/sundogd.8",
+        "usr/share/man/man5/sundog-cluster.yaml.5",
+    ]
     assert pages["usr/share/man/man8/sundog.8"].startswith(b".TH SUNDOG 8 ")
 
 
@@ -132,14 +161,15 @@ def test_an_installed_sundog_tells_the_version_of_its_package(build: dict[str, A
     assert actions[0].values("value") == ["pkg:/service/high-availability/sundog@0.2.0-0.7"]
 
 
-def test_a_damaged_wheel_in_the_cache_is_not_used(build: dict[str, Any], tmp_path: Path,
-                                                  monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_damaged_wheel_in_the_cache_is_not_used(
+    build: dict[str, Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     wheels = build["wheels"]
     for wheel in wheels.fetch():
         shutil.copy(wheel, tmp_path)
     monkeypatch.setenv("PIP_NO_INDEX", "1")
     monkeypatch.delenv("PIP_FIND_LINKS", raising=False)
-    damaged = wheels.fetch(tmp_path)[0]             # a whole cache needs no index
+    damaged = wheels.fetch(tmp_path)[0]  # a whole cache needs no index
     damaged.write_bytes(b"cut off")
     with pytest.raises(wheels.FetchError, match="copy them into"):
         wheels.fetch(tmp_path)

@@ -1,4 +1,5 @@
 """A rehearsal finds the weak points that a configuration is known to have, and no others."""
+
 from random import Random
 
 import pytest
@@ -17,8 +18,9 @@ WEB = "groups:\n  web: {nodes: [n1, n2], resources: {app: {type: exec, start: /b
 ADDRESS = WEB.replace("exec, start: /bin/app", "floating-ip, address: 10.0.0.9/24")
 DISK = TWO + "quorum: {holders: {d1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}\n"
 PING = TWO + "quorum: {arbiter: ping, targets: [10.0.0.254]}\n"
-IPMI = "fence:\n" + "".join(f"  n{n}: [{{type: ipmi, address: 10.8.0.{n}, user: u, password_file: /p}}]\n"
-                            for n in "12")
+IPMI = "fence:\n" + "".join(
+    f"  n{n}: [{{type: ipmi, address: 10.8.0.{n}, user: u, password_file: /p}}]\n" for n in "12"
+)
 TIMES = {"web": Times([30.0], [2.0], [7.0])}
 
 
@@ -31,10 +33,18 @@ def away(text, *faults, times=TIMES):
     return Trial(made, times, Random(1)).play([one for one in singles(made) if one.text in faults])
 
 
-@pytest.mark.parametrize("text, points", [
-    (WITNESS + WEB, []), (PING + WEB, []), (TWO + WEB, ["n1 crashes", "n2 crashes"]),
-    (DISK + WEB.replace("[n1, n2]", "[n2], start: manual"), ["n2 crashes"]), (DISK + ADDRESS, ["link a fails"]),
-    (DISK + IPMI + WEB, ["n1 and its controller lose power"])], ids=range(6))
+@pytest.mark.parametrize(
+    "text, points",
+    [
+        (WITNESS + WEB, []),
+        (PING + WEB, []),
+        (TWO + WEB, ["n1 crashes", "n2 crashes"]),
+        (DISK + WEB.replace("[n1, n2]", "[n2], start: manual"), ["n2 crashes"]),
+        (DISK + ADDRESS, ["link a fails"]),
+        (DISK + IPMI + WEB, ["n1 and its controller lose power"]),
+    ],
+    ids=range(6),
+)
 def test_single_points_of_failure(text, points):
     found = rehearse(cluster(text), TIMES, len(singles(cluster(text))), 600)
     assert [one["fault"] for one in found["single_points"]] == points

@@ -1,4 +1,5 @@
 """Device files with ZFS labels, and a host whose zpool is scripted while the label reader really runs."""
+
 import struct
 
 from sundog.resource.parts import poollabels
@@ -17,9 +18,17 @@ def _string(text):
 def _nvlist(pairs):
     packed = struct.pack(">II", 0, 1)
     for name, value in pairs.items():
-        kind, count, data = (8, 1, struct.pack(">Q", value)) if isinstance(value, int) else \
-            (9, 1, _string(value)) if isinstance(value, str) else (19, 1, _nvlist(value)) if isinstance(value, dict) \
-            else (1, 0, b"") if value is None else (20, len(value), b"".join(map(_nvlist, value)))
+        kind, count, data = (
+            (8, 1, struct.pack(">Q", value))
+            if isinstance(value, int)
+            else (9, 1, _string(value))
+            if isinstance(value, str)
+            else (19, 1, _nvlist(value))
+            if isinstance(value, dict)
+            else (1, 0, b"")
+            if value is None
+            else (20, len(value), b"".join(map(_nvlist, value)))
+        )
         body = _string(name) + struct.pack(">II", kind, count) + data
         packed += struct.pack(">II", len(body) + 8, 0) + body
     return packed + bytes(8)
@@ -28,8 +37,15 @@ def _nvlist(pairs):
 def write_label(path, guid, members, txg=10, history=0, order="<", state=1):
     """A device of a mirror of `members`. Its uberblock of transaction group N was written N s after 1970."""
     tree = {"type": "mirror", "id": 0, "guid": 9, "children": [{"type": "disk", "guid": one} for one in members]}
-    config = {"name": "tank", "state": state, "txg": txg, "pool_guid": POOL_GUID, "flag": None, "guid": guid,
-              "vdev_tree": tree}
+    config = {
+        "name": "tank",
+        "state": state,
+        "txg": txg,
+        "pool_guid": POOL_GUID,
+        "flag": None,
+        "guid": guid,
+        "vdev_tree": tree,
+    }
     front = (bytes(label_reader.CONFIG_AT) + b"\1\1\0\0" + _nvlist(config)).ljust(label_reader.UBERBLOCKS_AT, b"\0")
     uberblock = struct.pack(f"{order}6Q", label_reader.UBERBLOCK_MAGIC, 5000, txg, 0, txg, history)
     path.write_bytes(2 * (front + uberblock).ljust(label_reader.LABEL_SIZE, b"\0"))
@@ -38,13 +54,18 @@ def write_label(path, guid, members, txg=10, history=0, order="<", state=1):
 def status(*rows, scan="none requested", more=""):
     """As `zpool status` prints a mirror; each row is name, state, write errors and perhaps a note."""
     lines = "".join("\t    {}  {}  0  {}  0  {}\n".format(*f"{row} ".split(" ", 3)) for row in rows)
-    return (0, f"  pool: tank\n state: DEGRADED\n{more}  scan: {scan}\nconfig:\n\n\tNAME  STATE  READ WRITE CKSUM\n"
-            f"\ttank  DEGRADED  0  0  0\n\t  mirror-0  DEGRADED  0  0  0\n{lines}\nerrors: No known data errors\n", "")
+    return (
+        0,
+        f"  pool: tank\n state: DEGRADED\n{more}  scan: {scan}\nconfig:\n\n\tNAME  STATE  READ WRITE CKSUM\n"
+        f"\ttank  DEGRADED  0  0  0\n\t  mirror-0  DEGRADED  0  0  0\n{lines}\nerrors: No known data errors\n",
+        "",
+    )
 
 
 def host(**answers):
     script = Script({name.replace("_", " "): answer for name, answer in answers.items()})
 
     def either(argv, **options):
-        return (run if tuple(argv[:len(poollabels.READER)]) == poollabels.READER else script)(argv, **options)
+        return (run if tuple(argv[: len(poollabels.READER)]) == poollabels.READER else script)(argv, **options)
+
     return Host(either), script

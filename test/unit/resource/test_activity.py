@@ -1,4 +1,5 @@
 """Each type tells whether its resource is active on a host where the group does not run."""
+
 import pytest
 
 from sundog import resource
@@ -24,68 +25,109 @@ def found(kind, words, known=KNOWN, **outputs):
 
 
 def test_every_type_that_can_run_twice_has_a_check():
-    unchecked = {kind for kind in resource.names()
-                 if not resource.hook(kind, "activity") and not resource.hook(kind, "probe_command")}
+    unchecked = {
+        kind
+        for kind in resource.names()
+        if not resource.hook(kind, "activity") and not resource.hook(kind, "probe_command")
+    }
     assert unchecked == {"hostname", "nas"}
 
 
-@pytest.mark.parametrize("listed, altroot, readonly, expected", [
-    ("rpool\tONLINE\t7", "-", "off", None),
-    ("tank\tONLINE\t7", "-", "off", None),
-    ("tank\tONLINE\t42", "-", "off", (True, "zpool export tank")),
-    ("tank\tONLINE\t42", "/a", "off", (False, "zpool export tank")),
-    ("tank\tONLINE\t42", "-", "on", (False, "zpool export tank")),
-    ("tank\tSUSPENDED\t42", "-", "off", (False, "zpool export tank")),
-    ("rescue\tONLINE\t42", "-", "off", (False, "zpool export rescue"))])
+@pytest.mark.parametrize(
+    "listed, altroot, readonly, expected",
+    [
+        ("rpool\tONLINE\t7", "-", "off", None),
+        ("tank\tONLINE\t7", "-", "off", None),
+        ("tank\tONLINE\t42", "-", "off", (True, "zpool export tank")),
+        ("tank\tONLINE\t42", "/a", "off", (False, "zpool export tank")),
+        ("tank\tONLINE\t42", "-", "on", (False, "zpool export tank")),
+        ("tank\tSUSPENDED\t42", "-", "off", (False, "zpool export tank")),
+        ("rescue\tONLINE\t42", "-", "off", (False, "zpool export rescue")),
+    ],
+)
 def test_a_pool_is_known_by_its_guid_and_adopted_only_as_sundog_imports_it(listed, altroot, readonly, expected):
     assert found("zpool", {"pool": "tank"}, zpool_list=listed, zpool_get=OPTIONS.format(altroot, readonly)) == expected
 
 
 @pytest.mark.parametrize("guid, expected", [("42", (True, "zfs unmount tank/db")), ("7", None)])
 def test_a_dataset_counts_if_its_pool_is_the_groups(guid, expected):
-    assert found("dataset", {"dataset": "tank/db"}, mount="tank/db - /db zfs - no rw\n",
-                 zpool_list=f"tank\tONLINE\t{guid}") == expected
+    assert (
+        found(
+            "dataset", {"dataset": "tank/db"}, mount="tank/db - /db zfs - no rw\n", zpool_list=f"tank\tONLINE\t{guid}"
+        )
+        == expected
+    )
 
 
-@pytest.mark.parametrize("mounted, expected", [
-    ("", None), (f"{DISK} - /db ufs - no rw\n", (True, "umount /db")),
-    (f"{DISK} - /mnt ufs - no rw\n", (False, "umount /mnt"))])
+@pytest.mark.parametrize(
+    "mounted, expected",
+    [
+        ("", None),
+        (f"{DISK} - /db ufs - no rw\n", (True, "umount /db")),
+        (f"{DISK} - /mnt ufs - no rw\n", (False, "umount /mnt")),
+    ],
+)
 def test_a_disk_counts_wherever_it_is_mounted(mounted, expected):
     assert found("filesystem", {"device": DISK, "mountpoint": "/db"}, mount=mounted) == expected
 
 
-@pytest.mark.parametrize("state, expected", [
-    ("installed", None), ("running", (True, "zoneadm -z web1 halt")), ("ready", (False, "zoneadm -z web1 halt"))])
+@pytest.mark.parametrize(
+    "state, expected",
+    [("installed", None), ("running", (True, "zoneadm -z web1 halt")), ("ready", (False, "zoneadm -z web1 halt"))],
+)
 def test_a_zone_counts_unless_it_is_at_rest(state, expected):
-    assert found("zone", {"zone": "web1", "config": "web1.cfg"},
-                 zoneadm=f"1:web1:{state}:/tank/web1::sparse:shared\n") == expected
+    assert (
+        found("zone", {"zone": "web1", "config": "web1.cfg"}, zoneadm=f"1:web1:{state}:/tank/web1::sparse:shared\n")
+        == expected
+    )
 
 
-@pytest.mark.parametrize("link, expected", [
-    ("", None), ("web0:phys:up:", None), ("web0:vnic:up:net0", (True, "dladm delete-vnic web0"))])
+@pytest.mark.parametrize(
+    "link, expected", [("", None), ("web0:phys:up:", None), ("web0:vnic:up:net0", (True, "dladm delete-vnic web0"))]
+)
 def test_a_vnic_counts_and_another_link_of_its_name_does_not(link, expected):
     assert found("vnic", {"vnic": "web0", "over": "net0"}, dladm=link) == expected
 
 
-@pytest.mark.parametrize("state, lasting, expected", [
-    ("disabled", "false", None), ("online", "false", (True, f"svcadm disable {PAGE}")),
-    ("online", "true", (False, f"svcadm disable {PAGE}"))])
+@pytest.mark.parametrize(
+    "state, lasting, expected",
+    [
+        ("disabled", "false", None),
+        ("online", "false", (True, f"svcadm disable {PAGE}")),
+        ("online", "true", (False, f"svcadm disable {PAGE}")),
+    ],
+)
 def test_a_service_is_adopted_unless_it_would_come_back_at_boot(state, lasting, expected):
     assert found("service", {"fmri": PAGE}, svcs=f"{state} - {PAGE}\n", svcprop=lasting) == expected
 
 
 def test_a_server_that_shares_leave_running_does_not_count():
     from sundog.resource import iscsi_target, nfs_share, smb_share
+
     for fmri in (nfs_share.SERVER, smb_share.SERVER, *iscsi_target.SERVICES):
         assert found("service", {"fmri": fmri}) is None
 
 
-@pytest.mark.parametrize("units, expected", [
-    ("", None), ("LU Name: 600A\n Operational Status: Online\n Data File : /dev/zvol/rdsk/tank/lun\n",
-                 (True, "stmfadm delete-lu 600A"))])
+@pytest.mark.parametrize(
+    "units, expected",
+    [
+        ("", None),
+        (
+            "LU Name: 600A\n Operational Status: Online\n Data File : /dev/zvol/rdsk/tank/lun\n",
+            (True, "stmfadm delete-lu 600A"),
+        ),
+    ],
+)
 def test_an_iscsi_target_counts_while_a_volume_is_served(units, expected):
-    assert found("iscsi-target", {"target": TARGET, "volumes": "tank/lun,"},
-                 svcs="online - svc:/system/stmf:default\n", stmfadm=units) == expected
+    assert (
+        found(
+            "iscsi-target",
+            {"target": TARGET, "volumes": "tank/lun,"},
+            svcs="online - svc:/system/stmf:default\n",
+            stmfadm=units,
+        )
+        == expected
+    )
 
 
 @pytest.mark.parametrize("protocol, words", [("nfs", {}), ("smb", {"name": "files"})])
@@ -102,8 +144,9 @@ def test_a_check_that_fails_is_no_evidence_that_the_resource_has_stopped():
     assert check_resources(host(zpool_list=(0, "", ""))[0], [(pool, KNOWN)]) == {0: None}
 
 
-@pytest.mark.parametrize("more, is_asked", [
-    ({}, True), ({"oneshot": "true", "stop": "/opt/app/undo"}, True), ({"oneshot": "true"}, False)])
+@pytest.mark.parametrize(
+    "more, is_asked", [({}, True), ({"oneshot": "true", "stop": "/opt/app/undo"}, True), ({"oneshot": "true"}, False)]
+)
 def test_the_probe_of_a_oneshot_that_nothing_undoes_neither_fails_its_stop_nor_blocks_its_group(more, is_asked):
     params = made(resource.module("exec").Params, {"start": "/opt/app/do", "probe": "/opt/app/done", **more})
     assert bool(probe_command(Resource("app", "exec", (), params))) is is_asked

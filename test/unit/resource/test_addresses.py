@@ -1,4 +1,5 @@
 """floating-ip beyond the plain case: in a zone, on an IPMP group, on a host that takes addresses away."""
+
 import socket
 import time
 from pathlib import Path
@@ -39,14 +40,21 @@ def test_an_address_for_a_zone_is_placed_into_it_before_it_is_up() -> None:
     here, script = host()
     script.answers = {"zoneadm list": zone(), "ipadm": NOTHING, "ipadm show-addr": [(0, OWN, ""), (0, shown(), "")]}
     floating_ip.start(here, INSIDE, PERMIT)
-    assert changes(script) == [f"ipadm create-addr -t -T static -d -a 10.0.0.100/24 net0/{LABEL}",
-                               f"ipadm set-addrprop -t -p zone=web1 net0/{LABEL}", f"ipadm up-addr -t net0/{LABEL}"]
+    assert changes(script) == [
+        f"ipadm create-addr -t -T static -d -a 10.0.0.100/24 net0/{LABEL}",
+        f"ipadm set-addrprop -t -p zone=web1 net0/{LABEL}",
+        f"ipadm up-addr -t net0/{LABEL}",
+    ]
 
 
 def test_an_address_that_its_zone_does_not_take_is_taken_away_again() -> None:
     here, script = host()
-    script.answers = {"zoneadm list": zone(), "ipadm": NOTHING, "ipadm show-addr": (0, OWN, ""),
-                      "ipadm set-addrprop": (1, "", "ipadm: set-addrprop: zone: Invalid argument provided\n")}
+    script.answers = {
+        "zoneadm list": zone(),
+        "ipadm": NOTHING,
+        "ipadm show-addr": (0, OWN, ""),
+        "ipadm set-addrprop": (1, "", "ipadm: set-addrprop: zone: Invalid argument provided\n"),
+    }
     with pytest.raises(floating_ip.SundogError, match="Invalid argument"):
         floating_ip.start(here, INSIDE, PERMIT)
     assert changes(script)[-1] == f"ipadm delete-addr net0/{LABEL}"
@@ -78,16 +86,21 @@ def test_a_zone_that_reboots_itself_gets_its_address_again(monkeypatch: pytest.M
     assert floating_ip.probe(here, INSIDE).condition is Condition.UNKNOWN
     script.answers["zoneadm list"] = zone()
     assert floating_ip.probe(here, INSIDE).condition is Condition.OFFLINE
-    script.answers.update({"zoneadm list": [zone("down"), zone("installed"), zone()],
-                           "ipadm show-addr": [(0, OWN, ""), (0, shown(), "")]})
+    script.answers.update(
+        {"zoneadm list": [zone("down"), zone("installed"), zone()], "ipadm show-addr": [(0, OWN, ""), (0, shown(), "")]}
+    )
     floating_ip.start(here, INSIDE, PERMIT)
     assert changes(script)[-1] == f"ipadm up-addr -t net0/{LABEL}"
 
 
 def test_an_address_beside_its_zone_is_ill_and_placed_anew() -> None:
     here, script = host()
-    script.answers = {"zoneadm list": zone(), "ipadm": NOTHING, "ipadm show-addr": (0, OWN + shown(), ""),
-                      "ipadm show-addrprop": (0, f"net0/v4:global\nnet0/{LABEL}:global\n", "")}
+    script.answers = {
+        "zoneadm list": zone(),
+        "ipadm": NOTHING,
+        "ipadm show-addr": (0, OWN + shown(), ""),
+        "ipadm show-addrprop": (0, f"net0/v4:global\nnet0/{LABEL}:global\n", ""),
+    }
     assert floating_ip.probe(here, INSIDE).condition is Condition.FAILED
     floating_ip.start(here, INSIDE, PERMIT)
     assert changes(script)[0] == f"ipadm delete-addr net0/{LABEL}"
@@ -98,8 +111,11 @@ def test_an_address_beside_its_zone_is_ill_and_placed_anew() -> None:
 def test_the_address_of_a_zone_with_its_own_stack_is_only_looked_at(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zoneaddress, "LOOK_EACH_S", 0.0)
     here, script = host()
-    script.answers = {"zoneadm list": zone(ip="excl"), "ipadm show-addr": (0, OWN, ""), "zlogin web1": [
-        (1, "", "zlogin: no\n"), (0, shown("tentative", name="v4"), ""), (0, shown(name="v4"), "")]}
+    script.answers = {
+        "zoneadm list": zone(ip="excl"),
+        "ipadm show-addr": (0, OWN, ""),
+        "zlogin web1": [(1, "", "zlogin: no\n"), (0, shown("tentative", name="v4"), ""), (0, shown(name="v4"), "")],
+    }
     floating_ip.start(here, INSIDE, PERMIT)
     assert floating_ip.probe(here, INSIDE).condition is Condition.ONLINE
     floating_ip.stop(here, INSIDE)
@@ -127,12 +143,17 @@ def test_a_name_that_shows_the_address_of_another_is_not_deleted() -> None:
 
 def test_on_a_host_with_ipmp_an_address_is_the_groups_and_no_source() -> None:
     here, script = host()
-    script.answers = {"ipadm": NOTHING, "ipadm show-addr": [(0, OWN, ""), (0, shown(interface="ipmp0"), "")],
-                      "ipmpstat": (0, "ipmp0:net2 (net0)\n", "")}
+    script.answers = {
+        "ipadm": NOTHING,
+        "ipadm show-addr": [(0, OWN, ""), (0, shown(interface="ipmp0"), "")],
+        "ipmpstat": (0, "ipmp0:net2 (net0)\n", ""),
+    }
     floating_ip.start(here, IP, PERMIT)
-    assert changes(script) == [f"ipadm create-addr -t -T static -d -a 10.0.0.100/24 ipmp0/{LABEL}",
-                               f"ipadm set-addrprop -t -p deprecated=on ipmp0/{LABEL}",
-                               f"ipadm up-addr -t ipmp0/{LABEL}"]
+    assert changes(script) == [
+        f"ipadm create-addr -t -T static -d -a 10.0.0.100/24 ipmp0/{LABEL}",
+        f"ipadm set-addrprop -t -p deprecated=on ipmp0/{LABEL}",
+        f"ipadm up-addr -t ipmp0/{LABEL}",
+    ]
 
 
 def test_an_ipv6_address_has_its_interface_get_a_link_local_one() -> None:
@@ -140,8 +161,11 @@ def test_an_ipv6_address_has_its_interface_get_a_link_local_one() -> None:
     six = floating_ip.Params(Cidr("fd00::100/64"), floating_ip.Interface("net0"))
     up = f"net0/{floating_ip.label('fd00::100')}:static:ok:fd00\\:\\:100/64\n"
     refused = (1, "", "ipadm: Could not create address: Can't assign requested address\n")
-    script.answers = {"ipadm": NOTHING, "ipadm show-addr": [(0, OWN, ""), (0, up, "")],
-                      "ipadm create-addr -t -T static": [refused, NOTHING]}
+    script.answers = {
+        "ipadm": NOTHING,
+        "ipadm show-addr": [(0, OWN, ""), (0, up, "")],
+        "ipadm create-addr -t -T static": [refused, NOTHING],
+    }
     floating_ip.start(here, six, PERMIT)
     assert changes(script)[1] == "ipadm create-addr -t -T addrconf -p stateless=no,stateful=no net0/linklocal"
 
@@ -149,17 +173,22 @@ def test_an_ipv6_address_has_its_interface_get_a_link_local_one() -> None:
 def test_a_last_owner_that_answers_a_moment_longer_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(floating_ip, "ASK_AGAIN_S", 0.0)
     here, script = host()
-    script.answers = {"ipadm": NOTHING,
-                      "ipadm show-addr": [(0, OWN, ""), (0, shown("duplicate"), ""), (0, shown(), "")],
-                      "ipadm refresh-addr": (1, "", "ipadm: could not refresh address Duplicate address detected\n")}
+    script.answers = {
+        "ipadm": NOTHING,
+        "ipadm show-addr": [(0, OWN, ""), (0, shown("duplicate"), ""), (0, shown(), "")],
+        "ipadm refresh-addr": (1, "", "ipadm: could not refresh address Duplicate address detected\n"),
+    }
     floating_ip.start(here, IP, PERMIT)
     assert changes(script)[-1] == f"ipadm refresh-addr net0/{LABEL}"
 
 
 def test_a_host_that_takes_addresses_away_is_unfit(monkeypatch: pytest.MonkeyPatch) -> None:
     here, script = host()
-    script.answers = {"ipadm show-addr": (0, OWN, ""), "ipadm show-if": (0, "net0:ok\n", ""),
-                      "svcs": (0, "online - svc:/network/physical:nwam\n", "")}
+    script.answers = {
+        "ipadm show-addr": (0, OWN, ""),
+        "ipadm show-if": (0, "net0:ok\n", ""),
+        "svcs": (0, "online - svc:/network/physical:nwam\n", ""),
+    }
     monkeypatch.setattr(neighbours, "watched", lambda *_: "")
     assert ["svcadm disable" in one.remedy for one in floating_ip.preflight(here, IP)] == [True]
     monkeypatch.setattr(netprofile, "NETADM", "/bin/sh")
@@ -170,7 +199,8 @@ def test_a_host_that_takes_addresses_away_is_unfit(monkeypatch: pytest.MonkeyPat
 
 
 def test_an_address_that_another_machine_has_beside_its_owner_is_found_by_the_standby(
-        monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     here, script = host()
     script.answers = {"ipadm show-addr": (0, OWN, ""), "ipadm show-if": (0, "net0:ok\n", "")}
     answers: list[list[str]] = [["2:8:20:a:b:c"], ["2:8:20:a:b:c", "0:1:2:3:4:5"]]
@@ -179,11 +209,12 @@ def test_an_address_that_another_machine_has_beside_its_owner_is_found_by_the_st
     def rivals(interface: str, address: str, source: str, **_: Any) -> list[str]:
         sources.append(source)
         return answers.pop(0)
+
     monkeypatch.setattr(neighbours, "rivals", rivals)
     monkeypatch.setattr(neighbours, "watched", lambda interface, address, ask, *_: ask(interface, address))
     assert floating_ip.preflight(here, IP) == []
     assert "two machines answer for 10.0.0.100, 2:8:20:a:b:c and 0:1:2:3:4:5" in str(floating_ip.preflight(here, IP)[0])
-    assert all(sources)                 # else a host that just takes the address would give it up
+    assert all(sources)  # else a host that just takes the address would give it up
 
 
 def test_a_zone_cannot_have_the_first_address_of_an_interface(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -197,7 +228,8 @@ def test_a_zone_cannot_have_the_first_address_of_an_interface(monkeypatch: pytes
 
 @pytest.mark.parametrize("others", [[], [7], [7, 8]])
 def test_on_ipmp_an_active_member_asks_who_answers_and_the_other_members_do_not_count(
-        others: list[int], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    others: list[int], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     asked_on: list[str] = []
 
     class Member:
@@ -218,6 +250,7 @@ def test_on_ipmp_an_active_member_asks_who_answers_and_the_other_members_do_not_
 
         def close(self) -> None:
             pass
+
     monkeypatch.setattr(neighbours, "wire", Member)
     monkeypatch.setattr(neighbours, "ASKED", str(tmp_path))
     clock = iter(range(1000))
@@ -226,7 +259,8 @@ def test_on_ipmp_an_active_member_asks_who_answers_and_the_other_members_do_not_
     own = "ipmp0/v4:static:ok:10.0.0.1/24\n"
     script.answers.update({"ipadm show-addr": (0, own + shown(interface="ipmp0"), ""), "ipadm show-if": NOTHING})
     assert floating_ip.probe(here, IP).warning == (
-        "another machine, 7:7:7:7:7:7, answers for 10.0.0.100 too" if others else "")
+        "another machine, 7:7:7:7:7:7, answers for 10.0.0.100 too" if others else ""
+    )
     script.answers["ipadm show-addr"] = (0, own, "")
     assert len(floating_ip.preflight(here, IP)) == (len(others) == 2)
     assert asked_on == ["net1", "net1"]

@@ -1,4 +1,5 @@
 """exec: an operator's commands, their failures, and what they leave behind."""
+
 import os
 import pwd
 import re
@@ -22,6 +23,7 @@ APP = "svc:/system/sundog/resource/exec:web,app"
 
 # ---- commands
 
+
 def test_a_command_runs_and_its_failure_is_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     mark = tmp_path / "mark"
@@ -34,16 +36,21 @@ def test_a_command_runs_and_its_failure_is_told(tmp_path: Path, monkeypatch: pyt
     assert exec_.probe(here, p).condition is Condition.OFFLINE
 
 
-@pytest.mark.parametrize(("command", "condition", "said"), [
-    ("echo serves 3; echo more", Condition.ONLINE, "serves 3"),
-    ("echo refused >&2; exit 2", Condition.OFFLINE, "refused"),
-    ("exit 2", Condition.OFFLINE, "ended with status 2"),
-    ("/nowhere/probe", Condition.UNKNOWN, "cannot be run: .*/nowhere/probe"),
-    ("kill -9 $$", Condition.UNKNOWN, "ended by a signal"),
-    ("echo begun; sleep 100", Condition.UNKNOWN, "did not end within 0 s: begun"),
-    ("yes again", Condition.UNKNOWN, "prints without end: again")])
+@pytest.mark.parametrize(
+    ("command", "condition", "said"),
+    [
+        ("echo serves 3; echo more", Condition.ONLINE, "serves 3"),
+        ("echo refused >&2; exit 2", Condition.OFFLINE, "refused"),
+        ("exit 2", Condition.OFFLINE, "ended with status 2"),
+        ("/nowhere/probe", Condition.UNKNOWN, "cannot be run: .*/nowhere/probe"),
+        ("kill -9 $$", Condition.UNKNOWN, "ended by a signal"),
+        ("echo begun; sleep 100", Condition.UNKNOWN, "did not end within 0 s: begun"),
+        ("yes again", Condition.UNKNOWN, "prints without end: again"),
+    ],
+)
 def test_a_probe_command_speaks_by_its_status_and_its_first_line(
-        command: str, condition: Condition, said: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    command: str, condition: Condition, said: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     patience = exec_.Patience("300ms" if "sleep" in command else "20s")
     state = exec_.probe(host()[0], exec_.Params(Command("true"), probe=Command(command), timeout=patience))
@@ -83,15 +90,17 @@ def test_a_start_command_that_fails_leaves_nothing_behind(tmp_path: Path, monkey
 
 def contracts(tmp_path: Path, *, also: int) -> Any:
     """Answers ctstat as in a start method: with this process, ctstat itself, and whose pids are in tmp_path."""
+
     def run(argv: Sequence[str], **named: Any) -> Done:
         others = alive(*(int(file.read_text()) for file in tmp_path.glob("pid*")))
         return Done(tuple(argv), 0, contract(71, APP, os.getpid(), also, *others), "", False, 0.0)
+
     return run
 
 
 def ends(pid: int) -> None:
     while alive(pid):
-        time.sleep(0.005)                               # a signal takes a moment to arrive
+        time.sleep(0.005)  # a signal takes a moment to arrive
 
 
 def test_nor_does_it_leave_what_has_made_a_session_for_itself(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -116,11 +125,18 @@ def test_what_may_be_left_of_a_failed_start_is_said(monkeypatch: pytest.MonkeyPa
         exec_.start(here, exec_.Params(Command("exit 1")), PERMIT)
 
 
-@pytest.mark.parametrize(("command", "kind"), [
-    ("/nowhere/stop", exec_.CommandAbsent), ("exit 1", exec_.CommandRefused), ("exit 143", exec_.CommandStatus),
-    ("kill $$", exec_.CommandStatus)])
+@pytest.mark.parametrize(
+    ("command", "kind"),
+    [
+        ("/nowhere/stop", exec_.CommandAbsent),
+        ("exit 1", exec_.CommandRefused),
+        ("exit 143", exec_.CommandStatus),
+        ("kill $$", exec_.CommandStatus),
+    ],
+)
 def test_a_command_that_says_that_it_failed_is_told_from_one_that_was_ended(
-        command: str, kind: type, monkeypatch: pytest.MonkeyPatch) -> None:
+    command: str, kind: type, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     with pytest.raises(exec_.CommandStatus) as failed:
         exec_.stop(host()[0], exec_.Params(Command("true"), Command(command)))
@@ -129,9 +145,11 @@ def test_a_command_that_says_that_it_failed_is_told_from_one_that_was_ended(
 
 def test_a_command_that_ends_as_its_time_is_over_is_told_as_such(monkeypatch: pytest.MonkeyPatch) -> None:
     """illumos finds nobody in a group in which all have ended."""
+
     def nobody(pid: int, number: int) -> None:
         os.kill(pid, number)
         raise ProcessLookupError(3, "No such process")
+
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     monkeypatch.setattr(os, "killpg", nobody)
     p = exec_.Params(Command("true"), Command("exec sleep 20"), timeout=exec_.Patience("50ms"))

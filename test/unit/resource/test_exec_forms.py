@@ -1,4 +1,5 @@
 """exec: one-shots, pid files, the end of processes that a stop leaves, and long time limits."""
+
 import os
 import signal
 import subprocess
@@ -45,6 +46,7 @@ def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Host]:
         pids = alive(*map(int, listed.read_text().split()))
         out = contract(71, APP, *pids) if argv[0].endswith("ctstat") else "".join(f"{pid} S\n" for pid in pids)
         return Done(tuple(argv), 0, out, "", False, 0.0)
+
     here = Host(run)
     here.fmri = APP
     yield here
@@ -145,8 +147,10 @@ def test_a_start_waits_for_a_pid_file_that_appears_late(host: Host) -> None:
     assert exec_.probe(host, p).condition is Condition.ONLINE
 
 
-@pytest.mark.parametrize(("start", "timeout", "said"), [
-    ("true", "1h", "all its processes had ended"), ("sleep 100 & echo $! >> members", "2s", "its time was over")])
+@pytest.mark.parametrize(
+    ("start", "timeout", "said"),
+    [("true", "1h", "all its processes had ended"), ("sleep 100 & echo $! >> members", "2s", "its time was over")],
+)
 def test_a_start_without_its_pid_file_fails_and_leaves_nothing(host: Host, start: str, timeout: str, said: str) -> None:
     with pytest.raises(exec_.CommandStatus, match=f"does not exist, when {said}"):
         exec_.start(host, with_pidfile(start, timeout=exec_.Patience(timeout)), PERMIT)
@@ -154,7 +158,8 @@ def test_a_start_without_its_pid_file_fails_and_leaves_nothing(host: Host, start
 
 
 def test_what_a_stop_command_leaves_is_ended_long_before_the_limit_if_it_takes_sigterm(
-        host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+    host: Host, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(exec_, "GRACE_S", 0.05)
     p = exec_.Params(Command("sleep 100 & echo $! >> members"), Command("true"), stop_timeout=exec_.Patience("1h"))
     exec_.start(host, p, PERMIT)
@@ -165,14 +170,19 @@ def test_what_a_stop_command_leaves_is_ended_long_before_the_limit_if_it_takes_s
 
 # ---- the configuration
 
+
 def examined(keys: str, more: str = "") -> Any:
-    text = TWO + more + f"""groups:
+    text = (
+        TWO
+        + more
+        + f"""groups:
   web:
     nodes: [n1, n2]
     resources:
       db: {{type: exec, start: /opt/db, timeout: 2m}}
       app: {{type: exec, start: /opt/app, needs: [db], {keys}}}
 """
+    )
     return examine(text, name="c.yaml", types=parameters(), fetch=lambda name: "")
 
 
@@ -182,9 +192,15 @@ def test_a_one_shot_is_a_transient_instance(word: str, duration: str) -> None:
     assert f"setprop startd/duration = astring: {duration}" in lines
 
 
-@pytest.mark.parametrize(("keys", "said"), [
-    ("oneshot: maybe", "true or false"), ("oneshot: true, pidfile: /run/pid", "leaves no process"),
-    ("pidfile: pid", "absolute path"), ("timeout: 13h", "longer than 12h")])
+@pytest.mark.parametrize(
+    ("keys", "said"),
+    [
+        ("oneshot: maybe", "true or false"),
+        ("oneshot: true, pidfile: /run/pid", "leaves no process"),
+        ("pidfile: pid", "absolute path"),
+        ("timeout: 13h", "longer than 12h"),
+    ],
+)
 def test_bad_keys_are_refused_with_the_reason(keys: str, said: str) -> None:
     found = examined(keys)
     assert found.cluster is None and said in str(found.problems)

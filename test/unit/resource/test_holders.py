@@ -1,4 +1,5 @@
 """Who holds a pool or a zone up, and stops that never need the host's end."""
+
 from pathlib import Path
 
 import pytest
@@ -17,24 +18,45 @@ PERMIT = Permit(4, False, "first start")
 
 
 def test_who_does_not_stop_with_the_group_is_named() -> None:
-    members = (contract(1, "svc:/network/ssh:default", 312) + contract(2, "svc:/system/sundog/resource/exec:a,app", 400)
-               + contract(3, "svc:/application/db:default", 401)
-               + contract(4, "svc:/system/cron:default", 500).replace("4       0", "4       3"))
+    members = (
+        contract(1, "svc:/network/ssh:default", 312)
+        + contract(2, "svc:/system/sundog/resource/exec:a,app", 400)
+        + contract(3, "svc:/application/db:default", 401)
+        + contract(4, "svc:/system/cron:default", 500).replace("4       0", "4       3")
+    )
     here, script = host(
-        fuser=(0, "     312     400     401     500     700",
-               "/tank: o(root)o(root)c(root)\n/tank/home: c(ann)ot(bob)\n"),
-        ctstat=(0, members, ""), ps=(0, "  312 -ksh\n  700 /usr/bin/vi\n", ""),
-        svcprop=(0, "svc:/system/sundog/resource/service:a,db/:properties/sundog/fmri astring "
-                    "svc:/application/db:default\n", ""),
-        mount=(0, "tank - /tank zfs - no rw\ntank/home - /tank/home zfs - no rw\n"
-                  "/tank/home - /export/x lofs - no rw\nrpool/a - /tank/home/a zfs - no rw\n"
-                  "rpool/b - /b zfs - no rw\nmore - /tank/more zfs - no rw\n"
-                  "tank/web1/home - /tank/web1/root/export/home zfs - no rw,zone=web1\n", ""))
+        fuser=(
+            0,
+            "     312     400     401     500     700",
+            "/tank: o(root)o(root)c(root)\n/tank/home: c(ann)ot(bob)\n",
+        ),
+        ctstat=(0, members, ""),
+        ps=(0, "  312 -ksh\n  700 /usr/bin/vi\n", ""),
+        svcprop=(
+            0,
+            "svc:/system/sundog/resource/service:a,db/:properties/sundog/fmri astring svc:/application/db:default\n",
+            "",
+        ),
+        mount=(
+            0,
+            "tank - /tank zfs - no rw\ntank/home - /tank/home zfs - no rw\n"
+            "/tank/home - /export/x lofs - no rw\nrpool/a - /tank/home/a zfs - no rw\n"
+            "rpool/b - /b zfs - no rw\nmore - /tank/more zfs - no rw\n"
+            "tank/web1/home - /tank/web1/root/export/home zfs - no rw,zone=web1\n",
+            "",
+        ),
+    )
     script.answers["svcprop -f -p sundog/pool"] = (
-        0, "svc:/system/sundog/resource/zpool:a,more/:properties/sundog/pool astring more\n", "")
+        0,
+        "svc:/system/sundog/resource/zpool:a,more/:properties/sundog/pool astring more\n",
+        "",
+    )
     assert zpool.holders(here, POOL) == [
-        "process 312 (ksh) of root has a file open in /tank", "process 700 (vi) of bob has a file open in /tank/home",
-        "/tank/home is mounted on /export/x (lofs)", "rpool/a is mounted on /tank/home/a (zfs)"]
+        "process 312 (ksh) of root has a file open in /tank",
+        "process 700 (vi) of bob has a file open in /tank/home",
+        "/tank/home is mounted on /export/x (lofs)",
+        "rpool/a is mounted on /tank/home/a (zfs)",
+    ]
     assert len(zpool.holders(here, POOL, everybody=True)) == 8
     # To zfs(8) the zone's is mounted on /export/home, where users of the host may sit.
     assert "fuser -cu /tank /tank/home" in script.asked
@@ -64,8 +86,12 @@ def test_a_zone_on_a_full_pool_starts_again_where_it_was(path: Path, monkeypatch
     monkeypatch.setattr(zone, "CARRIED", str(path))
     monkeypatch.setattr(zone, "CONFIGURED", str(path))
     (path / "web1.cfg").write_text("create -b\n")
-    here, script = host(zoneadm_list=listed("configured", path), zoneadm=NOTHING, zfs=(1, "", "not a ZFS filesystem\n"),
-                        zonecfg=(0, "autoboot: false\n", ""))
+    here, script = host(
+        zoneadm_list=listed("configured", path),
+        zoneadm=NOTHING,
+        zfs=(1, "", "not a ZFS filesystem\n"),
+        zonecfg=(0, "autoboot: false\n", ""),
+    )
     script.answers["zoneadm -z web1 attach"] = (1, "", "cannot set property for 'tank/web1/ROOT/zbe': out of space\n")
     zone.start(here, ZONE, PERMIT)
     assert script.asked[-2:] == ["zoneadm -z web1 mark -F installed", "zoneadm -z web1 boot"]
@@ -80,9 +106,15 @@ def test_a_zone_with_nothing_at_its_path_is_stopped(tmp_path: Path) -> None:
 def test_a_busy_zone_is_waited_for_and_says_who_holds_it(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zone, "BUSY_PAUSES_S", (0.0, 0.0))
     busy = (1, "", f"cannot unmount '{path}/root': Device busy\n")
-    here, script = host(zoneadm_list=listed("installed", path), zoneadm=NOTHING, ctstat=NOTHING, svcprop=NOTHING,
-                        mount=(0, f"tank/web1 - {path} zfs - no rw\n", ""), ps=(0, " 312 sh\n", ""),
-                        fuser=(0, " 312", f"{path}: c(ann)\n"))
+    here, script = host(
+        zoneadm_list=listed("installed", path),
+        zoneadm=NOTHING,
+        ctstat=NOTHING,
+        svcprop=NOTHING,
+        mount=(0, f"tank/web1 - {path} zfs - no rw\n", ""),
+        ps=(0, " 312 sh\n", ""),
+        fuser=(0, " 312", f"{path}: c(ann)\n"),
+    )
     script.answers["zoneadm -z web1 detach"] = [busy, NOTHING]
     zone.stop(here, ZONE)
     script.answers["zoneadm -z web1 detach"] = busy
@@ -93,21 +125,31 @@ def test_a_busy_zone_is_waited_for_and_says_who_holds_it(path: Path, monkeypatch
 
 # ---- zones made by hand
 
+
 @pytest.fixture
 def carried(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
     monkeypatch.setattr(zone, "CONFIGURED", str(tmp_path / "zones"))
-    (tmp_path / "web1.cfg").write_text("create -b; set brand=sparse\nset zonepath=\"/shop/web1\"\nadd fs\n"
-                                       "set dir=/data\nset brand=other\nend\nset autoboot=false\n")
+    (tmp_path / "web1.cfg").write_text(
+        'create -b; set brand=sparse\nset zonepath="/shop/web1"\nadd fs\n'
+        "set dir=/data\nset brand=other\nend\nset autoboot=false\n"
+    )
     return tmp_path
 
 
-@pytest.mark.parametrize(("path", "brand", "said"), [
-    ("/zones/web1", "sparse", "the zonepath /zones/web1; the group's is at /shop/web1"),
-    ("/shop/web1", "lipkg", "of brand lipkg; the group's is of brand sparse")])
+@pytest.mark.parametrize(
+    ("path", "brand", "said"),
+    [
+        ("/zones/web1", "sparse", "the zonepath /zones/web1; the group's is at /shop/web1"),
+        ("/shop/web1", "lipkg", "of brand lipkg; the group's is of brand sparse"),
+    ],
+)
 def test_another_zone_of_the_name_makes_a_host_unfit(carried: Path, path: str, brand: str, said: str) -> None:
-    here, _ = host(zoneadm=listed("installed", path, brand), zonecfg=(0, "autoboot: false\n", ""),
-                   zfs=(1, "", "not a ZFS filesystem\n"))
+    here, _ = host(
+        zoneadm=listed("installed", path, brand),
+        zonecfg=(0, "autoboot: false\n", ""),
+        zfs=(1, "", "not a ZFS filesystem\n"),
+    )
     assert said in zone.preflight(here, ZONE)[0].what
     for state in ("configured", "installed", "running"):
         with pytest.raises(ConfigProblem, match="was made by hand"):

@@ -1,4 +1,5 @@
 """The svccfg batch that makes a configuration's instances."""
+
 import shlex
 import subprocess
 from dataclasses import replace
@@ -25,13 +26,16 @@ groups:
       zone: {{type: zone, zone: web1, config: zones/web1.cfg, needs: [data]}}
       app:  {{type: exec, start: '{start}', needs: [data]{more}}}
 """
-DATA, ZONE, APP, GROUP = (f"svc:/system/sundog/{name}" for name in (
-    "resource/zpool:web,data", "resource/zone:web,zone", "resource/exec:web,app", "group:web"))
+DATA, ZONE, APP, GROUP = (
+    f"svc:/system/sundog/{name}"
+    for name in ("resource/zpool:web,data", "resource/zone:web,zone", "resource/exec:web,app", "group:web")
+)
 
 
-def cluster(start: str = "/opt/app/run \"$HOME\" &", more: str = "") -> Cluster:
-    return parse(TEXT.format(start=start, more=more), name="test", types=parameters(),
-                 files={"zones/web1.cfg": "create -b\n"})
+def cluster(start: str = '/opt/app/run "$HOME" &', more: str = "") -> Cluster:
+    return parse(
+        TEXT.format(start=start, more=more), name="test", types=parameters(), files={"zones/web1.cfg": "create -b\n"}
+    )
 
 
 def section(text: str, fmri: str) -> list[str]:
@@ -39,14 +43,17 @@ def section(text: str, fmri: str) -> list[str]:
     service, _, name = fmri.rpartition(":")
     lines = text.splitlines()
     at = lines.index(f"select {fmri}") if f"select {fmri}" in lines else lines.index(f"add {name}")
-    return lines[at:lines.index("refresh", at) + 1]
+    return lines[at : lines.index("refresh", at) + 1]
 
 
 def test_a_new_instance_is_disabled_and_has_its_parameters_and_needs() -> None:
     lines = section(batch(cluster(), set()), ZONE)
     assert lines[:3] == ["add web,zone", "select web,zone", "addpg general framework"]
-    assert lines[-3:] == [f'setprop general/complete = astring: "{ZONE}"', "setprop general/enabled = boolean: false",
-                          "refresh"]
+    assert lines[-3:] == [
+        f'setprop general/complete = astring: "{ZONE}"',
+        "setprop general/enabled = boolean: false",
+        "refresh",
+    ]
     assert 'setprop sundog/zone = astring: "web1"' in lines
     assert 'setprop sundog/config = astring: "/etc/sundog/files/zones/web1.cfg"' in lines
     assert f'setprop needs/entities = fmri: ("{DATA}")' in lines
@@ -62,8 +69,12 @@ def test_the_group_needs_all_its_resources_and_a_root_only_the_coordinator() -> 
 
 
 def test_a_service_instance_is_restarted_when_the_service_it_stands_for_fails_and_only_then() -> None:
-    made = parse(TEXT.format(start="/bin/true", more="}\n      www: {type: service, fmri: 'svc:/network/http:web'"),
-                 name="test", types=parameters(), files={"zones/web1.cfg": "create -b\n"})
+    made = parse(
+        TEXT.format(start="/bin/true", more="}\n      www: {type: service, fmri: 'svc:/network/http:web'"),
+        name="test",
+        types=parameters(),
+        files={"zones/web1.cfg": "create -b\n"},
+    )
     lines = section(batch(made, set()), "svc:/system/sundog/resource/service:web,www")
     assert "setprop service/grouping = astring: optional_all" in lines
     assert "setprop service/restart_on = astring: error" in lines
@@ -108,8 +119,9 @@ def test_a_value_comes_through_the_token_and_the_shell_as_it_was_written(text: s
 
 def test_a_real_shell_leaves_an_encoded_value_alone() -> None:
     text = "/bin/echo $HOME * ? [a-z] {a,b} ~root 'x y' \"z\" `id` \\ # ! %41 &"
-    done = subprocess.run(["/bin/sh", "-c", f"printf %s start={token_quoted(encoded(text))}"], capture_output=True,
-                          text=True, check=True)
+    done = subprocess.run(
+        ["/bin/sh", "-c", f"printf %s start={token_quoted(encoded(text))}"], capture_output=True, text=True, check=True
+    )
     assert decoded(done.stdout.partition("=")[2]) == text
 
 
@@ -125,7 +137,10 @@ def test_only_properties_that_differ_are_written() -> None:
     there = {DATA, ZONE, APP, GROUP}
     before = cluster().groups
     assert batch(cluster(start="/bin/new"), there, before).splitlines() == [
-        f"select {APP}", 'setprop sundog/start = astring: "/bin/new"', "refresh"]
+        f"select {APP}",
+        'setprop sundog/start = astring: "/bin/new"',
+        "refresh",
+    ]
     assert section(batch(cluster(), there - {APP}, before), APP) == section(batch(cluster(), set()), APP)
 
 
@@ -141,4 +156,5 @@ def test_the_right_to_one_group_stops_and_moves_no_other_by_svcadm() -> None:
         assert batch(tied, {DATA, ZONE, APP, GROUP}, before.groups).splitlines() == [
             f"select {GROUP}",
             'setprop general/action_authorization = astring: ("solaris.smf.manage.sundog" "solaris.sundog.configure")',
-            "refresh"]
+            "refresh",
+        ]

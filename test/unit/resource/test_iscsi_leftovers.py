@@ -1,4 +1,5 @@
 """iscsi-target: what COMSTAR keeps of a target over a crash, or when its service is disabled."""
+
 import pytest
 
 from sundog.resource import iscsi_target

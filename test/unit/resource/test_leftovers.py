@@ -1,4 +1,5 @@
 """What an interrupted method, a dead command or a dead disk leaves behind is seen, and keeps nothing from going on."""
+
 import signal
 import subprocess
 from pathlib import Path
@@ -31,8 +32,10 @@ def method(tmp_path: Path) -> "Iterator[subprocess.Popen[bytes]]":
 
 
 def test_a_pool_counts_as_stopped_only_when_no_start_method_can_import_it_yet(
-        method: "subprocess.Popen[bytes]", tmp_path: Path) -> None:
+    method: "subprocess.Popen[bytes]", tmp_path: Path
+) -> None:
     """svc.startd has restarted and forgotten the method, so the instance is disabled at once."""
+
     def run(argv: Sequence[str], **_: Any) -> Done:
         if argv[0].endswith("ctstat"):
             text = scripted.contract(71, "svc:/system/sundog/resource/zpool:web,data", *scripted.alive(method.pid))
@@ -100,8 +103,11 @@ class Ipadm:
         if argv[0].endswith("ipmpstat"):
             return Done(tuple(argv), 1, "", "no IPMP", False, 0.0)
         if verb == "show-addr":
-            out = "".join(f"{one}:static:ok:{cidr}\n" for one, cidr in self.objects.items()
-                          if cidr and name in ("addrobj,type,state,addr", one))
+            out = "".join(
+                f"{one}:static:ok:{cidr}\n"
+                for one, cidr in self.objects.items()
+                if cidr and name in ("addrobj,type,state,addr", one)
+            )
         elif verb == "delete-addr":
             del self.objects[name]
         elif name in self.objects:

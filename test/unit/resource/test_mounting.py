@@ -1,4 +1,5 @@
 """filesystem, nas and dataset on hosts that answer from a script: mounted once, unmounted or said by whom not."""
+
 import os
 import socket
 import sys
@@ -56,8 +57,11 @@ def test_a_file_system_is_mounted_once_and_its_folder_made(place: Mountpoint) ->
 
 @pytest.mark.parametrize(("repair", "how"), [(None, "-o p"), ("safe", "-o p"), ("all", "-y")])
 def test_what_its_last_host_left_unclean_is_checked_first(place: Mountpoint, repair: Any, how: str) -> None:
-    answers: dict[str, Any] = {"fsck -F ufs -m": (32, "", "needs checking"), f"fsck -F ufs {how}": NOTHING,
-                               "mount": NOTHING}
+    answers: dict[str, Any] = {
+        "fsck -F ufs -m": (32, "", "needs checking"),
+        f"fsck -F ufs {how}": NOTHING,
+        "mount": NOTHING,
+    }
     script = Script(answers)
     filesystem.start(Host(script), ufs(place, repair=repair), PERMIT)
     assert f"fsck -F ufs {how} /dev/rdsk/c0t1d0s0" in script.asked
@@ -124,15 +128,20 @@ def test_a_disk_is_let_go_wherever_this_host_has_it() -> None:
         filesystem.stop(here, ufs("/u"))
 
 
-@pytest.mark.parametrize(("mount", "df", "condition", "said", "warning"), [
-    (NOTHING, NOTHING, Condition.OFFLINE, "is not mounted", ""),
-    (table("x /u ufs"), NOTHING, Condition.FAILED, "x is mounted on /u", ""),
-    (table(f"{DISK} /u ufs"), (0, DF[1].format(50), ""), Condition.ONLINE, "mounted", ""),
-    (table(f"{DISK} /u ufs"), (0, DF[1].format(97), ""), Condition.ONLINE, "mounted", "more than 94 % full"),
-    (table(f"{DISK} /u ufs"), (-9, "", ""), Condition.UNKNOWN, "does not answer", ""),
-    (table(f"{DISK} /u ufs"), (1, "", "df: cannot statvfs /u: I/O error"), Condition.FAILED, "I/O error", "")])
-def test_a_look_reads_the_table_and_asks_only_the_one_it_is_about(mount: Any, df: Any, condition: Condition, said: str,
-                                                                  warning: str) -> None:
+@pytest.mark.parametrize(
+    ("mount", "df", "condition", "said", "warning"),
+    [
+        (NOTHING, NOTHING, Condition.OFFLINE, "is not mounted", ""),
+        (table("x /u ufs"), NOTHING, Condition.FAILED, "x is mounted on /u", ""),
+        (table(f"{DISK} /u ufs"), (0, DF[1].format(50), ""), Condition.ONLINE, "mounted", ""),
+        (table(f"{DISK} /u ufs"), (0, DF[1].format(97), ""), Condition.ONLINE, "mounted", "more than 94 % full"),
+        (table(f"{DISK} /u ufs"), (-9, "", ""), Condition.UNKNOWN, "does not answer", ""),
+        (table(f"{DISK} /u ufs"), (1, "", "df: cannot statvfs /u: I/O error"), Condition.FAILED, "I/O error", ""),
+    ],
+)
+def test_a_look_reads_the_table_and_asks_only_the_one_it_is_about(
+    mount: Any, df: Any, condition: Condition, said: str, warning: str
+) -> None:
     here, script = host(mount=mount, df=df, dd=NOTHING)
     state = filesystem.probe(here, ufs("/u"))
     assert state.condition is condition and said in state.detail and warning in state.warning
@@ -141,9 +150,11 @@ def test_a_look_reads_the_table_and_asks_only_the_one_it_is_about(mount: Any, df
 
 
 def test_a_disk_that_is_gone_is_seen_though_ufs_answers_from_memory() -> None:
-    for dd, first, second in ((NOTHING, Condition.ONLINE, Condition.UNKNOWN),
-                              ((-9, "", ""), Condition.UNKNOWN, Condition.FAILED),
-                              ((1, "", "dd: I/O error"), Condition.FAILED, Condition.FAILED)):
+    for dd, first, second in (
+        (NOTHING, Condition.ONLINE, Condition.UNKNOWN),
+        ((-9, "", ""), Condition.UNKNOWN, Condition.FAILED),
+        ((1, "", "dd: I/O error"), Condition.FAILED, Condition.FAILED),
+    ):
         here, script = host(mount=table(f"{DISK} /u ufs"), df=(0, DF[1].format(50), ""), dd=dd)
         assert filesystem.probe(here, ufs("/u")).condition is first
         state = filesystem.second_look(here, ufs("/u"))
@@ -161,15 +172,21 @@ def test_a_standby_says_what_keeps_it_from_the_disk(tmp_path: Path, monkeypatch:
     assert filesystem.came_up(here, ufs("/u")) and not filesystem.came_up(host(mount=NOTHING)[0], ufs("/u"))
     p = ufs("/u")._replace(device=filesystem.Device("/dev/null"))
     assert filesystem.preflight(host(mount=NOTHING, fstyp=(0, "ufs\n", ""))[0], p) == []
-    assert "no ufs file system" in str(filesystem.preflight(
-        host(mount=NOTHING, fstyp=(1, "", "unknown_fstyp (no matches)\n"))[0], p))
+    assert "no ufs file system" in str(
+        filesystem.preflight(host(mount=NOTHING, fstyp=(1, "", "unknown_fstyp (no matches)\n"))[0], p)
+    )
 
 
 def test_what_the_cluster_has_mounted_below_goes_first_and_holds_nothing_up() -> None:
-    rows = "".join(f"svc:/system/sundog/resource/{name}/:properties/sundog/mountpoint astring {place}\n"
-                   for name, place in (("filesystem:g,u", "/u"), ("nas:g,far", "/u/far")))
-    here, _ = host(mount=table(f"{DISK} /u ufs", "filer:/x /u/far nfs", "filer:/y /u/other nfs"), fuser=NOTHING,
-                   svcprop=(0, rows, ""))
+    rows = "".join(
+        f"svc:/system/sundog/resource/{name}/:properties/sundog/mountpoint astring {place}\n"
+        for name, place in (("filesystem:g,u", "/u"), ("nas:g,far", "/u/far"))
+    )
+    here, _ = host(
+        mount=table(f"{DISK} /u ufs", "filer:/x /u/far nfs", "filer:/y /u/other nfs"),
+        fuser=NOTHING,
+        svcprop=(0, rows, ""),
+    )
     assert filesystem.holders(here, ufs("/u")) == ["filer:/y is mounted on /u/other (nfs)"]
 
 
@@ -195,6 +212,7 @@ def test_a_disk_is_known_by_its_other_name(tmp_path: Path, monkeypatch: pytest.M
 
 # ---- nas
 
+
 def far(place: str = "/far") -> nas.Params:
     return nas.Params(nas.Export("filer:/export/db"), Mountpoint(place))
 
@@ -216,8 +234,15 @@ def test_the_mount_of_a_silent_server_is_taken_away_by_force() -> None:
 
 
 def test_a_busy_mount_is_forced_only_if_it_does_not_answer() -> None:
-    script = Script({"mount": table("filer:/export/db /far nfs"), "umount": BUSY, "umount -f": NOTHING,
-                     "df": NOTHING, "fuser": NOTHING})
+    script = Script(
+        {
+            "mount": table("filer:/export/db /far nfs"),
+            "umount": BUSY,
+            "umount -f": NOTHING,
+            "df": NOTHING,
+            "fuser": NOTHING,
+        }
+    )
     with pytest.raises(FileSystemBusy):
         nas.stop(Host(script), far())
     for df in ((-9, "", ""), (1, "", "df: cannot statvfs /far: Stale NFS file handle")):
@@ -234,8 +259,11 @@ def test_a_mount_in_the_background_is_refused() -> None:
 def test_a_server_is_asked_at_the_port_of_the_mount() -> None:
     with socket.socket() as server:
         server.bind(("127.0.0.1", 0))
-        p = nas.Params(nas.Export("127.0.0.1:/x"), Mountpoint("/far"),
-                       mounting.MountOptions(f"hard,port={server.getsockname()[1]}"))
+        p = nas.Params(
+            nas.Export("127.0.0.1:/x"),
+            Mountpoint("/far"),
+            mounting.MountOptions(f"hard,port={server.getsockname()[1]}"),
+        )
         assert not nas.reaches(Host(), p, 60)
         server.listen()
         assert nas.reaches(Host(), p, 60)
@@ -249,8 +277,17 @@ def test_a_host_that_does_not_reach_the_server_lets_another_one_try() -> None:
     assert nas.second_look(here, far()).cure == MOVE
 
 
-@pytest.mark.parametrize(("text", "server"), [("filer:/x", "filer"), ("[fd00::5]:/x/y", "fd00::5"), ("/x", ""),
-                                              (":/x", ""), ("filer:x", ""), ("filer:/a b", "")])
+@pytest.mark.parametrize(
+    ("text", "server"),
+    [
+        ("filer:/x", "filer"),
+        ("[fd00::5]:/x/y", "fd00::5"),
+        ("/x", ""),
+        (":/x", ""),
+        ("filer:x", ""),
+        ("filer:/a b", ""),
+    ],
+)
 def test_an_export_names_server_and_path(text: str, server: str) -> None:
     if server:
         assert nas.Export.parse(text).server == server
@@ -271,42 +308,62 @@ def rows(*lines: str) -> Any:
 def test_a_dataset_gets_what_is_configured_and_is_mounted_with_what_is_below(place: Mountpoint) -> None:
     before = rows(f"tank/orders no noauto off {place}", f"tank/orders/a yes on off {place}/a")
     after = rows(f"tank/orders yes noauto off {place}", f"tank/orders/a no on off {place}/a")
-    here, script = host(zfs_get=rows("canmount on", "mountpoint /old", "quota 0"), zfs_list=[before, after],
-                        zfs=NOTHING, mount=NOTHING)
+    here, script = host(
+        zfs_get=rows("canmount on", "mountpoint /old", "quota 0"), zfs_list=[before, after], zfs=NOTHING, mount=NOTHING
+    )
     os.makedirs(f"{place}/a")
     dataset.start(here, ORDERS._replace(mountpoint=place, quota=Size("2G")), PERMIT)
     assert [line for line in script.asked if line.split()[1] in ("set", "mount", "unmount")] == [
-        "zfs set canmount=noauto tank/orders", f"zfs set mountpoint={place} tank/orders",
-        f"zfs set quota={2 << 30} tank/orders", "zfs unmount tank/orders/a", "zfs mount tank/orders",
-        "zfs mount tank/orders/a"]
+        "zfs set canmount=noauto tank/orders",
+        f"zfs set mountpoint={place} tank/orders",
+        f"zfs set quota={2 << 30} tank/orders",
+        "zfs unmount tank/orders/a",
+        "zfs mount tank/orders",
+        "zfs mount tank/orders/a",
+    ]
     assert not os.path.exists(f"{place}/a")
-    here, script = host(zfs_get=rows("canmount noauto", f"mountpoint {place}", "quota 0"),
-                        zfs_list=rows(f"tank/orders yes noauto off {place}"))
+    here, script = host(
+        zfs_get=rows("canmount noauto", f"mountpoint {place}", "quota 0"),
+        zfs_list=rows(f"tank/orders yes noauto off {place}"),
+    )
     dataset.start(here, ORDERS, PERMIT)
     assert {line.split()[1] for line in script.asked} == {"get", "list"}
 
 
 def test_a_dataset_mounts_what_is_below_a_child_with_canmount_noauto_but_nothing_locked(place: Mountpoint) -> None:
-    listed = rows(f"tank/orders yes noauto off {place}", f"tank/orders/logs no noauto off {place}/logs",
-                  f"tank/orders/logs/redo no on off {place}/logs/redo", f"tank/orders/secret no on off {place}/secret")
+    listed = rows(
+        f"tank/orders yes noauto off {place}",
+        f"tank/orders/logs no noauto off {place}/logs",
+        f"tank/orders/logs/redo no on off {place}/logs/redo",
+        f"tank/orders/secret no on off {place}/secret",
+    )
     answers: dict[str, Any] = {"zfs get -H -r -o name,value keystatus": rows("tank/orders/secret unavailable")}
-    here, script = host(zfs_get=rows("canmount noauto", f"mountpoint {place}"), zfs_list=[listed, NOTHING],
-                        zfs=NOTHING, **answers)
+    here, script = host(
+        zfs_get=rows("canmount noauto", f"mountpoint {place}"), zfs_list=[listed, NOTHING], zfs=NOTHING, **answers
+    )
     dataset.start(here, ORDERS, PERMIT)
     assert [line for line in script.asked if line.startswith("zfs mount")] == ["zfs mount tank/orders/logs/redo"]
 
 
 def test_a_dataset_is_shared_as_its_properties_say(place: Mountpoint) -> None:
-    here, script = host(zfs_get=rows("canmount noauto", f"mountpoint {place}"), zfs=NOTHING, zfs_list=[
-        rows(f"tank/orders yes noauto off {place}"), rows(f"tank/orders yes off {place} rw off")])
+    here, script = host(
+        zfs_get=rows("canmount noauto", f"mountpoint {place}"),
+        zfs=NOTHING,
+        zfs_list=[rows(f"tank/orders yes noauto off {place}"), rows(f"tank/orders yes off {place} rw off")],
+    )
     dataset.start(here, ORDERS, PERMIT)
     assert script.asked[-1] == "zfs share tank/orders"
 
 
 def test_a_dataset_that_has_outgrown_its_quota_starts(place: Mountpoint) -> None:
     refused = "cannot set property for 'tank/orders': size is less than current used or reserved space\n"
-    here, script = host(zfs_get=rows("canmount noauto", f"mountpoint {place}", "quota 0"), zfs_set=(1, "", refused),
-                        zfs_list=rows(f"tank/orders no noauto off {place}"), zfs=NOTHING, mount=NOTHING)
+    here, script = host(
+        zfs_get=rows("canmount noauto", f"mountpoint {place}", "quota 0"),
+        zfs_set=(1, "", refused),
+        zfs_list=rows(f"tank/orders no noauto off {place}"),
+        zfs=NOTHING,
+        mount=NOTHING,
+    )
     dataset.start(here, ORDERS._replace(quota=Size("2G")), PERMIT)
     assert "zfs mount tank/orders" in script.asked
 
@@ -325,8 +382,12 @@ def test_a_dataset_goes_with_what_is_below_and_says_who_holds_it() -> None:
     here, script = host(mount=mounted, zfs_unmount=NOTHING)
     dataset.stop(here, ORDERS)
     assert script.asked[1:] == ["zfs unmount tank/orders/a", "zfs unmount tank/orders"]
-    here, script = host(mount=mounted, zfs_unmount=(1, "", "cannot unmount '/o/a': Device busy\n"),
-                        fuser=(0, " 7", "/o/a:      c(ann)\n"), ps=(0, "7 sh\n", ""))
+    here, script = host(
+        mount=mounted,
+        zfs_unmount=(1, "", "cannot unmount '/o/a': Device busy\n"),
+        fuser=(0, " 7", "/o/a:      c(ann)\n"),
+        ps=(0, "7 sh\n", ""),
+    )
     with pytest.raises(FileSystemBusy, match="process 7"):
         dataset.stop(here, ORDERS)
 

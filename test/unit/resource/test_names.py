@@ -1,4 +1,5 @@
 """vnic and hostname: by what clients reach a group, besides its address."""
+
 import os
 import socket
 import struct
@@ -44,8 +45,12 @@ def test_a_vnic_goes_with_its_interface_unless_an_address_is_on_it() -> None:
     script.answers["ipadm delete-ip"] = (1, "", "ipadm: unrecognized subcommand: 'delete-ip'\n")
     vnic.stop(here, NIC)
     assert script.asked[-2:] == ["ipadm delete-if shop0", "dladm delete-vnic -t shop0"]
-    script.answers.update({"ipadm show-addr": (0, "shop0/v4:static:ok:10.0.0.9/24\n", ""),
-                           "dladm delete-vnic": (1, "", "dladm: vnic deletion failed: link busy\n")})
+    script.answers.update(
+        {
+            "ipadm show-addr": (0, "shop0/v4:static:ok:10.0.0.9/24\n", ""),
+            "dladm delete-vnic": (1, "", "dladm: vnic deletion failed: link busy\n"),
+        }
+    )
     with pytest.raises(vnic.VnicInUse, match=r"address 10\.0\.0\.9 is on shop0"):
         vnic.stop(here, NIC)
     assert vnic.holders(here, NIC) == ["address 10.0.0.9 is on shop0"]
@@ -55,10 +60,16 @@ def test_a_vnic_goes_with_its_interface_unless_an_address_is_on_it() -> None:
     vnic.stop(here, NIC)
 
 
-@pytest.mark.parametrize(("links", "condition", "problem"), [
-    (BARE, Condition.OFFLINE, ""), (MADE, Condition.ONLINE, "its group does not run here"),
-    (MADE.replace("up", "down"), Condition.FAILED, "its group does not run here"),
-    (BARE.replace("up", "down"), Condition.OFFLINE, "net0 is down"), ("net7:phys:up:\n", Condition.OFFLINE, "no link")])
+@pytest.mark.parametrize(
+    ("links", "condition", "problem"),
+    [
+        (BARE, Condition.OFFLINE, ""),
+        (MADE, Condition.ONLINE, "its group does not run here"),
+        (MADE.replace("up", "down"), Condition.FAILED, "its group does not run here"),
+        (BARE.replace("up", "down"), Condition.OFFLINE, "net0 is down"),
+        ("net7:phys:up:\n", Condition.OFFLINE, "no link"),
+    ],
+)
 def test_a_vnic_is_as_well_as_its_link(links: str, condition: Condition, problem: str) -> None:
     here, script = host(dladm=NOTHING)
     script.answers["dladm show-link"] = (0, links, "")
@@ -71,9 +82,14 @@ def test_a_vnic_is_as_well_as_its_link(links: str, condition: Condition, problem
 @pytest.mark.parametrize("listed", [MADE, MADE + "web1/shop0:vnic:up:net0\n", BARE + "web1/shop0:vnic:up:net0\n"])
 def test_a_vnic_that_is_lent_to_a_zone_is_there_under_either_name(listed: str) -> None:
     here, script = host()
-    script.answers.update({"dladm show-link": (0, listed, ""), "ipadm": NOTHING,
-                           "dladm create-vnic": (1, "", "dladm: vnic creation failed: object already exists\n"),
-                           "dladm delete-vnic": (1, "", "dladm: vnic deletion failed: link busy\n")})
+    script.answers.update(
+        {
+            "dladm show-link": (0, listed, ""),
+            "ipadm": NOTHING,
+            "dladm create-vnic": (1, "", "dladm: vnic creation failed: object already exists\n"),
+            "dladm delete-vnic": (1, "", "dladm: vnic deletion failed: link busy\n"),
+        }
+    )
     assert vnic.probe(here, NIC).condition is Condition.ONLINE
     vnic.start(here, NIC, PERMIT)
     with pytest.raises(vnic.VnicInUse, match="zone"):
@@ -84,8 +100,12 @@ def test_a_vnic_that_is_lent_to_a_zone_is_there_under_either_name(listed: str) -
 
 def test_a_zones_own_link_of_the_same_name_is_in_nobodys_way() -> None:
     here, script = host(dladm=NOTHING, ipadm=NOTHING)
-    script.answers.update({"dladm show-link": (0, BARE + "other/shop0:vnic:up:net0\n", ""),
-                           "dladm delete-vnic": (1, "", "dladm: invalid link name 'shop0'\n")})
+    script.answers.update(
+        {
+            "dladm show-link": (0, BARE + "other/shop0:vnic:up:net0\n", ""),
+            "dladm delete-vnic": (1, "", "dladm: invalid link name 'shop0'\n"),
+        }
+    )
     assert vnic.preflight(here, NIC) == []
     vnic.stop(here, NIC)
     vnic.start(here, NIC, PERMIT)
@@ -155,8 +175,12 @@ def names(monkeypatch: pytest.MonkeyPatch) -> Iterator[NameServer]:
 
 def test_a_name_is_what_its_own_server_says(names: NameServer) -> None:
     here, _ = host()
-    for addresses, code, condition in (([], 3, Condition.OFFLINE), (["10.0.0.7"], 0, Condition.ONLINE),
-                                       (["10.0.0.9", "10.0.0.7"], 0, Condition.OFFLINE), ([], 2, Condition.UNKNOWN)):
+    for addresses, code, condition in (
+        ([], 3, Condition.OFFLINE),
+        (["10.0.0.7"], 0, Condition.ONLINE),
+        (["10.0.0.9", "10.0.0.7"], 0, Condition.OFFLINE),
+        ([], 2, Condition.UNKNOWN),
+    ):
         names.addresses = addresses
         names.code = code
         assert hostname.probe(here, SHOP).condition is condition
@@ -176,6 +200,7 @@ def test_a_server_that_is_silent_says_nothing(names: NameServer, monkeypatch: py
 def test_a_host_without_a_way_to_the_server_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
     def unreachable(*_: Any) -> None:
         raise OSError(101, "Network is unreachable")
+
     monkeypatch.setattr(socket.socket, "connect", unreachable)
     assert hostname.probe(host()[0], SHOP._replace(address=None)).condition is Condition.UNKNOWN
     with pytest.raises(hostname.NoAnswer, match="no way to"):
@@ -194,11 +219,14 @@ def test_a_name_is_changed_in_one_step_and_its_key_is_no_argument(names: NameSer
     names.addresses = ["10.0.0.7"]
     here.run = lambda argv, *, timeout_s, input: said.append((argv, input)) or script(argv, timeout_s=timeout_s)
     hostname.start(here, SHOP._replace(key_file=AbsPath("/etc/dns.key"), ttl=Duration("1m")), PERMIT)
-    assert said == [(["/bin/true", "-t", "15", "-k", "/etc/dns.key"],
-                     "server 127.0.0.1\nupdate delete shop.example.com. A\n"
-                     "update add shop.example.com. 60 A 10.0.0.7\nsend\n")]
+    assert said == [
+        (
+            ["/bin/true", "-t", "15", "-k", "/etc/dns.key"],
+            "server 127.0.0.1\nupdate delete shop.example.com. A\nupdate add shop.example.com. 60 A 10.0.0.7\nsend\n",
+        )
+    ]
     script.answers["true"] = (2, "", "update failed: REFUSED\n")
-    hostname.start(here, SHOP, PERMIT)                  # it leads here already
+    hostname.start(here, SHOP, PERMIT)  # it leads here already
     names.addresses = ["10.0.0.9"]
     with pytest.raises(hostname.NameNotChanged) as refused:
         hostname.start(here, SHOP, PERMIT)
@@ -206,8 +234,9 @@ def test_a_name_is_changed_in_one_step_and_its_key_is_no_argument(names: NameSer
     hostname.stop(here, SHOP)
 
 
-def test_a_host_that_could_not_change_the_name_is_unfit(names: NameServer, tmp_path: Path,
-                                                        monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_host_that_could_not_change_the_name_is_unfit(
+    names: NameServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     key = tmp_path / "key"
     p = SHOP._replace(key_file=AbsPath(str(key)))
     assert "does not travel" in str(hostname.preflight(host()[0], p))

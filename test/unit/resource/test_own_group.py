@@ -1,4 +1,5 @@
 """What a group's own resources make speaks neither against a standby nor against a move."""
+
 from pathlib import Path
 from typing import Any
 
@@ -28,8 +29,9 @@ groups: {web: {nodes: [n1, n2], resources: {zone: {type: zone, zone: web1, confi
 
 
 def mounted(root: str, kind: str, answer: Any) -> Any:
-    here, script = host(mount=(0, f"disk - / {root} - no rw\nother - /shop~1 {kind} - no rw\n"
-                                  "third - /local ufs - no rw\n", ""))
+    here, script = host(
+        mount=(0, f"disk - / {root} - no rw\nother - /shop~1 {kind} - no rw\nthird - /local ufs - no rw\n", "")
+    )
     script.answers["svcprop -f -p sundog/mountpoint"] = answer
     return here
 
@@ -52,11 +54,21 @@ def test_nothing_is_told_of_a_place_while_smf_does_not_say_who_mounts_it() -> No
 def test_a_volume_of_the_groups_own_target_holds_up_no_move(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(units, "STMFADM", "/bin/sh")
     here, script = host(mount=NOTHING, zpool_list=(0, "tank\tONLINE\t1\n", ""))
-    script.answers.update({
-        "sh list-lu": (0, "".join(f"LU Name: 6{one}\n Data File : /dev/zvol/rdsk/tank/{one}\n" for one in "abc"), ""),
-        "svcprop -f -p sundog/pool": (0, f"{OURS}zpool:web,data/:properties/sundog/pool astring tank\n", ""),
-        "svcprop -f -p sundog/volumes":
-            (0, f"{OURS}iscsi-target:web,disks/:properties/sundog/volumes astring tank/a,tank/b,\n", "")})
+    script.answers.update(
+        {
+            "sh list-lu": (
+                0,
+                "".join(f"LU Name: 6{one}\n Data File : /dev/zvol/rdsk/tank/{one}\n" for one in "abc"),
+                "",
+            ),
+            "svcprop -f -p sundog/pool": (0, f"{OURS}zpool:web,data/:properties/sundog/pool astring tank\n", ""),
+            "svcprop -f -p sundog/volumes": (
+                0,
+                f"{OURS}iscsi-target:web,disks/:properties/sundog/volumes astring tank/a,tank/b,\n",
+                "",
+            ),
+        }
+    )
     pool = zpool.Params(PoolName("tank"))
     by_hand = "tank/c is served as logical unit 6c, until stmfadm delete-lu -k 6c"
     assert zpool.holders(here, pool) == [by_hand] and system.served_volumes(here) == by_hand
@@ -76,15 +88,21 @@ def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def read(resources: str, text: str, in_force: bool = False) -> Any:
     whole = text if text.startswith("create") else f"create -b\n{text}"
-    return examine(CLUSTER % resources, name="cluster.yaml", types=parameters(), fetch=lambda _: whole,
-                   in_force=in_force)
+    return examine(
+        CLUSTER % resources, name="cluster.yaml", types=parameters(), fetch=lambda _: whole, in_force=in_force
+    )
 
 
 def standby(release: str = "omnios-r151050-1a", zones: str = "") -> Any:
-    here, script = host(zoneadm_list=(0, zones, ""), zonecfg=NOTHING, uname=(0, f"{release}\n", ""),
-                        dladm=(0, "net0:phys:up:\nnet1:phys:up:\n", ""))
-    script.answers.update({"ipadm show-if": (0, "net0:ok\n", ""),
-                           "ipadm show-addr": (0, "net0/v4:static:ok:10.0.0.1/24\n", "")})
+    here, script = host(
+        zoneadm_list=(0, zones, ""),
+        zonecfg=NOTHING,
+        uname=(0, f"{release}\n", ""),
+        dladm=(0, "net0:phys:up:\nnet1:phys:up:\n", ""),
+    )
+    script.answers.update(
+        {"ipadm show-if": (0, "net0:ok\n", ""), "ipadm show-addr": (0, "net0/v4:static:ok:10.0.0.1/24\n", "")}
+    )
     return here
 
 
@@ -94,15 +112,25 @@ def test_a_standby_needs_no_link_that_the_group_makes(file: Path, link: str, unf
     assert [name for name, _ in problems_of(standby(), read(NIC, "").cluster.groups["web"])] == unfit
 
 
-@pytest.mark.parametrize(("text", "release", "zones", "fits"), [
-    ("create -b; set ip-type=exclusive", "omnios-r151050-1a", "", True),
-    ("create -b; add net; set physical=net1; set allowed-address=10.7.0.100/24; end", "omnios-r151050-1a", "", True),
-    ("create -b", "omnios-r151050-1a", "", False),
-    ("create", "11.4.42.111.0", "", True),
-    ("create; set ip-type=shared", "11.4.42.111.0", "", False),
-    ("create -b", "omnios-r151050-1a", "-:web1:configured:/tank/web1::ipkg:excl\n", True)])
-def test_a_zone_with_its_own_stack_needs_no_address_of_the_standby(file: Path, text: str, release: str, zones: str,
-                                                                   fits: bool) -> None:
+@pytest.mark.parametrize(
+    ("text", "release", "zones", "fits"),
+    [
+        ("create -b; set ip-type=exclusive", "omnios-r151050-1a", "", True),
+        (
+            "create -b; add net; set physical=net1; set allowed-address=10.7.0.100/24; end",
+            "omnios-r151050-1a",
+            "",
+            True,
+        ),
+        ("create -b", "omnios-r151050-1a", "", False),
+        ("create", "11.4.42.111.0", "", True),
+        ("create; set ip-type=shared", "11.4.42.111.0", "", False),
+        ("create -b", "omnios-r151050-1a", "-:web1:configured:/tank/web1::ipkg:excl\n", True),
+    ],
+)
+def test_a_zone_with_its_own_stack_needs_no_address_of_the_standby(
+    file: Path, text: str, release: str, zones: str, fits: bool
+) -> None:
     file.write_text(text)
     cluster = read(IP, "set ip-type=exclusive").cluster
     this = ThisHost()
@@ -115,9 +143,18 @@ def test_an_address_of_a_zone_that_shares_the_stack_is_in_a_network_of_the_hosts
     assert "outside every network" in str(read(IP, "set ip-type=shared").problems)
 
 
-@pytest.mark.parametrize(("text", "warned"), [
-    ("set brand=lx", True), ("set brand=bhyve", True), ("set brand=kvm", True), ("create -t SYSsolaris-kz", True),
-    ("set brand=solaris10", True), ("set brand=solaris10; set ip-type=shared", False), ("set brand=sparse", False)])
+@pytest.mark.parametrize(
+    ("text", "warned"),
+    [
+        ("set brand=lx", True),
+        ("set brand=bhyve", True),
+        ("set brand=kvm", True),
+        ("create -t SYSsolaris-kz", True),
+        ("set brand=solaris10", True),
+        ("set brand=solaris10; set ip-type=shared", False),
+        ("set brand=sparse", False),
+    ],
+)
 def test_a_check_refuses_an_address_for_a_zone_without_ipadm(text: str, warned: bool) -> None:
     address = IP.replace("10.7.", "10.0.")
     assert (read(address, text).cluster is None) is warned
@@ -131,12 +168,20 @@ ADMINS = "create -b\nadd admin; set user=ann; set auths=manage; end\nadd admin; 
 WITHOUT_BOB = ADMINS.rpartition("add")[0]
 
 
-@pytest.mark.parametrize(("before", "now", "state", "anew"), [
-    (ADMINS, WITHOUT_BOB, "configured", True), (ADMINS, ADMINS.replace("manage", "login"), "configured", True),
-    (ADMINS, ADMINS + "set bootargs=-v", "configured", False), (ADMINS, WITHOUT_BOB, "installed", False),
-    (ADMINS, WITHOUT_BOB, "running", False), (None, WITHOUT_BOB, "configured", False)])
-def test_a_former_owner_follows_the_administrators_in_the_zones_file(file: Path, before: Any, now: str, state: str,
-                                                                     anew: bool) -> None:
+@pytest.mark.parametrize(
+    ("before", "now", "state", "anew"),
+    [
+        (ADMINS, WITHOUT_BOB, "configured", True),
+        (ADMINS, ADMINS.replace("manage", "login"), "configured", True),
+        (ADMINS, ADMINS + "set bootargs=-v", "configured", False),
+        (ADMINS, WITHOUT_BOB, "installed", False),
+        (ADMINS, WITHOUT_BOB, "running", False),
+        (None, WITHOUT_BOB, "configured", False),
+    ],
+)
+def test_a_former_owner_follows_the_administrators_in_the_zones_file(
+    file: Path, before: Any, now: str, state: str, anew: bool
+) -> None:
     file.write_text(now)
     if before is not None:
         Path(zone.CONFIGURED).mkdir()
@@ -145,11 +190,12 @@ def test_a_former_owner_follows_the_administrators_in_the_zones_file(file: Path,
     this._looks = standby(zones=f"-:web1:{state}:/tank/web1::ipkg:excl\n")
     cluster = read("", "").cluster
     asked = this._looks.run.asked
-    with zone.turn("web1", wait=True):                  # as a start does
+    with zone.turn("web1", wait=True):  # as a start does
         this.unfit(cluster, "n2", ())
     this.unfit(cluster, "n2", ("web",))
     assert not [line for line in asked if "delete" in line]
     for _ in range(2):
         this.unfit(cluster, "n2", ())
     assert [line for line in asked if line.startswith("zonecfg") and "info" not in line] == (
-        ["zonecfg -z web1 delete -F", f"zonecfg -z web1 -f {file}"] if anew else [])
+        ["zonecfg -z web1 delete -F", f"zonecfg -z web1 -f {file}"] if anew else []
+    )

@@ -1,4 +1,5 @@
 """A type of one's own, with a beginner's mistakes: each is named, and harms no other group."""
+
 import sys
 from pathlib import Path
 from typing import Any, Iterator
@@ -67,17 +68,32 @@ def test_a_file_that_is_no_type_is_named(cluster: Cluster, monkeypatch: pytest.M
         resource.module("own")
 
 
-@pytest.mark.parametrize(("text", "said"), [
-    ("import no_such_driver", r"no_such_driver.*own\.py, line 1"), ("\ndef start(:", r"see \S*own\.py, line 2"),
-    ("raise SystemExit(1)", "SystemExit"), ("", "has no Params"), (OWN.replace("[int", "[bool"), "Params.port"),
-    (OWN.replace("[int", "[Port"), "'Port' is not defined"), (OWN.replace("port:", "type:"), "name is taken")],
-    ids=["import", "syntax", "exit", "empty", "kind", "annotation", "key"])
-@pytest.mark.parametrize(("package", "use"), [
-    (resource, "  app: {nodes: [n1, n2], resources: {app: {type: own}}}"), (monitor, "monitors: {m: {type: own}}"),
-    (alert, "alerts: {a: {type: own}}"), (fence, "fence: {n1: [{type: own}]}")],
-    ids=["resource", "monitor", "alert", "fence"])
+@pytest.mark.parametrize(
+    ("text", "said"),
+    [
+        ("import no_such_driver", r"no_such_driver.*own\.py, line 1"),
+        ("\ndef start(:", r"see \S*own\.py, line 2"),
+        ("raise SystemExit(1)", "SystemExit"),
+        ("", "has no Params"),
+        (OWN.replace("[int", "[bool"), "Params.port"),
+        (OWN.replace("[int", "[Port"), "'Port' is not defined"),
+        (OWN.replace("port:", "type:"), "name is taken"),
+    ],
+    ids=["import", "syntax", "exit", "empty", "kind", "annotation", "key"],
+)
+@pytest.mark.parametrize(
+    ("package", "use"),
+    [
+        (resource, "  app: {nodes: [n1, n2], resources: {app: {type: own}}}"),
+        (monitor, "monitors: {m: {type: own}}"),
+        (alert, "alerts: {a: {type: own}}"),
+        (fence, "fence: {n1: [{type: own}]}"),
+    ],
+    ids=["resource", "monitor", "alert", "fence"],
+)
 def test_a_type_that_cannot_be_loaded_hurts_only_the_configurations_that_name_it(
-        tmp_path: Path, monkeypatch: pytest.MonkeyPatch, package: Any, use: str, text: str, said: str) -> None:
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, package: Any, use: str, text: str, said: str
+) -> None:
     (tmp_path / "own.py").write_text(text)
     monkeypatch.setattr(package, "__path__", [*package.__path__, str(tmp_path)])
     site = SITE.replace("own, port: 80", "zpool, pool: tank")
@@ -92,12 +108,16 @@ def test_a_type_that_cannot_be_loaded_hurts_only_the_configurations_that_name_it
         sys.modules.pop(f"{package.__name__}.own", None)
 
 
-@pytest.mark.parametrize(("typed", "said"), [
-    ("nas, source: 'filer:/a', mountpoint: /a, options: rw,hard", "commas in quotes"),
-    ("nfs-share, options: rw=@10.0.0.0/24,root=10.0.0.5, path: /a", "commas in quotes"),
-    ("nfs-share, path: /a, option: ", "did you mean 'options'"),
-    ("iscsi-target, target: iqn.2026-01.com.example, volumes: [/dev/zvol/rdsk/tank/a]", "not POOL/NAME"),
-    ("filesystem, device: /dev/dsk/c0t5d0s6, mountpoint: /a", "partition of quorum.holders.disk1")])
+@pytest.mark.parametrize(
+    ("typed", "said"),
+    [
+        ("nas, source: 'filer:/a', mountpoint: /a, options: rw,hard", "commas in quotes"),
+        ("nfs-share, options: rw=@10.0.0.0/24,root=10.0.0.5, path: /a", "commas in quotes"),
+        ("nfs-share, path: /a, option: ", "did you mean 'options'"),
+        ("iscsi-target, target: iqn.2026-01.com.example, volumes: [/dev/zvol/rdsk/tank/a]", "not POOL/NAME"),
+        ("filesystem, device: /dev/dsk/c0t5d0s6, mountpoint: /a", "partition of quorum.holders.disk1"),
+    ],
+)
 def test_a_beginners_mistake_in_the_keys_is_explained(typed: str, said: str) -> None:
     site = SITE.replace("own, port: 80", typed) + "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}"
     with pytest.raises(SundogError, match=said):

@@ -1,4 +1,5 @@
 """What keeps a pool from being exported for good: volumes that are served, a spare that two pools have."""
+
 import re
 
 import pytest
@@ -34,10 +35,16 @@ def test_a_pool_that_shares_a_spare_with_another_is_unfit() -> None:
     assert (behind.disks, behind.spares) == (("c0t1d0", "c0t3d0"), ("c0t9d0",))
 
 
-@pytest.mark.parametrize("status", [
-    "status: The pool uses the following feature(s) not supported on this system:\n\tcom.delphix:log_spacemap (Log)\n",
-    "status: The pool can only be accessed in read-only mode on this system. It\n\tcannot be accessed in read-write\n",
-    " status: The pool is formatted using an incompatible version.\n"])
+@pytest.mark.parametrize(
+    "status",
+    [
+        "status: The pool uses the following feature(s) not supported on this "
+        "system:\n\tcom.delphix:log_spacemap (Log)\n",
+        "status: The pool can only be accessed in read-only mode on this system. It\n\tcannot be accessed in "
+        "read-write\n",
+        " status: The pool is formatted using an incompatible version.\n",
+    ],
+)
 def test_a_pool_that_was_upgraded_on_a_later_release_makes_older_hosts_unfit(status: str) -> None:
     text = LISTED.format("tank", 1, "tank").replace("  state: ONLINE\n", f"  state: UNAVAIL\n{status}")
     assert "upgraded, and the ZFS of this host is too old" in str(zpool.unseen(POOL, listing(text), "")[0])
@@ -45,18 +52,23 @@ def test_a_pool_that_was_upgraded_on_a_later_release_makes_older_hosts_unfit(sta
 
 def test_a_volume_that_is_served_is_named_with_what_ends_that(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(units, "STMFADM", "/bin/sh")
-    said = "".join(f"LU Name: 600144F0{number}\n    Operational Status: Online\n"
-                   f"    Alias             : /dev/zvol/rdsk/{volume}\n    Data File         : /dev/zvol/rdsk/{volume}\n"
-                   for number, volume in enumerate(("tank/a", "tanker/b")))
+    said = "".join(
+        f"LU Name: 600144F0{number}\n    Operational Status: Online\n"
+        f"    Alias             : /dev/zvol/rdsk/{volume}\n    Data File         : /dev/zvol/rdsk/{volume}\n"
+        for number, volume in enumerate(("tank/a", "tanker/b"))
+    )
     here, script = host()
     script.answers = {"sh list-lu -v": (0, said, "")}
     assert holding.volumes(here, "tank", everybody=True) == [
-        "tank/a is served as logical unit 600144F00, until stmfadm delete-lu -k 600144F00"]
+        "tank/a is served as logical unit 600144F00, until stmfadm delete-lu -k 600144F00"
+    ]
 
 
 def test_an_export_has_as_long_as_the_stop_and_says_what_a_spare_does() -> None:
-    said = ("cannot export 'tank': one or more vdevs are in use\nuse '-f' to override the following errors:\n"
-            "'tank' has an active shared spare which could be used by other pools once 'tank' is exported.\n")
+    said = (
+        "cannot export 'tank': one or more vdevs are in use\nuse '-f' to override the following errors:\n"
+        "'tank' has an active shared spare which could be used by other pools once 'tank' is exported.\n"
+    )
     here, script = host(zpool_export=(1, "", said))
     with pytest.raises(PoolBusy, match=re.escape("uses a spare that another pool has too")):
         zpool.zpool.export_pool(here.run, "tank", timeout_s=1)

@@ -1,4 +1,5 @@
 """A pool is known by its GUID, found on its own disks first, and never mistaken for another of its name."""
+
 import os
 import time
 from pathlib import Path
@@ -29,8 +30,15 @@ ABSENT = (1, "", f"cannot import '{OURS}': no such pool available\n")
 
 def listed(*pools: str) -> "tuple[int, str, str]":
     """As `zpool import` lists them: GUID and disk of each."""
-    return (0, "\n".join(f"   pool: tank\n     id: {one.split()[0]}\n  state: ONLINE\n config:\n\n"
-                         f"\ttank        ONLINE\n\t  {one.split()[1]}  ONLINE\n" for one in pools), "")
+    return (
+        0,
+        "\n".join(
+            f"   pool: tank\n     id: {one.split()[0]}\n  state: ONLINE\n config:\n\n"
+            f"\ttank        ONLINE\n\t  {one.split()[1]}  ONLINE\n"
+            for one in pools
+        ),
+        "",
+    )
 
 
 @pytest.fixture
@@ -74,7 +82,7 @@ def test_disks_that_a_host_has_not_seen_right_for_long_are_not_searched_alone(fo
     assert imports(script) == [f"{OURS} tank"]
     pooldisks.note(command.Importable("ONLINE", "", ("c0t5d0",), "tank", OURS))
     assert pooldisks.folder(OURS)
-    ahead = time.time() + 9000          # by a clock that was wrong
+    ahead = time.time() + 9000  # by a clock that was wrong
     os.utime(folder / OURS, (ahead, ahead))
     assert not pooldisks.folder(OURS)
 
@@ -109,8 +117,11 @@ def test_a_host_that_sees_only_an_older_pool_is_unfit() -> None:
 def test_of_two_pools_of_the_name_none_is_chosen_until_one_is_known() -> None:
     here, script = host(zpool_list=AWAY, zpool_import=listed(f"{OURS} c0t5d0", f"{OLD} c0t6d0"), hostid=HOSTID)
     assert OLD in zpool.preflight(here, POOL)[0].what
-    script.answers["zpool import"] = (1, "", "cannot import 'tank': more than one matching pool\n"
-                                             "import by numeric ID instead\n")
+    script.answers["zpool import"] = (
+        1,
+        "",
+        "cannot import 'tank': more than one matching pool\nimport by numeric ID instead\n",
+    )
     with pytest.raises(command.PoolForeign, match="several pools tank"):
         zpool.start(here, POOL, PERMIT._replace(known={}))
 
@@ -124,8 +135,15 @@ def test_zfs_is_had_to_call_the_disks_by_their_own_names_again(folder: Path) -> 
 
     def status(argv: Sequence[str], **_: object) -> Done:
         hidden.append(not (folder / OURS).exists())
-        return Done(tuple(argv), 0, "  pool: tank\n state: ONLINE\nconfig:\n\n\tNAME     STATE     READ WRITE CKSUM\n"
-                    "\ttank     ONLINE       0     0     0\n\t  c0t7d0  ONLINE       0     0     0\n", "", False, 0.0)
+        return Done(
+            tuple(argv),
+            0,
+            "  pool: tank\n state: ONLINE\nconfig:\n\n\tNAME     STATE     READ WRITE CKSUM\n"
+            "\ttank     ONLINE       0     0     0\n\t  c0t7d0  ONLINE       0     0     0\n",
+            "",
+            False,
+            0.0,
+        )
 
     pooldisks.note_imported(status, "tank", OURS)
     pooldisks.note_imported(status, "tank", OURS)
@@ -152,11 +170,20 @@ def mounted(place: Path, upper: str) -> "tuple[int, str, str]":
 
 def test_empty_folders_that_a_failed_start_made_are_removed_and_all_is_mounted(tmp_path: Path) -> None:
     (tmp_path / "tank/a/b").mkdir(parents=True)
-    here, script = host(zpool_list=[AWAY, HERE], zpool_import=FAILED, zfs_list=mounted(tmp_path / "tank", "no"),
-                        zfs_mount=NOTHING, zfs_unmount=NOTHING, mount=NOTHING)
+    here, script = host(
+        zpool_list=[AWAY, HERE],
+        zpool_import=FAILED,
+        zfs_list=mounted(tmp_path / "tank", "no"),
+        zfs_mount=NOTHING,
+        zfs_unmount=NOTHING,
+        mount=NOTHING,
+    )
     zpool.start(here, POOL, PERMIT)
     assert [line for line in script.asked if line.startswith(("zfs mount", "zfs unmount"))] == [
-        "zfs unmount tank/a", "zfs mount tank", "zfs mount tank/a"]
+        "zfs unmount tank/a",
+        "zfs mount tank",
+        "zfs mount tank/a",
+    ]
     assert list((tmp_path / "tank").iterdir()) == []
 
 
@@ -164,8 +191,14 @@ def test_what_omnios_says_of_a_zone_at_a_boot_without_its_pool_is_no_obstacle(tm
     place = tmp_path / "tank"
     (place / "web1/log").mkdir(parents=True)
     (place / "web1/log/zone.log").write_text("ERROR: No zonepath dataset\n")
-    here, _ = host(zpool_list=[AWAY, HERE], zpool_import=FAILED, zfs_list=mounted(place, "no"), zfs_mount=NOTHING,
-                   zfs_unmount=NOTHING, mount=NOTHING)
+    here, _ = host(
+        zpool_list=[AWAY, HERE],
+        zpool_import=FAILED,
+        zfs_list=mounted(place, "no"),
+        zfs_mount=NOTHING,
+        zfs_unmount=NOTHING,
+        mount=NOTHING,
+    )
     mounts.refuse_taken(here.run, "tank", str(place))
     zpool.start(here, POOL, PERMIT)
     assert list(place.iterdir()) == []
@@ -184,14 +217,25 @@ def test_what_is_in_the_place_of_a_pool_is_named_and_left_alone(tmp_path: Path) 
 def test_a_pool_that_was_faster_is_mounted_again_below_the_one_that_it_belongs_in(tmp_path: Path) -> None:
     (tmp_path / "tank/b").mkdir(parents=True)
     resource = "svc:/system/sundog/resource/zpool:web"
-    here, script = host(zpool_list=[AWAY, HERE], zpool_import=FAILED, zfs_mount=NOTHING, zfs_unmount=NOTHING,
-                        zfs_list=(0, f"tank\tno\ton\toff\t{tmp_path}/tank\n", ""),
-                        mount=(0, f"rpool - / zfs - no rw\nother - {tmp_path}/tank/b zfs - no rw\n", ""),
-                        svcprop=(0, f"{resource},a/:properties/sundog/pool astring tank\n"
-                                    f"{resource},b/:properties/sundog/pool astring other\n", ""))
+    here, script = host(
+        zpool_list=[AWAY, HERE],
+        zpool_import=FAILED,
+        zfs_mount=NOTHING,
+        zfs_unmount=NOTHING,
+        zfs_list=(0, f"tank\tno\ton\toff\t{tmp_path}/tank\n", ""),
+        mount=(0, f"rpool - / zfs - no rw\nother - {tmp_path}/tank/b zfs - no rw\n", ""),
+        svcprop=(
+            0,
+            f"{resource},a/:properties/sundog/pool astring tank\n{resource},b/:properties/sundog/pool astring other\n",
+            "",
+        ),
+    )
     zpool.start(here, POOL, PERMIT)
     assert [line for line in script.asked if line.startswith(("zfs mount", "zfs unmount"))] == [
-        "zfs unmount other", "zfs mount tank", "zfs mount other"]
+        "zfs unmount other",
+        "zfs mount tank",
+        "zfs mount other",
+    ]
     script.answers.update({"zpool list": [AWAY, HERE], "svcprop": NOTHING})
     with pytest.raises(mounts.PlaceTaken, match="has .*/tank/b of pool other in it"):
         zpool.start(here, POOL, PERMIT)
@@ -202,8 +246,9 @@ def test_a_standby_is_unfit_while_something_is_where_the_pool_is_mounted(tmp_pat
     here, script = host(zpool_list=HERE, zpool_status=NOTHING, zfs_list=mounted(place, "yes"))
     zpool.known(here, POOL)
     assert pooldisks.mounts(OURS) == [str(place)]
-    script.answers.update({"zpool list": AWAY, "zpool import": listed(f"{OURS} c0t5d0"), "hostid": HOSTID,
-                           "mount": NOTHING})
+    script.answers.update(
+        {"zpool list": AWAY, "zpool import": listed(f"{OURS} c0t5d0"), "hostid": HOSTID, "mount": NOTHING}
+    )
     assert zpool.preflight(here, POOL, KNOWN) == []
     place.mkdir()
     (place / "x").write_text("")
@@ -212,26 +257,45 @@ def test_a_standby_is_unfit_while_something_is_where_the_pool_is_mounted(tmp_pat
 
 # ---- where it is shared
 
+
 def shares(*rows: str) -> "tuple[int, str, str]":
-    return (0, "".join(f"tank/{name}\t{mounted}\toff\t/tank/{name}\t{nfs}\t{smb}\n"
-                       for name, mounted, nfs, smb in map(str.split, rows)), "")
+    return (
+        0,
+        "".join(
+            f"tank/{name}\t{mounted}\toff\t/tank/{name}\t{nfs}\t{smb}\n"
+            for name, mounted, nfs, smb in map(str.split, rows)
+        ),
+        "",
+    )
 
 
-def test_what_a_failed_export_has_unshared_is_shared_when_the_pool_goes_on(tmp_path: Path,
-                                                                           monkeypatch: pytest.MonkeyPatch) -> None:
+def test_what_a_failed_export_has_unshared_is_shared_when_the_pool_goes_on(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """It unshares all before it finds one in use (libzfs_mount.c, zpool_disable_datasets)."""
     (tmp_path / "sharetab").write_text("/tank/a\ttank_a\tnfs\tsec=sys,rw\t\n")
     monkeypatch.setattr(sharetab, "TABLE", str(tmp_path / "sharetab"))
-    here, script = host(zpool_list=HERE, zpool_status=NOTHING, zpool_set=NOTHING, zfs_share=NOTHING, zfs_list=[
-        (0, "tank\tyes\ton\toff\t/tank\n", ""),
-        shares("a yes on off", "b yes rw=@10 off", "c yes off on", "d no on off", "e yes off off")])
+    here, script = host(
+        zpool_list=HERE,
+        zpool_status=NOTHING,
+        zpool_set=NOTHING,
+        zfs_share=NOTHING,
+        zfs_list=[
+            (0, "tank\tyes\ton\toff\t/tank\n", ""),
+            shares("a yes on off", "b yes rw=@10 off", "c yes off on", "d no on off", "e yes off off"),
+        ],
+    )
     zpool.start(here, POOL, PERMIT)
     assert [line for line in script.asked if line.startswith("zfs share")] == ["zfs share tank/b", "zfs share tank/c"]
 
 
 def test_a_share_that_is_wrong_keeps_nobody_from_the_data(capfd: pytest.CaptureFixture[str]) -> None:
     refused = (1, "", "cannot share 'tank/a': share(1M) failed\n")
-    here, script = host(zpool_list=[AWAY, HERE], zpool_import=refused, zfs_share=refused, zfs_list=[
-        (0, "tank\tyes\ton\toff\t/tank\n", ""), shares("a yes on off")])
+    here, script = host(
+        zpool_list=[AWAY, HERE],
+        zpool_import=refused,
+        zfs_share=refused,
+        zfs_list=[(0, "tank\tyes\ton\toff\t/tank\n", ""), shares("a yes on off")],
+    )
     zpool.start(here, POOL, PERMIT)
     assert "not all of it shared: cannot share 'tank/a'" in capfd.readouterr().err

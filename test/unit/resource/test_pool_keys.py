@@ -1,4 +1,5 @@
 """What is encrypted in a pool is there after a move too: an import loads no key, and leaves it out without a word."""
+
 from pathlib import Path
 from typing import Any
 
@@ -15,24 +16,33 @@ POOL = zpool.Params(PoolName("tank"))
 PERMIT = Permit(4, False, "first start")
 NOTHING = (0, "", "")
 #: As zfs_main.c and zfs_prop.c have them: the key of a child is its root's.
-LOCKED = ("tank\tnone\tnone\ntank/db\tunavailable\t{}\ntank/db/log\tunavailable\tnone\n"
-          "tank/mine\tunavailable\tprompt\n")
+LOCKED = "tank\tnone\tnone\ntank/db\tunavailable\t{}\ntank/db/log\tunavailable\tnone\ntank/mine\tunavailable\tprompt\n"
 
 
 def encrypted(**answers: Any) -> Any:
-    return host(**{"zpool_import": NOTHING, "zpool_get": (0, "active\n", ""), "zfs_load-key": NOTHING,
-                   "zpool_list": (0, "no pools available\n", ""),
-                   "zfs_list -H -r -t filesystem,volume": (0, LOCKED.format("file:///etc/tank.key"), ""),
-                   "zfs_list": (0, "tank/db\tno\ton\toff\t/sundog-none/db\ntank/mine\tno\ton\toff\t/sundog-none/mine\n",
-                                ""), "mount": NOTHING,
-                   "zfs_mount": [NOTHING, (1, "", "cannot mount 'tank/mine': encryption key not loaded\n")], **answers})
+    return host(
+        **{
+            "zpool_import": NOTHING,
+            "zpool_get": (0, "active\n", ""),
+            "zfs_load-key": NOTHING,
+            "zpool_list": (0, "no pools available\n", ""),
+            "zfs_list -H -r -t filesystem,volume": (0, LOCKED.format("file:///etc/tank.key"), ""),
+            "zfs_list": (0, "tank/db\tno\ton\toff\t/sundog-none/db\ntank/mine\tno\ton\toff\t/sundog-none/mine\n", ""),
+            "mount": NOTHING,
+            "zfs_mount": [NOTHING, (1, "", "cannot mount 'tank/mine': encryption key not loaded\n")],
+            **answers,
+        }
+    )
 
 
 def test_a_start_loads_the_keys_that_are_in_files_and_mounts_what_they_open(capfd: pytest.CaptureFixture[str]) -> None:
     here, script = encrypted()
     zpool.start(here, POOL, PERMIT)
     assert [line for line in script.asked if line.startswith(("zfs load", "zfs mount"))] == [
-        "zfs load-key tank/db", "zfs mount tank/db", "zfs mount tank/mine"]
+        "zfs load-key tank/db",
+        "zfs mount tank/db",
+        "zfs mount tank/mine",
+    ]
     assert "tank/mine stays locked, as its key is given by hand" in capfd.readouterr().err
 
 
@@ -45,19 +55,31 @@ def test_a_start_fails_without_a_key_that_it_needs() -> None:
 
 
 def test_what_is_received_in_part_keeps_no_pool_from_its_next_start() -> None:
-    here, _ = host(zfs_list=(0, "tank/copy\tno\ton\toff\t/sundog-none/copy\n", ""), mount=NOTHING,
-                   zfs_mount=(1, "", 'cannot mount \'tank/copy\': Contains partially-completed state from "zfs receive '
-                                     '-s", which can be resumed with "zfs send -t"\n'))
+    here, _ = host(
+        zfs_list=(0, "tank/copy\tno\ton\toff\t/sundog-none/copy\n", ""),
+        mount=NOTHING,
+        zfs_mount=(
+            1,
+            "",
+            "cannot mount 'tank/copy': Contains partially-completed state from \"zfs receive "
+            '-s", which can be resumed with "zfs send -t"\n',
+        ),
+    )
     mounts.complete(here.run, "tank")
 
 
 def test_a_standby_without_the_file_of_a_key_says_so_before_a_move(tmp_path: Path) -> None:
     key = tmp_path / "tank.key"
-    here, _ = encrypted(**{"zfs_list -H -r -t filesystem,volume": (0, LOCKED.format(f"file://{key}"), ""),
-                           "mount": (0, "rpool/ROOT/be - / zfs - no rw\n", "")})
+    here, _ = encrypted(
+        **{
+            "zfs_list -H -r -t filesystem,volume": (0, LOCKED.format(f"file://{key}"), ""),
+            "mount": (0, "rpool/ROOT/be - / zfs - no rw\n", ""),
+        }
+    )
     known = poolkeys.told(here, "tank")
     assert [one.what for one in poolkeys.problems("tank", known)] == [
-        f"this host has no {key}, a key of what is encrypted in pool tank"]
+        f"this host has no {key}, a key of what is encrypted in pool tank"
+    ]
     key.touch()
     assert not list(poolkeys.problems("tank", known))
     assert poolkeys.told(host()[0], "tank") == {}

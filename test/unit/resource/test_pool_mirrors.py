@@ -1,4 +1,5 @@
 """The owner finds out which devices of a pool are current, and a start refuses stale ones before it imports."""
+
 import os
 
 import pytest
@@ -15,9 +16,9 @@ from sundog.solaris.storage import label_reader, pooldisks, poolstatus
 from sundog.solaris.storage import zpool as command
 from unit.resource.disk_labels import POOL_GUID, host, status, write_label
 
-A = 10 ** 19 + 1
-B = 10 ** 19 + 2
-C = 10 ** 19 + 3
+A = 10**19 + 1
+B = 10**19 + 2
+C = 10**19 + 3
 POOL = zpool.Params(PoolName("tank"))
 NOTHING = (0, "", "")
 AWAY = (0, "no pools available\n", "")
@@ -69,9 +70,14 @@ def test_the_status_gives_data_and_log_devices_at_any_depth_but_no_cache_or_idle
         "\ttank DEGRADED 0 0 0\n\t  mirror-0 DEGRADED 0 0 0\n\t    c0t1d0 ONLINE 0 0 0  27K resilvered\n"
         "\t    spare-1 DEGRADED 0 0 0\n\t      c0t2d0 FAULTED 0 1.2K 0  too many errors\n"
         "\t      c0t9d0 ONLINE 0 0 0  (resilvering)\n\tlogs\t\n\t  c0t3d0 ONLINE 0 0 0\n\tcache\n"
-        "\t  c0t4d0 ONLINE 0 0 0\n\tspares\n\t  c0t9d0 INUSE currently in use\n")
-    assert found.devices == (("c0t1d0", "ONLINE", "0", False), ("c0t2d0", "FAULTED", "1.2K", False),
-                             ("c0t9d0", "ONLINE", "0", True), ("c0t3d0", "ONLINE", "0", False))
+        "\t  c0t4d0 ONLINE 0 0 0\n\tspares\n\t  c0t9d0 INUSE currently in use\n"
+    )
+    assert found.devices == (
+        ("c0t1d0", "ONLINE", "0", False),
+        ("c0t2d0", "FAULTED", "1.2K", False),
+        ("c0t9d0", "ONLINE", "0", True),
+        ("c0t3d0", "ONLINE", "0", False),
+    )
     assert found.is_redundant and found.needs_resilver
 
 
@@ -88,6 +94,7 @@ def test_a_half_is_stale_at_once_and_current_only_some_time_after_a_clean_resilv
 
     def both(scan):
         return status("c0t1d0 ONLINE 0", "c0t2d0 ONLINE 0", scan=scan)
+
     assert after(0, BOTH) == tags(A, B)
     assert after(1, status("c0t1d0 FAULTED 9", "c0t2d0 ONLINE 0", more="   see: ZFS-8000-HC\n")) == tags(A, B)
     assert after(1, status("c0t1d0 ONLINE 0", "c0t2d0 ONLINE 3")) == tags(A)
@@ -117,13 +124,14 @@ def test_a_start_on_the_stale_half_imports_nothing_even_if_the_host_has_noted_th
     here, script = host(zpool_list=AWAY, hostid=(0, "0abc\n", ""))
     with pytest.raises(poolcheck.PoolStale, match="1970-01-01 00:00:10 UTC; stale: c0t2d0s0, [0-9]+ d old"):
         zpool.start(here, POOL, permit([A]))
-    problem, = zpool.preflight(here, POOL, permit([A]).known)
+    (problem,) = zpool.preflight(here, POOL, permit([A]).known)
     assert "--accept-loss" in problem.remedy and not changes(script)
 
 
 def test_a_pool_that_was_imported_from_the_stale_half_by_hand_is_neither_adopted_nor_started(disks):
-    here, _ = host(zpool_list=(0, f"tank\tDEGRADED\t{POOL_GUID}\n", ""), zpool_status=ONLY_B, zpool_set=NOTHING,
-                   zpool_get=NOTHING)
+    here, _ = host(
+        zpool_list=(0, f"tank\tDEGRADED\t{POOL_GUID}\n", ""), zpool_status=ONLY_B, zpool_set=NOTHING, zpool_get=NOTHING
+    )
     assert zpool.activity(here, POOL, permit([B]).known).adoptable
     assert not zpool.activity(here, POOL, permit([A]).known).adoptable
     with pytest.raises(poolcheck.PoolStale):
@@ -132,13 +140,22 @@ def test_a_pool_that_was_imported_from_the_stale_half_by_hand_is_neither_adopted
 
 def test_an_accepted_half_starts_and_the_missing_one_is_taken_out(disks):
     (disks / "c0t1d0s0").unlink()
-    here, script = host(zpool_list=AWAY, zpool_import=NOTHING, zpool_status=ONLY_B, zfs_list=NOTHING,
-                        zpool_detach=(1, "", "only applicable to mirror"), zpool_offline=NOTHING)
+    here, script = host(
+        zpool_list=AWAY,
+        zpool_import=NOTHING,
+        zpool_status=ONLY_B,
+        zfs_list=NOTHING,
+        zpool_detach=(1, "", "only applicable to mirror"),
+        zpool_offline=NOTHING,
+    )
     with pytest.raises(poolcheck.PoolStale):
         zpool.start(here, POOL, permit([A], accepted=[C]))
     zpool.start(here, POOL, permit([A], accepted=[B]))
-    assert changes(script) == [f"zpool import -o cachefile=none -f {POOL_GUID} tank",
-                               f"zpool detach tank {A}", f"zpool offline tank {A}"]
+    assert changes(script) == [
+        f"zpool import -o cachefile=none -f {POOL_GUID} tank",
+        f"zpool detach tank {A}",
+        f"zpool offline tank {A}",
+    ]
 
 
 def test_a_consent_is_not_used_if_the_current_half_is_back(disks):
@@ -168,8 +185,13 @@ def test_without_any_label_nothing_is_imported(disks):
 
 def test_an_imported_pool_is_not_served_while_the_label_of_a_device_in_use_cannot_be_read(disks):
     (disks / "c0t2d0s0").unlink()
-    here, script = host(zpool_list=(0, f"tank\tDEGRADED\t{POOL_GUID}\n", ""), zpool_status=ONLY_B, zpool_set=NOTHING,
-                        zpool_get=NOTHING, zfs_list=NOTHING)
+    here, script = host(
+        zpool_list=(0, f"tank\tDEGRADED\t{POOL_GUID}\n", ""),
+        zpool_status=ONLY_B,
+        zpool_set=NOTHING,
+        zpool_get=NOTHING,
+        zfs_list=NOTHING,
+    )
     with pytest.raises(SundogError, match="label of c0t2d0"):
         zpool.start(here, POOL, permit([A]))
     assert not zpool.activity(here, POOL, permit([A]).known).adoptable

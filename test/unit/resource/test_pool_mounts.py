@@ -1,4 +1,5 @@
 """A pool is online with its data mounted, whatever `zpool import` says; what an operator does causes no failover."""
+
 from pathlib import Path
 from typing import Any
 
@@ -28,9 +29,11 @@ def folders(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def pool_of(*rows: str) -> dict[str, Any]:
     """Each row: NAME MOUNTED [CANMOUNT [ZONED [MOUNTPOINT]]]."""
-    full = [(*words, *("on", "off", f"/sundog-none/{words[0]}")[len(words) - 2:]) for words in map(str.split, rows)]
-    return {SYSTEMS: (0, "".join("\t".join(row) + "\n" for row in full), ""),
-            "mount": (0, "".join(f"{row[0]} - {row[4]} zfs - no rw\n" for row in full if row[1] == "yes"), "")}
+    full = [(*words, *("on", "off", f"/sundog-none/{words[0]}")[len(words) - 2 :]) for words in map(str.split, rows)]
+    return {
+        SYSTEMS: (0, "".join("\t".join(row) + "\n" for row in full), ""),
+        "mount": (0, "".join(f"{row[0]} - {row[4]} zfs - no rw\n" for row in full if row[1] == "yes"), ""),
+    }
 
 
 def started(*rows: str, **more: Any) -> tuple[Any, Any]:
@@ -47,24 +50,38 @@ def test_what_a_silent_import_has_not_mounted_is_mounted() -> None:
 
 def test_what_an_import_skips_is_neither_mounted_nor_missed() -> None:
     here, script = started(
-        "tank no off", "tank/data yes", "tank/old no on off legacy", "tank/zone no on on", "tank/copy no noauto",
-        "tank/copy/etc no on off /etc", "tank/secret no", "tank/secret/open no", "tank/half no",
-        **{"zfs get -H -r -o name,value keystatus": (0, "tank\t-\ntank/secret\tunavailable\n", ""),
-           "zfs get -H -r -o name,value inconsistent": (0, "tank\t0\ntank/half\t1\n", "")})
+        "tank no off",
+        "tank/data yes",
+        "tank/old no on off legacy",
+        "tank/zone no on on",
+        "tank/copy no noauto",
+        "tank/copy/etc no on off /etc",
+        "tank/secret no",
+        "tank/secret/open no",
+        "tank/half no",
+        **{
+            "zfs get -H -r -o name,value keystatus": (0, "tank\t-\ntank/secret\tunavailable\n", ""),
+            "zfs get -H -r -o name,value inconsistent": (0, "tank\t0\ntank/half\t1\n", ""),
+        },
+    )
     assert not any(line.startswith("zfs mount") for line in script.asked)
     script.asked.clear()
     assert str(zpool.probe(here, POOL)) == "online: ONLINE"
     assert not any(line.startswith("zfs list") for line in script.asked)
 
 
-@pytest.mark.parametrize(("now", "condition", "warns"), [
-    (("tank yes", "tank/db yes", "tank/new no"), Condition.ONLINE, False),
-    (("tank yes", "tank/db no"), Condition.ONLINE, True),
-    (("tank yes", "tank/db no noauto"), Condition.ONLINE, False),
-    (("tank yes", "tank/renamed yes"), Condition.ONLINE, False),
-    (("tank no off",), Condition.ONLINE, False),
-    (("tank no", "tank/db yes"), Condition.FAILED, False),
-    (("tank no off", "tank/db no"), Condition.FAILED, False)])
+@pytest.mark.parametrize(
+    ("now", "condition", "warns"),
+    [
+        (("tank yes", "tank/db yes", "tank/new no"), Condition.ONLINE, False),
+        (("tank yes", "tank/db no"), Condition.ONLINE, True),
+        (("tank yes", "tank/db no noauto"), Condition.ONLINE, False),
+        (("tank yes", "tank/renamed yes"), Condition.ONLINE, False),
+        (("tank no off",), Condition.ONLINE, False),
+        (("tank no", "tank/db yes"), Condition.FAILED, False),
+        (("tank no off", "tank/db no"), Condition.FAILED, False),
+    ],
+)
 def test_only_a_pool_without_its_data_fails(now: tuple[str, ...], condition: Condition, warns: bool) -> None:
     here, script = started("tank yes", "tank/db yes")
     script.answers.update(pool_of(*now))
@@ -73,8 +90,10 @@ def test_only_a_pool_without_its_data_fails(now: tuple[str, ...], condition: Con
         assert (state.condition, state.cure, "tank/db" in state.warning) == (condition, RESTART, warns)
 
 
-@pytest.mark.parametrize(("rows", "condition"), [
-    (("tank no", "tank/db no"), Condition.FAILED), (("tank no off", "tank/received no"), Condition.ONLINE)])
+@pytest.mark.parametrize(
+    ("rows", "condition"),
+    [(("tank no", "tank/db no"), Condition.FAILED), (("tank no off", "tank/received no"), Condition.ONLINE)],
+)
 def test_a_pool_that_an_earlier_version_has_started_is_checked(rows: tuple[str, ...], condition: Condition) -> None:
     here, script = host(zpool_list=HERE, zpool_status=NOTHING)
     script.answers.update({**pool_of(*rows), SHARES: NOTHING, "zfs get -H -p": NOTHING})
@@ -102,13 +121,20 @@ config:
 """
 
 
-@pytest.mark.parametrize(("kernel", "disk", "suspended"), [
-    ((0, "tank\n", ""), NOTHING, False), ((-9, "", ""), NOTHING, False), ((-9, "", ""), (1, "", "I/O error"), True),
-    ((1, "", "cannot open 'tank': pool I/O is currently suspended\n"), NOTHING, True)])
+@pytest.mark.parametrize(
+    ("kernel", "disk", "suspended"),
+    [
+        ((0, "tank\n", ""), NOTHING, False),
+        ((-9, "", ""), NOTHING, False),
+        ((-9, "", ""), (1, "", "I/O error"), True),
+        ((1, "", "cannot open 'tank': pool I/O is currently suspended\n"), NOTHING, True),
+    ],
+)
 def test_a_resilver_does_not_hide_a_suspension(kernel: Any, disk: Any, suspended: bool) -> None:
     here, script = started("tank yes")
-    script.answers.update({"zpool status": (0, RESILVERING, ""), "zfs list -H -o name tank": kernel, "dd": disk,
-                           "zpool export": NOTHING})
+    script.answers.update(
+        {"zpool status": (0, RESILVERING, ""), "zfs list -H -o name tank": kernel, "dd": disk, "zpool export": NOTHING}
+    )
     zpool.known(here, POOL)
     assert (zpool.probe(here, POOL).cure == RESET) is suspended
     if suspended:

@@ -1,4 +1,5 @@
 """What a look at each type finds, what may cure it, and what it warns of; on hosts that answer from a script."""
+
 import ctypes
 import socket
 import struct
@@ -25,19 +26,26 @@ UNSURE = Condition.UNKNOWN
 # ---- pools
 
 POOL = zpool.Params(PoolName("tank"))
-SUSPENDED = ("  pool: tank\n state: ONLINE\nstatus: One or more devices are faulted in response to IO failures.\n"
-             "   see: http://illumos.org/msg/ZFS-8000-HC\nconfig:\n")
+SUSPENDED = (
+    "  pool: tank\n state: ONLINE\nstatus: One or more devices are faulted in response to IO failures.\n"
+    "   see: http://illumos.org/msg/ZFS-8000-HC\nconfig:\n"
+)
 
 
-@pytest.mark.parametrize(("row", "status", "condition", "cure", "warning"), [
-    ("ONLINE", "all pools are healthy\n", GOOD, RESTART, ""),
-    ("DEGRADED", "  pool: tank\n state: DEGRADED\n", GOOD, RESTART, "pool tank is DEGRADED"),
-    ("ONLINE", SUSPENDED, ILL, RESET, ""),
-    ("ONLINE", SUSPENDED.replace("tank", "other"), GOOD, RESTART, ""),
-    ("UNAVAIL", "  pool: tank\n state: UNAVAIL\n", ILL, RESET, "")])
+@pytest.mark.parametrize(
+    ("row", "status", "condition", "cure", "warning"),
+    [
+        ("ONLINE", "all pools are healthy\n", GOOD, RESTART, ""),
+        ("DEGRADED", "  pool: tank\n state: DEGRADED\n", GOOD, RESTART, "pool tank is DEGRADED"),
+        ("ONLINE", SUSPENDED, ILL, RESET, ""),
+        ("ONLINE", SUSPENDED.replace("tank", "other"), GOOD, RESTART, ""),
+        ("UNAVAIL", "  pool: tank\n state: UNAVAIL\n", ILL, RESET, ""),
+    ],
+)
 def test_a_pool_is_as_zfs_says(row: str, status: str, condition: Condition, cure: str, warning: str) -> None:
-    here, script = host(zpool_list=(0, f"other\tONLINE\t2\ntank\t{row}\t1\n", ""), zpool_status=(0, status, ""),
-                        zfs_get=NOTHING)
+    here, script = host(
+        zpool_list=(0, f"other\tONLINE\t2\ntank\t{row}\t1\n", ""), zpool_status=(0, status, ""), zfs_get=NOTHING
+    )
     poolmounts.record("tank", poolmounts.Expected([], []))
     state = zpool.probe(here, POOL)
     assert (state.condition, state.cure) == (condition, cure)
@@ -46,12 +54,17 @@ def test_a_pool_is_as_zfs_says(row: str, status: str, condition: Condition, cure
     assert any(line.startswith("zfs") for line in script.asked) is ("ZFS-8000" not in status and condition is GOOD)
 
 
-@pytest.mark.parametrize(("used", "available", "said"), [
-    (89, 11, ""), (900, 100, "is more than 90 % full"), (97, 3, "is more than 95 % full"), (62445568, 0, "is full")])
+@pytest.mark.parametrize(
+    ("used", "available", "said"),
+    [(89, 11, ""), (900, 100, "is more than 90 % full"), (97, 3, "is more than 95 % full"), (62445568, 0, "is full")],
+)
 def test_a_pool_that_fills_up_is_told_of_before_it_is_full(used: int, available: int, said: str) -> None:
     poolmounts.record("tank", poolmounts.Expected([], []))
-    here, _ = host(zpool_list=(0, "tank\tONLINE\t1\n", ""), zpool_status=NOTHING,
-                   zfs_get=(0, f"tank\tused\t{used}\ntank\tavailable\t{available}\n", ""))
+    here, _ = host(
+        zpool_list=(0, "tank\tONLINE\t1\n", ""),
+        zpool_status=NOTHING,
+        zfs_get=(0, f"tank\tused\t{used}\ntank\tavailable\t{available}\n", ""),
+    )
     assert said in zpool.probe(here, POOL).warning
     assert bool(said) is bool(zpool.probe(here, POOL).warning)
 
@@ -81,16 +94,23 @@ errors: No known data errors
 """
 
 
-def test_where_zfs_does_not_answer_the_disks_are_read_that_hold_the_data_now(tmp_path: Path,
-                                                                             monkeypatch: pytest.MonkeyPatch) -> None:
+def test_where_zfs_does_not_answer_the_disks_are_read_that_hold_the_data_now(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(pooldisks, "FOLDER", str(tmp_path))
-    here, script = host(dd=NOTHING, zpool_status=(0, STATUS, ""), zpool_list=(0, "tank\tDEGRADED\t7\n", ""),
-                        zfs_list=NOTHING, zpool_import=NOTHING)
+    here, script = host(
+        dd=NOTHING,
+        zpool_status=(0, STATUS, ""),
+        zpool_list=(0, "tank\tDEGRADED\t7\n", ""),
+        zfs_list=NOTHING,
+        zpool_import=NOTHING,
+    )
     assert zpool.second_look(here, POOL).condition is UNSURE
     zpool.known(here, POOL)
     assert zpool.second_look(here, POOL).condition is GOOD
     assert [line for line in script.asked if line.startswith("dd")] == [
-        f"dd if=/dev/rdsk/{disk}s0 of=/dev/null bs=8k count=1" for disk in ("c0t1d0", "c0t2d0")]
+        f"dd if=/dev/rdsk/{disk}s0 of=/dev/null bs=8k count=1" for disk in ("c0t1d0", "c0t2d0")
+    ]
     script.answers["dd"] = (-9, "", "")
     state = zpool.second_look(here, POOL)
     assert (state.condition, state.cure) == (ILL, RESET)
@@ -106,14 +126,24 @@ IP = floating_ip.Params(Cidr("10.0.0.100/24"))
 NAME = "net0/" + floating_ip.label("10.0.0.100")
 
 
-@pytest.mark.parametrize(("state", "condition", "cure"), [
-    ("ok", GOOD, RESTART), ("tentative", UNSURE, RESTART), ("inaccessible", ILL, MOVE), ("duplicate", ILL, RESTART),
-    ("down", ILL, RESTART)])
-def test_an_address_is_as_ipadm_says(state: str, condition: Condition, cure: str,
-                                     monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(
+    ("state", "condition", "cure"),
+    [
+        ("ok", GOOD, RESTART),
+        ("tentative", UNSURE, RESTART),
+        ("inaccessible", ILL, MOVE),
+        ("duplicate", ILL, RESTART),
+        ("down", ILL, RESTART),
+    ],
+)
+def test_an_address_is_as_ipadm_says(
+    state: str, condition: Condition, cure: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(neighbours, "watched", lambda *_: "")
-    here, _ = host(ipadm=(0, f"{NAME}:static:{state}:10.0.0.100/24\n", ""),
-                   arp=(0, "10.0.0.100 (10.0.0.100) at 2:8:20:a:b:c\n", ""))
+    here, _ = host(
+        ipadm=(0, f"{NAME}:static:{state}:10.0.0.100/24\n", ""),
+        arp=(0, "10.0.0.100 (10.0.0.100) at 2:8:20:a:b:c\n", ""),
+    )
     found = floating_ip.probe(here, IP)
     assert (found.condition, found.cure) == (condition, cure)
     assert floating_ip.probe(host(ipadm=NOTHING)[0], IP).condition is OFF
@@ -146,7 +176,7 @@ class Line:
     """A network on which `answers` come to any question."""
 
     def __init__(self, *answers: tuple[bytes, bytes]) -> None:
-        self.answers, self.mac, self.sent = list(answers), MINE, []   # type: ignore[var-annotated]
+        self.answers, self.mac, self.sent = list(answers), MINE, []  # type: ignore[var-annotated]
 
     def __call__(self, interface: str, kind: int) -> "Line":
         return self
@@ -216,6 +246,7 @@ def test_the_question_is_not_put_at_each_look_and_long_not_after_an_answer(monke
         path = Path(neighbours.ASKED, "10.0.0.100")
         if len(asked) > known[0]:
             import os
+
             os.utime(path, (clock[0], clock[0]))
             known[0] = len(asked)
         return found
@@ -245,17 +276,19 @@ class Library:
                     return 10006
                 mac, message = self.left.pop()
                 given[1][:6] = mac
-                given[3][:len(message)] = message
+                given[3][: len(message)] = message
                 for place, size in ((given[2], 6), (given[4], len(message))):
                     ctypes.cast(place, ctypes.POINTER(ctypes.c_size_t))[0] = size
             return 10000
+
         return call
 
 
 def test_solaris_is_asked_by_libdlpi() -> None:
     library = Library()
-    assert neighbours.rivals("net0", "10.0.0.100", lambda name, kind: neighbours.Dlpi(name, kind, library), 1) == \
-        ["5:4:3:2:1:0"]
+    assert neighbours.rivals("net0", "10.0.0.100", lambda name, kind: neighbours.Dlpi(name, kind, library), 1) == [
+        "5:4:3:2:1:0"
+    ]
     assert library.calls == ["dlpi_open", "dlpi_bind", "dlpi_get_physaddr", "dlpi_send", "dlpi_recv", "dlpi_close"]
 
 
@@ -269,8 +302,11 @@ def zones(state: str, brand: str = "sparse") -> "tuple[int, str, str]":
 
 
 def test_a_zone_whose_services_somebody_has_stopped_is_ill() -> None:
-    here, script = host(zoneadm=zones("running"), svcs=(0, "global online\nweb1 disabled\n", ""),
-                        svcprop=(0, "svc:/milestone/single-user:default\n", ""))
+    here, script = host(
+        zoneadm=zones("running"),
+        svcs=(0, "global online\nweb1 disabled\n", ""),
+        svcprop=(0, "svc:/milestone/single-user:default\n", ""),
+    )
     assert zone.probe(here, ZONE).condition is ILL
     # Whose own file has it boot no further is as it is wanted.
     script.answers["svcprop"] = (1, "", "svcprop: Couldn't find property `options_ovr/milestone'\n")
@@ -280,18 +316,19 @@ def test_a_zone_whose_services_somebody_has_stopped_is_ill() -> None:
     assert zone.probe(host(zoneadm=zones("running", "lx"))[0], ZONE).condition is GOOD
 
 
-def test_a_zone_between_its_end_and_its_next_start_is_left_alone(tmp_path: Path,
-                                                                 monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_zone_between_its_end_and_its_next_start_is_left_alone(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """zoneadmd.c, Z_REBOOT: it halts the zone, which is no more than installed then, and makes it ready again."""
     monkeypatch.setattr(zone.zones, "DOORS", str(tmp_path))
     door = tmp_path / "web1.zoneadmd_door"
     assert zone.probe(host(zoneadm=zones("installed"))[0], ZONE).condition is OFF
-    with socket.socket(socket.AF_UNIX) as daemon:       # only Solaris has doors
+    with socket.socket(socket.AF_UNIX) as daemon:  # only Solaris has doors
         daemon.bind(str(door))
         assert zone.probe(host(zoneadm=zones("installed"))[0], ZONE).condition is UNSURE
         assert zone.probe(host(zoneadm=zones("configured"))[0], ZONE).condition is OFF
     door.unlink()
-    door.touch()                                        # fdetach(3C) leaves the file
+    door.touch()  # fdetach(3C) leaves the file
     assert zone.probe(host(zoneadm=zones("installed"))[0], ZONE).condition is OFF
 
 
@@ -313,9 +350,17 @@ SERVICE = service.Params(Fmri(HTTP))
 NAMED = (0, f"svc:/system/sundog/resource/service:a,db/:properties/sundog/fmri astring {DB}\n", "")
 
 
-@pytest.mark.parametrize(("state", "after", "condition"), [
-    ("online", "-", GOOD), ("degraded", "-", GOOD), ("maintenance", "-", ILL), ("disabled", "-", OFF),
-    ("offline", "-", UNSURE), ("offline*", "online", UNSURE)])
+@pytest.mark.parametrize(
+    ("state", "after", "condition"),
+    [
+        ("online", "-", GOOD),
+        ("degraded", "-", GOOD),
+        ("maintenance", "-", ILL),
+        ("disabled", "-", OFF),
+        ("offline", "-", UNSURE),
+        ("offline*", "online", UNSURE),
+    ],
+)
 def test_a_service_is_as_smf_says(state: str, after: str, condition: Condition) -> None:
     here, script = host(svcprop=NAMED, svcs=(0, f"online - {DB}\n{state} {after} {HTTP}\n", ""), ctstat=NOTHING)
     found = service.probe(here, SERVICE)
@@ -325,8 +370,12 @@ def test_a_service_is_as_smf_says(state: str, after: str, condition: Condition) 
 
 
 def test_a_service_whose_processes_are_all_stopped_hangs() -> None:
-    here, script = host(svcprop=NAMED, svcs=(0, f"online - {HTTP}\n", ""), ps=(0, " 41 T\n 42 T\n 43 S\n", ""),
-                        ctstat=(0, contract(7, HTTP, 41, 42) + contract(8, DB, 43), ""))
+    here, script = host(
+        svcprop=NAMED,
+        svcs=(0, f"online - {HTTP}\n", ""),
+        ps=(0, " 41 T\n 42 T\n 43 S\n", ""),
+        ctstat=(0, contract(7, HTTP, 41, 42) + contract(8, DB, 43), ""),
+    )
     assert service.probe(here, SERVICE).condition is UNSURE
     assert "41 42" in service.second_look(here, SERVICE).detail
     assert service.second_look(here, SERVICE).condition is ILL
@@ -347,11 +396,13 @@ def test_commands_without_a_probe_are_watched_by_their_processes() -> None:
 
 
 def test_a_server_that_is_stopped_is_not_asked_by_its_probe_command(
-        tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     app = exec_.Params(Command("/shop/bin/run &"), probe=Command(f"echo >> {tmp_path}/asked"))
-    here, script = host(ctstat=(0, contract(7, "svc:/system/sundog/resource/exec:web,app", 41), ""),
-                        ps=(0, " 41 T\n", ""))
+    here, script = host(
+        ctstat=(0, contract(7, "svc:/system/sundog/resource/exec:web,app", 41), ""), ps=(0, " 41 T\n", "")
+    )
     here.fmri = "svc:/system/sundog/resource/exec:web,app"
     assert exec_.probe(here, app) == exec_.alive(here, app)
     assert "41" in exec_.probe(here, app).detail

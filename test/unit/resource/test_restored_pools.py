@@ -1,4 +1,5 @@
 """After a restore a pool is imported only without force, whole, and with the GUID of the backup."""
+
 import pytest
 
 from sundog.kinds import Permit
@@ -29,9 +30,15 @@ def test_the_first_import_is_by_guid_and_never_forced():
     assert imports(WHOLE) == [f"{OURS} tank"]
 
 
-@pytest.mark.parametrize("listing", [
-    listed(f"{OLD} c0t1d0"), listed(f"{OURS} c0t1d0", f"{OLD} c0t2d0"), (0, UNEXPORTED, ""),
-    (0, WHOLE[1].replace("state: ONLINE", "state: DEGRADED"), "")])
+@pytest.mark.parametrize(
+    "listing",
+    [
+        listed(f"{OLD} c0t1d0"),
+        listed(f"{OURS} c0t1d0", f"{OLD} c0t2d0"),
+        (0, UNEXPORTED, ""),
+        (0, WHOLE[1].replace("state: ONLINE", "state: DEGRADED"), ""),
+    ],
+)
 def test_a_doubtful_pool_is_refused(listing):
     with pytest.raises(restored.PoolUnverified):
         imports(listing)

@@ -1,4 +1,5 @@
 """The options of a share: all that share_nfs(8) takes reaches it unchanged."""
+
 import pytest
 
 from sundog.resource.parts.sharing import ShareOptions

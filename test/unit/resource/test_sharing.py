@@ -1,4 +1,5 @@
 """nfs-share, smb-share and iscsi-target: served once, with clients that go on from another host."""
+
 import os
 import subprocess
 from pathlib import Path
@@ -34,7 +35,7 @@ class Server:
         self.smb_listed = "{}"
         self.paths = ""
         self.started_at = "1000.0"
-        self.ignores = False            # share(8) does nothing, as for a group of sharemgr that is disabled
+        self.ignores = False  # share(8) does nothing, as for a group of sharemgr that is disabled
 
     def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Any = None) -> Done:
         name = os.path.basename(argv[0])
@@ -113,7 +114,7 @@ def test_the_next_server_knows_the_clients_before_it_begins(server: Server, tmp_
     written = kept.stat().st_ino
     nfs_share.stop(Host(server), p)
     assert sorted(one.name for one in kept.iterdir()) == ["10.0.0.8-2", "10.0.0.9-3"]
-    assert kept.stat().st_ino == written                # nothing is written where nothing has changed
+    assert kept.stat().st_ino == written  # nothing is written where nothing has changed
     (grace / "10.0.0.9-3").unlink()
     # The other host: its server runs for another group, whose share is for a while only.
     (known / "10.0.0.8-2").unlink()
@@ -122,16 +123,21 @@ def test_the_next_server_knows_the_clients_before_it_begins(server: Server, tmp_
     server.online.add(NFS)
     nfs_share.start(Host(server), p, PERMIT)
     assert (grace / "10.0.0.8-2").read_text() == "ann's locks"
-    assert server.asked == [f"svcadm disable -t {NFS}", f"svcadm enable -rt {NFS}", "share -F nfs -o ro /other",
-                            f"share -F nfs {tmp_path}/shop"]
+    assert server.asked == [
+        f"svcadm disable -t {NFS}",
+        f"svcadm enable -rt {NFS}",
+        "share -F nfs -o ro /other",
+        f"share -F nfs {tmp_path}/shop",
+    ]
     # A second share of the same clients does not begin it anew.
     clients = nfs_share.ClientsFolder(str(kept))
     nfs_share.start(Host(server), nfs_share.Params(SharedFolder(f"{tmp_path}/var"), clients=clients), PERMIT)
     assert server.asked[4:] == [f"share -F nfs {tmp_path}/var"]
 
 
-def test_clients_keep_their_locks_where_the_import_of_the_pool_has_shared_the_folder(server: Server,
-                                                                                     tmp_path: Path) -> None:
+def test_clients_keep_their_locks_where_the_import_of_the_pool_has_shared_the_folder(
+    server: Server, tmp_path: Path
+) -> None:
     (tmp_path / "shop/.nfs-clients").mkdir()
     (tmp_path / "shop/.nfs-clients/10.0.0.7-1").write_text("ann's locks")
     server.table.write_text(f"{tmp_path}/shop\tshop\tnfs\trw\n")
@@ -139,8 +145,11 @@ def test_clients_keep_their_locks_where_the_import_of_the_pool_has_shared_the_fo
     for _ in range(2):
         nfs_share.start(Host(server), nfs_share.Params(SharedFolder(f"{tmp_path}/shop")), PERMIT)
     assert (tmp_path / "var/v4_oldstate/10.0.0.7-1").exists()
-    assert server.asked == [f"svcadm disable -t {NFS}", f"svcadm enable -rt {NFS}",
-                            f"share -F nfs -o rw {tmp_path}/shop"]
+    assert server.asked == [
+        f"svcadm disable -t {NFS}",
+        f"svcadm enable -rt {NFS}",
+        f"share -F nfs -o rw {tmp_path}/shop",
+    ]
 
 
 def test_a_share_that_comes_has_the_server_alone_and_makes_no_other_ill(server: Server, tmp_path: Path) -> None:
@@ -155,14 +164,16 @@ def test_a_share_that_comes_has_the_server_alone_and_makes_no_other_ill(server: 
         assert nfs_share.changing()
         seen.add(nfs_share.probe(Host(server), nfs_share.Params(SharedFolder("/other"))).condition)
         return server(argv, **more)
+
     nfs_share.start(Host(watched), p, PERMIT)
     nfs_share.stop(Host(watched), p)
     assert seen == {Condition.ONLINE, Condition.UNKNOWN} and not nfs_share.changing()
 
 
 @pytest.mark.parametrize(("listed", "again"), [("rw", True), ("rw=ann,root=bob", True), ("sec=sys,rw=ann", False)])
-def test_a_share_that_the_pool_has_brought_gets_its_options(server: Server, tmp_path: Path, listed: str,
-                                                            again: bool) -> None:
+def test_a_share_that_the_pool_has_brought_gets_its_options(
+    server: Server, tmp_path: Path, listed: str, again: bool
+) -> None:
     server.table.write_text(f"{tmp_path}/shop\t-\tnfs\t{listed}\n")
     nfs_share.start(Host(server), nfs_share.Params(SharedFolder(f"{tmp_path}/shop"), ShareOptions("rw=ann")), PERMIT)
     assert (f"share -F nfs -o rw=ann {tmp_path}/shop" in server.asked) is again
@@ -190,8 +201,11 @@ def test_a_share_for_windows_has_a_name(server: Server, tmp_path: Path) -> None:
     assert smb_share.probe(Host(server), p).condition is Condition.ONLINE
     smb_share.stop(Host(server), p)
     smb_share.stop(Host(server), p)
-    assert server.asked == [f"svcadm enable -rt {SMB}", f"share -F smb {tmp_path}/shop Files",
-                            f"unshare -F smb {tmp_path}/shop"]
+    assert server.asked == [
+        f"svcadm enable -rt {SMB}",
+        f"share -F smb {tmp_path}/shop Files",
+        f"unshare -F smb {tmp_path}/shop",
+    ]
 
 
 @pytest.mark.parametrize("listed", ["-@smb", "-", "{}@smb"])
@@ -206,7 +220,8 @@ def test_a_share_for_windows_is_found_as_illumos_lists_it(server: Server, tmp_pa
 
 @pytest.mark.parametrize(("listed", "after"), [("-@smb", Condition.OFFLINE), ("{}", Condition.ONLINE)])
 def test_only_a_share_that_is_listed_without_its_name_is_lost_when_the_server_restarts(
-        server: Server, tmp_path: Path, listed: str, after: Condition) -> None:
+    server: Server, tmp_path: Path, listed: str, after: Condition
+) -> None:
     p = smb_share.Params(smb_share.SmbFolder(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
     server.smb_listed = listed
     smb_share.start(Host(server), p, PERMIT)
@@ -281,26 +296,48 @@ def viewed(*view: Any) -> Any:
 
 
 def comstar(**more: Any) -> dict[str, Any]:
-    return {"svcs": ONLINE, "stmfadm": NOTHING, "itadm": NOTHING, "svcprop": NOTHING, "ctstat": NOTHING,
-            "zfs": (0, "always\n", ""),
-            **{f"stmfadm {name.replace('_', '-')}": answer for name, answer in more.items()}}
+    return {
+        "svcs": ONLINE,
+        "stmfadm": NOTHING,
+        "itadm": NOTHING,
+        "svcprop": NOTHING,
+        "ctstat": NOTHING,
+        "zfs": (0, "always\n", ""),
+        **{f"stmfadm {name.replace('_', '-')}": answer for name, answer in more.items()},
+    }
 
 
 def changes(script: Script) -> list[str]:
-    return [line.partition(" ")[2] for line in script.asked
-            if line.split()[0] in ("stmfadm", "itadm") and not line.split()[1].startswith("list")]
+    return [
+        line.partition(" ")[2]
+        for line in script.asked
+        if line.split()[0] in ("stmfadm", "itadm") and not line.split()[1].startswith("list")
+    ]
 
 
 def test_volumes_are_served_by_their_own_guid_to_those_who_may() -> None:
-    script = Script(comstar(list_lu=[units("A1 tank/a"), units("A1 tank/a", "B2 tank/b")],
-                            list_target=[NOTHING, target("Online")], list_view=[(1, "", "unknown error"), NOTHING]))
+    script = Script(
+        comstar(
+            list_lu=[units("A1 tank/a"), units("A1 tank/a", "B2 tank/b")],
+            list_target=[NOTHING, target("Online")],
+            list_view=[(1, "", "unknown error"), NOTHING],
+        )
+    )
     ann = iscsi_target.IscsiName("iqn.2026-01.com.example:ann")
     iscsi_target.start(Host(script), TARGET._replace(initiators=(ann,)), PERMIT)
     assert changes(script) == [
-        "import-lu /dev/zvol/rdsk/tank/b", f"create-target -n {IQN}", f"offline-target {IQN}", f"create-tg {IQN}",
-        f"add-tg-member -g {IQN} {IQN}", f"create-hg {ann}", f"add-hg-member -g {ann} {ann}",
-        f"add-view -n 0 -t {IQN} -h {ann} A1", "remove-view -l B2 -a", f"add-view -n 1 -t {IQN} -h {ann} B2",
-        f"online-target {IQN}"]
+        "import-lu /dev/zvol/rdsk/tank/b",
+        f"create-target -n {IQN}",
+        f"offline-target {IQN}",
+        f"create-tg {IQN}",
+        f"add-tg-member -g {IQN} {IQN}",
+        f"create-hg {ann}",
+        f"add-hg-member -g {ann} {ann}",
+        f"add-view -n 0 -t {IQN} -h {ann} A1",
+        "remove-view -l B2 -a",
+        f"add-view -n 1 -t {IQN} -h {ann} B2",
+        f"online-target {IQN}",
+    ]
 
 
 def test_a_target_that_is_served_is_left_alone_and_one_that_is_not_is_withdrawn() -> None:
@@ -363,8 +400,13 @@ def test_a_stop_waits_for_other_commands_and_for_a_slow_target(monkeypatch: pyte
     monkeypatch.setattr(iscsi_target, "PAUSES_S", (0.0, 0.0))
     busy = (1, "", "stmfadm: resource busy\n")
     slow = (1, "", "stmfadm: Target state change request submitted. Waiting for completion timed out.\n")
-    script = Script(comstar(list_target=target("Online"), offline_target=[slow, busy, NOTHING],
-                            list_lu=[(0, "LU Name: A1\n", busy[2]), units("A1 tank/a")]))
+    script = Script(
+        comstar(
+            list_target=target("Online"),
+            offline_target=[slow, busy, NOTHING],
+            list_lu=[(0, "LU Name: A1\n", busy[2]), units("A1 tank/a")],
+        )
+    )
     script.answers["itadm"] = [(1, "", "Configuration changed during processing.\n"), NOTHING]
     script.answers["svcs"] = (0, ONLINE[1].replace("online", "degraded"), "")
     iscsi_target.stop(Host(script), TARGET)
@@ -409,33 +451,47 @@ IP = "ip: {{type: floating-ip, address: 10.0.0.9/24{}}}"
 FILES = "files: {type: nfs-share, path: /shop}"
 
 
-@pytest.mark.parametrize(("resources", "said"), [
-    ("a: {type: smb-share, path: /u, name: a}, b: {type: smb-share, path: /u, name: b}", ["is web.a's already"]),
-    (f"{FILES}, {IP.format('')}", ["web.ip may be up before files"]),
-    (f"{FILES}, {IP.format(', needs: [files]')}", []),
-    (f"{FILES}, app: {{type: exec, start: /opt/x, needs: [files]}}, {IP.format(', needs: [app]')}", []),
-    ("u: {type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /u}",
-     ["disk /dev/dsk/c0t1d0s0 of web.u is on nodes without a fence device"]),
-    ("u: {type: nas, source: 'f:/x', mountpoint: /u}, v: {type: nas, source: 'f:/y', mountpoint: /u}",
-     ["mountpoint '/u' of web.v is web.u's already"])])
+@pytest.mark.parametrize(
+    ("resources", "said"),
+    [
+        ("a: {type: smb-share, path: /u, name: a}, b: {type: smb-share, path: /u, name: b}", ["is web.a's already"]),
+        (f"{FILES}, {IP.format('')}", ["web.ip may be up before files"]),
+        (f"{FILES}, {IP.format(', needs: [files]')}", []),
+        (f"{FILES}, app: {{type: exec, start: /opt/x, needs: [files]}}, {IP.format(', needs: [app]')}", []),
+        (
+            "u: {type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /u}",
+            ["disk /dev/dsk/c0t1d0s0 of web.u is on nodes without a fence device"],
+        ),
+        (
+            "u: {type: nas, source: 'f:/x', mountpoint: /u}, v: {type: nas, source: 'f:/y', mountpoint: /u}",
+            ["mountpoint '/u' of web.v is web.u's already"],
+        ),
+    ],
+)
 def test_the_configuration_is_told_of_orders_and_disks_that_do_harm(resources: str, said: list[str]) -> None:
     found = examine(SITE.format(resources=resources), name="x", types=parameters(), fetch=lambda _: "").problems
     told = [str(one) for one in found if "web." in str(one)]
     assert len(told) == len(said) and all(text in one for text, one in zip(said, told)), told
 
 
-@pytest.mark.parametrize(("base", "upper"), [
-    ("nas, source: 'f:/x', mountpoint: /u", "nas, source: 'f:/y', mountpoint: /u/v"),
-    ("filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /u", "nfs-share, path: /u"),
-    ("zpool, pool: tank", "smb-share, path: /tank/a, name: a"), ("zpool, pool: tank", "dataset, dataset: tank/a/b"),
-    ("dataset, dataset: tank/a", "dataset, dataset: tank/a/b"),
-    ("zpool, pool: tank", f"iscsi-target, target: '{IQN}', volumes: [tank/a, tank/b]"),
-    ("vnic, vnic: shop0, over: net0", "floating-ip, address: 10.0.0.9/24, interface: shop0")])
+@pytest.mark.parametrize(
+    ("base", "upper"),
+    [
+        ("nas, source: 'f:/x', mountpoint: /u", "nas, source: 'f:/y', mountpoint: /u/v"),
+        ("filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /u", "nfs-share, path: /u"),
+        ("zpool, pool: tank", "smb-share, path: /tank/a, name: a"),
+        ("zpool, pool: tank", "dataset, dataset: tank/a/b"),
+        ("dataset, dataset: tank/a", "dataset, dataset: tank/a/b"),
+        ("zpool, pool: tank", f"iscsi-target, target: '{IQN}', volumes: [tank/a, tank/b]"),
+        ("vnic, vnic: shop0, over: net0", "floating-ip, address: 10.0.0.9/24, interface: shop0"),
+    ],
+)
 def test_what_lies_on_another_resource_has_to_need_it(base: str, upper: str) -> None:
     def advice(between: str, needs: str = "") -> list[str]:
         text = SITE.format(resources=f"a: {{type: {base}}}{between} b: {{type: {upper}{needs}}}")
         found = examine(text, name="x", types=parameters(), fetch=str).problems
         return [one.remedy for one in found if "is on web.a" in str(one)]
+
     assert advice(",") == ["add a to its needs"]
     assert advice(",", ", needs: [a]") == []
     assert advice("}}, other: {nodes: [n1, n2], resources: {") == ["put both into one group"]
@@ -446,17 +502,23 @@ NFS_U = "a: {type: nfs-share, path: /u}"
 SMB_UV = "b: {type: smb-share, path: /u/v, name: v"
 
 
-@pytest.mark.parametrize(("resources", "remedy"), [
-    (f"{NFS_U}, b: {{type: nfs-share, path: /u/v}}", "share only /u, or make /u/v a file system of its own"),
-    (f"{NFS_U}{OTHER_GROUP} b: {{type: nfs-share, path: /u/v}}",
-     "share only /u, or make /u/v a file system of its own"),
-    (f"{NFS_U}, {SMB_UV}}}", "add a to the needs of b"),
-    (f"{NFS_U}{OTHER_GROUP} {SMB_UV}}}", "make /u/v a file system of its own"),
-    (f"{NFS_U}, {SMB_UV}, needs: [a]}}", None),
-    (f"{NFS_U}, b: {{type: nfs-share, path: /uv}}", None),
-    (f"{NFS_U}, b: {{type: smb-share, path: /u, name: u}}", None),
-    (f"a: {{type: smb-share, path: /u, name: u}}, {SMB_UV}}}", None),
-    (f"{NFS_U}, b: {{type: nfs-share, path: /u/v/w}}, c: {{type: dataset, dataset: u/v}}", None)])
+@pytest.mark.parametrize(
+    ("resources", "remedy"),
+    [
+        (f"{NFS_U}, b: {{type: nfs-share, path: /u/v}}", "share only /u, or make /u/v a file system of its own"),
+        (
+            f"{NFS_U}{OTHER_GROUP} b: {{type: nfs-share, path: /u/v}}",
+            "share only /u, or make /u/v a file system of its own",
+        ),
+        (f"{NFS_U}, {SMB_UV}}}", "add a to the needs of b"),
+        (f"{NFS_U}{OTHER_GROUP} {SMB_UV}}}", "make /u/v a file system of its own"),
+        (f"{NFS_U}, {SMB_UV}, needs: [a]}}", None),
+        (f"{NFS_U}, b: {{type: nfs-share, path: /uv}}", None),
+        (f"{NFS_U}, b: {{type: smb-share, path: /u, name: u}}", None),
+        (f"a: {{type: smb-share, path: /u, name: u}}, {SMB_UV}}}", None),
+        (f"{NFS_U}, b: {{type: nfs-share, path: /u/v/w}}, c: {{type: dataset, dataset: u/v}}", None),
+    ],
+)
 def test_nested_shares_are_warned_of_and_not_refused(resources: str, remedy: Any) -> None:
     reading = examine(SITE.format(resources=resources), name="x", types=parameters(), fetch=str)
     assert reading.cluster is not None

@@ -1,4 +1,5 @@
 """Start, stop, probe and preflight of each type, on hosts whose commands answer from a script."""
+
 from pathlib import Path
 
 import pytest
@@ -33,10 +34,17 @@ def test_a_pool_is_forced_only_by_a_permit_that_says_so() -> None:
 
 
 def test_a_pool_that_is_here_is_not_imported_again_but_mounted_whole() -> None:
-    systems = ("tank\tyes\ton\toff\t/tank\ntank/a\tno\ton\toff\t/tank/a\n"
-               "tank/z\tno\ton\ton\t/z\ntank/b\tno\tnoauto\toff\t/b\n")
-    here, script = host(zpool_list=HERE, zpool_status=NOTHING, zpool_set=NOTHING, zfs_list=(0, systems, ""),
-                        zfs_mount=NOTHING, mount=NOTHING)
+    systems = (
+        "tank\tyes\ton\toff\t/tank\ntank/a\tno\ton\toff\t/tank/a\ntank/z\tno\ton\ton\t/z\ntank/b\tno\tnoauto\toff\t/b\n"
+    )
+    here, script = host(
+        zpool_list=HERE,
+        zpool_status=NOTHING,
+        zpool_set=NOTHING,
+        zfs_list=(0, systems, ""),
+        zfs_mount=NOTHING,
+        mount=NOTHING,
+    )
     zpool.start(here, POOL, PERMIT)
     assert [line for line in script.asked if "mount" in line.split()[1]] == ["zfs mount tank/a"]
     assert not any(line.startswith("zpool import") for line in script.asked)
@@ -68,9 +76,16 @@ def test_a_busy_pool_is_tried_again_and_in_the_end_says_who_holds_it(monkeypatch
     here, script = host(zpool_list=HERE, zpool_status=NOTHING, zpool_export=[busy, NOTHING])
     zpool.stop(here, POOL)
     assert script.asked.count("zpool export tank") == 2
-    here, script = host(zpool_list=HERE, zpool_status=NOTHING, zpool_export=busy,
-                        fuser=(0, " 4711 4712", "/tank: c(ann)o(root)\n"), ps=(0, " 4711 -sh\n", ""),
-                        ctstat=NOTHING, svcprop=NOTHING, mount=(0, "tank - /tank zfs - no rw\n", ""))
+    here, script = host(
+        zpool_list=HERE,
+        zpool_status=NOTHING,
+        zpool_export=busy,
+        fuser=(0, " 4711 4712", "/tank: c(ann)o(root)\n"),
+        ps=(0, " 4711 -sh\n", ""),
+        ctstat=NOTHING,
+        svcprop=NOTHING,
+        mount=(0, "tank - /tank zfs - no rw\n", ""),
+    )
     with pytest.raises(PoolBusy, match=r"in use \(process 4711 \(sh\) of ann sits in /tank, process 4712 of"):
         zpool.stop(here, POOL)
 
@@ -93,11 +108,13 @@ def test_preflight_of_a_pool_finds_what_is_missing() -> None:
 
 def test_a_pool_that_its_owner_has_imported_is_no_broken_one() -> None:
     """As a standby lists it while multihost is on (openzfs/zfs, print_import_config)."""
-    listed = ("   pool: tank\n     id: 12868391378107479450\n  state: UNAVAIL\n"
-              " status: The pool is currently imported by another system.\n"
-              " action: The pool must be exported from n1 (hostid=c137b00b)\n\tbefore it can be safely imported.\n"
-              "   see: http://illumos.org/msg/ZFS-8000-EY\n config:\n\n\ttank      UNAVAIL  currently in use\n"
-              "\t  c0t1d0  ONLINE\n")
+    listed = (
+        "   pool: tank\n     id: 12868391378107479450\n  state: UNAVAIL\n"
+        " status: The pool is currently imported by another system.\n"
+        " action: The pool must be exported from n1 (hostid=c137b00b)\n\tbefore it can be safely imported.\n"
+        "   see: http://illumos.org/msg/ZFS-8000-EY\n config:\n\n\ttank      UNAVAIL  currently in use\n"
+        "\t  c0t1d0  ONLINE\n"
+    )
     here, _ = host(zpool_list=AWAY, zpool_import=(0, listed, ""), hostid=(0, "0abc\n", ""))
     assert zpool.preflight(here, POOL) == []
     here, _ = host(zpool_list=AWAY, zpool_import=(0, "  pool: tank\n state: UNAVAIL\n", ""), hostid=(0, "0abc\n", ""))
@@ -126,8 +143,10 @@ def shown(state: str) -> str:
 def test_an_address_goes_to_the_interface_of_its_network_and_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(floating_ip, "PAUSES_S", (0.0,))
     here, script = host(ipadm_show_addr=NOTHING)
-    script.answers = {"ipadm show-addr": [(0, OWN, ""), (0, shown("tentative"), ""), (0, shown("ok"), "")],
-                      "ipadm create-addr": NOTHING}
+    script.answers = {
+        "ipadm show-addr": [(0, OWN, ""), (0, shown("tentative"), ""), (0, shown("ok"), "")],
+        "ipadm create-addr": NOTHING,
+    }
     floating_ip.start(here, IP, PERMIT)
     assert f"ipadm create-addr -t -T static -a 10.0.0.100/24 {NAME}" in script.asked
     assert script.asked[-1].startswith("ipadm show-addr")
@@ -136,8 +155,12 @@ def test_an_address_goes_to_the_interface_of_its_network_and_is_waited_for(monke
 def test_an_address_that_another_machine_holds_is_taken_away_again_and_told(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(floating_ip, "HELD_S", 0.0)
     here, script = host()
-    script.answers = {"ipadm show-addr": [(0, OWN, ""), (0, shown("duplicate"), "")], "ipadm create-addr": NOTHING,
-                      "ipadm delete-addr": NOTHING, "arp": (0, "10.0.0.100 (10.0.0.100) at 2:8:20:a:b:c\n", "")}
+    script.answers = {
+        "ipadm show-addr": [(0, OWN, ""), (0, shown("duplicate"), "")],
+        "ipadm create-addr": NOTHING,
+        "ipadm delete-addr": NOTHING,
+        "arp": (0, "10.0.0.100 (10.0.0.100) at 2:8:20:a:b:c\n", ""),
+    }
     with pytest.raises(floating_ip.AddressInUse, match="2:8:20:a:b:c"):
         floating_ip.start(here, IP, PERMIT)
     assert f"ipadm delete-addr {NAME}" in script.asked
@@ -179,11 +202,17 @@ def test_an_interface_without_an_address_is_fit_and_one_that_has_failed_is_not(s
 def test_an_interface_is_made_where_the_host_wants_it_made_first() -> None:
     here, script = host()
     made = floating_ip.Params(Cidr("10.0.0.100/24"), floating_ip.Interface("net0"))
-    script.answers = {"ipadm show-addr": [(0, "", ""), (0, shown("ok"), "")], "ipadm create-ip": NOTHING,
-                      "ipadm create-addr": [(1, "", "ipadm: Interface does not exist\n"), NOTHING]}
+    script.answers = {
+        "ipadm show-addr": [(0, "", ""), (0, shown("ok"), "")],
+        "ipadm create-ip": NOTHING,
+        "ipadm create-addr": [(1, "", "ipadm: Interface does not exist\n"), NOTHING],
+    }
     floating_ip.start(here, made, PERMIT)
-    assert script.asked[2:5] == [f"ipadm create-addr -t -T static -a 10.0.0.100/24 {NAME}", "ipadm create-ip -t net0",
-                                 f"ipadm create-addr -t -T static -a 10.0.0.100/24 {NAME}"]
+    assert script.asked[2:5] == [
+        f"ipadm create-addr -t -T static -a 10.0.0.100/24 {NAME}",
+        "ipadm create-ip -t net0",
+        f"ipadm create-addr -t -T static -a 10.0.0.100/24 {NAME}",
+    ]
 
 
 @pytest.mark.parametrize("cidr", ["10.0.0.100/24", "fd00::100/64", "ffff:ffff:ffff:ffff:ffff:ffff:ffff:fffe/64"])
@@ -255,19 +284,27 @@ def test_a_zone_that_its_host_left_behind_in_a_crash_is_fit_and_attached_before_
 
 def test_half_a_configuration_is_taken_away_again(carried: Path) -> None:
     here, script = host()
-    script.answers = {"zoneadm list": [(0, "", ""), listed("configured")],
-                      "zonecfg -z web1 -f": (1, "", "On line 3 of web1.cfg: Invalid property\n"),
-                      "zonecfg -z web1 delete": NOTHING}
+    script.answers = {
+        "zoneadm list": [(0, "", ""), listed("configured")],
+        "zonecfg -z web1 -f": (1, "", "On line 3 of web1.cfg: Invalid property\n"),
+        "zonecfg -z web1 delete": NOTHING,
+    }
     with pytest.raises(CommandFailed, match="line 3"):
         zone.start(here, ZONE, PERMIT)
     assert script.asked[-1] == "zonecfg -z web1 delete -F"
     assert not Path(zone.CONFIGURED, "web1").exists()
 
 
-@pytest.mark.parametrize("text", [
-    "create -b\nset autoboot = true\n", "set zonepath=/p; set autoboot=true", "create -b\r\nset\tautoboot=true\r\n",
-    'set bootargs="-m verbose; x"; set autoboot="true"',
-    "# the end of it;\nadd net; set physical=a; end; set autoboot=true"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "create -b\nset autoboot = true\n",
+        "set zonepath=/p; set autoboot=true",
+        "create -b\r\nset\tautoboot=true\r\n",
+        'set bootargs="-m verbose; x"; set autoboot="true"',
+        "# the end of it;\nadd net; set physical=a; end; set autoboot=true",
+    ],
+)
 def test_a_zone_that_the_host_would_boot_by_itself_is_refused(carried: Path, text: str) -> None:
     carried.write_text(text)
     here, script = host(zoneadm_list=(0, "", ""), dladm=(0, "a\n", ""), ipadm=(0, "lo0:ok\n", ""))
@@ -283,8 +320,12 @@ def test_a_comment_in_a_zones_file_sets_nothing() -> None:
 def test_a_zone_without_files_names_the_missing_path_and_needs_before_an_install(carried: Path, tmp_path: Path) -> None:
     here, script = host()
     refused = (1, "", "zone 'web1': not a valid detached zone\n")
-    script.answers = {"zoneadm list": [(0, "", ""), listed("configured", tmp_path / "pool/web1")],
-                      "zonecfg": NOTHING, "zoneadm -z web1 attach": refused, "zfs": NO_ZFS}
+    script.answers = {
+        "zoneadm list": [(0, "", ""), listed("configured", tmp_path / "pool/web1")],
+        "zonecfg": NOTHING,
+        "zoneadm -z web1 attach": refused,
+        "zfs": NO_ZFS,
+    }
     with pytest.raises(ZoneNotInstalled) as raised:
         zone.start(here, ZONE, PERMIT)
     assert raised.value.what == f"zone web1 has no files at {tmp_path}/pool/web1: {tmp_path}/pool is not there"
@@ -294,9 +335,13 @@ def test_a_zone_without_files_names_the_missing_path_and_needs_before_an_install
 def test_a_zone_whose_packages_lag_behind_is_updated_while_it_is_attached(carried: Path, tmp_path: Path) -> None:
     (tmp_path / "z/root").mkdir(parents=True)
     here, script = host()
-    script.answers = {"zoneadm list": [(0, "", ""), (0, f"-:web1:configured:{tmp_path}/z:u:ipkg:shared\n", "")],
-                      "zonecfg": NOTHING, "zoneadm -z": NOTHING, "zfs": NO_ZFS,
-                      "zoneadm -z web1 attach": [(1, "", "zone's packages are out of sync; use attach -u\n"), NOTHING]}
+    script.answers = {
+        "zoneadm list": [(0, "", ""), (0, f"-:web1:configured:{tmp_path}/z:u:ipkg:shared\n", "")],
+        "zonecfg": NOTHING,
+        "zoneadm -z": NOTHING,
+        "zfs": NO_ZFS,
+        "zoneadm -z web1 attach": [(1, "", "zone's packages are out of sync; use attach -u\n"), NOTHING],
+    }
     zone.start(here, ZONE, PERMIT)
     assert changes(script)[-2:] == ["zoneadm -z web1 attach -u", "zoneadm -z web1 boot"]
 
@@ -304,16 +349,26 @@ def test_a_zone_whose_packages_lag_behind_is_updated_while_it_is_attached(carrie
 def test_a_zone_is_halted_when_it_does_not_shut_down_and_then_detached(tmp_path: Path) -> None:
     (tmp_path / "root").mkdir()
     here, script = host()
-    script.answers = {"zoneadm list": listed("running", tmp_path), "zoneadm -z": NOTHING,
-                      "zoneadm -z web1 shutdown": (1, "", "zoneadm: zone 'web1': timed out\n")}
+    script.answers = {
+        "zoneadm list": listed("running", tmp_path),
+        "zoneadm -z": NOTHING,
+        "zoneadm -z web1 shutdown": (1, "", "zoneadm: zone 'web1': timed out\n"),
+    }
     zone.stop(here, ZONE)
     assert script.asked[2:] == [f"zoneadm -z web1 {word}" for word in ("shutdown", "halt", "detach")]
 
 
-@pytest.mark.parametrize(("state", "condition"), [("running", Condition.ONLINE), ("installed", Condition.OFFLINE),
-                                                  ("configured", Condition.OFFLINE), ("incomplete", Condition.FAILED),
-                                                  ("unavailable", Condition.OFFLINE),
-                                                  ("shutting_down", Condition.UNKNOWN)])
+@pytest.mark.parametrize(
+    ("state", "condition"),
+    [
+        ("running", Condition.ONLINE),
+        ("installed", Condition.OFFLINE),
+        ("configured", Condition.OFFLINE),
+        ("incomplete", Condition.FAILED),
+        ("unavailable", Condition.OFFLINE),
+        ("shutting_down", Condition.UNKNOWN),
+    ],
+)
 def test_the_state_of_a_zone_is_that_of_zoneadm(state: str, condition: Condition) -> None:
     assert zone.probe(host(zoneadm_list=listed(state), svcs=NOTHING)[0], ZONE).condition is condition
 
@@ -330,8 +385,9 @@ def svcs(state: str, after: str = "-") -> "tuple[int, str, str]":
 
 def test_a_service_is_enabled_until_the_boot_and_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(service, "PAUSES_S", (0.0,))
-    here, script = host(svcs=[svcs("disabled"), svcs("offline*", "online"), svcs("online")], svcadm=NOTHING,
-                        ctstat=NOTHING)
+    here, script = host(
+        svcs=[svcs("disabled"), svcs("offline*", "online"), svcs("online")], svcadm=NOTHING, ctstat=NOTHING
+    )
     service.start(here, SERVICE, PERMIT)
     assert script.asked[1] == f"svcadm enable -t {HTTP}"
     script.answers["svcs"] = [svcs("online"), svcs("online*", "disabled"), svcs("disabled")]
@@ -355,7 +411,11 @@ def test_preflight_of_a_service_refuses_one_that_the_host_starts_by_itself() -> 
 
 def test_a_busy_pool_is_told_also_where_nobody_can_say_who_holds_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zpool, "BUSY_PAUSES_S", ())
-    here, _ = host(zpool_list=HERE, zpool_status=NOTHING, zpool_export=(1, "", "cannot export 'tank': pool is busy\n"),
-                   mount=(1, "", "mount: Cannot open mnttab\n"))
+    here, _ = host(
+        zpool_list=HERE,
+        zpool_status=NOTHING,
+        zpool_export=(1, "", "cannot export 'tank': pool is busy\n"),
+        mount=(1, "", "mount: Cannot open mnttab\n"),
+    )
     with pytest.raises(PoolBusy, match="by whom could not be found out"):
         zpool.stop(here, POOL)

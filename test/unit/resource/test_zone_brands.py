@@ -1,4 +1,5 @@
 """Each brand of zone by its own rules: how it is attached, stopped and checked."""
+
 from pathlib import Path
 from typing import Any
 
@@ -40,8 +41,9 @@ def listed(state: str, path: object, brand: str) -> "tuple[int, str, str]":
 
 
 def world(state: str, path: Path, brand: str, **answers: Any) -> Any:
-    here, script = host(zoneadm_list=listed(state, path, brand), zoneadm=NOTHING, zonecfg=NOTHING,
-                        zfs=(1, "", "not a ZFS filesystem\n"))
+    here, script = host(
+        zoneadm_list=listed(state, path, brand), zoneadm=NOTHING, zonecfg=NOTHING, zfs=(1, "", "not a ZFS filesystem\n")
+    )
     script.answers.update({key.replace("_", " "): answer for key, answer in answers.items()})
     return here, script
 
@@ -51,13 +53,17 @@ def done(script: Script) -> list[str]:
     return [line.partition("-z web1 ")[2] for line in script.asked if line.startswith(("zoneadm -z", "pkill"))]
 
 
-@pytest.mark.parametrize(("brand", "state", "wanted"), [
-    ("solaris", "configured", [SAME, "boot"]),
-    ("solaris", "unavailable", [SAME, "boot"]),
-    ("solaris", "installed", ["mark unavailable", SAME, "boot"]),
-    ("solaris-kz", "installed", ["mark unavailable", "attach", "boot"]),
-    ("illumos", "installed", ["boot"]),
-    ("lx", "configured", ["attach", "boot"])])
+@pytest.mark.parametrize(
+    ("brand", "state", "wanted"),
+    [
+        ("solaris", "configured", [SAME, "boot"]),
+        ("solaris", "unavailable", [SAME, "boot"]),
+        ("solaris", "installed", ["mark unavailable", SAME, "boot"]),
+        ("solaris-kz", "installed", ["mark unavailable", "attach", "boot"]),
+        ("illumos", "installed", ["boot"]),
+        ("lx", "configured", ["attach", "boot"]),
+    ],
+)
 def test_a_zone_starts_as_its_brand_wants(path: Path, brand: str, state: str, wanted: list[str]) -> None:
     here, script = world(state, path, brand)
     zone.start(here, ZONE, ORDERLY)
@@ -122,6 +128,7 @@ def test_a_zone_that_was_left_behind_is_configured_anew_when_its_file_has_change
 
 # ---- stops
 
+
 def test_a_halt_waits_for_the_brands_last_script_before_the_detach(path: Path) -> None:
     here, script = world("running", path, "ipkg")
     zone.stop(here, ZONE)
@@ -129,40 +136,65 @@ def test_a_halt_waits_for_the_brands_last_script_before_the_detach(path: Path) -
 
 
 def test_a_halt_may_fail_where_the_zone_is_down_all_the_same(path: Path) -> None:
-    here, script = world("running", path, "solaris", zoneadm_list=[
-        listed("running", path, "solaris"), listed("installed", path, "solaris")])
+    here, script = world(
+        "running",
+        path,
+        "solaris",
+        zoneadm_list=[listed("running", path, "solaris"), listed("installed", path, "solaris")],
+    )
     script.answers["zoneadm -z web1 halt"] = (1, "", "zone 'web1': not running\n")
     zone.stop(here, ZONE)
     assert done(script) == ["shutdown", "halt", "detach"]
 
 
 def test_a_zone_that_the_host_shuts_down_already_is_waited_for(path: Path) -> None:
-    here, script = world("running", path, "sparse", zoneadm_list=[
-        listed("running", path, "sparse"), listed("running", path, "sparse"), listed("installed", path, "sparse")])
+    here, script = world(
+        "running",
+        path,
+        "sparse",
+        zoneadm_list=[
+            listed("running", path, "sparse"),
+            listed("running", path, "sparse"),
+            listed("installed", path, "sparse"),
+        ],
+    )
     script.answers["zoneadm -z web1 shutdown"] = (1, "", "zone 'web1': shutdown already in progress\n")
     zone.stop(here, ZONE)
     assert done(script) == ["shutdown", "halt", "detach"]
     assert len([line for line in script.asked if line.startswith("zoneadm list")]) == 3
 
 
-@pytest.mark.parametrize(("brand", "host_gives", "within_s"), [
-    ("ipkg", "100", 120), ("ipkg", "300", 320), ("ipkg", "60", 120), ("ipkg", "3600", 420), ("bhyve", "300", 420)])
-def test_a_zone_has_as_long_to_shut_down_as_its_host_lets_it(path: Path, brand: str, host_gives: str,
-                                                             within_s: float) -> None:
+@pytest.mark.parametrize(
+    ("brand", "host_gives", "within_s"),
+    [("ipkg", "100", 120), ("ipkg", "300", 320), ("ipkg", "60", 120), ("ipkg", "3600", 420), ("bhyve", "300", 420)],
+)
+def test_a_zone_has_as_long_to_shut_down_as_its_host_lets_it(
+    path: Path, brand: str, host_gives: str, within_s: float
+) -> None:
     here, script = world("running", path, brand, svcprop=(0, f"{host_gives}\n", ""))
     given: dict[str, float] = {}
 
     def run(argv: Any, *, timeout_s: float, **_: Any) -> Any:
         given[argv[-1]] = timeout_s
         return script(argv, timeout_s=timeout_s)
+
     here.run = run
     zone.stop(here, ZONE)
     assert given["shutdown"] == within_s
 
 
 def test_a_zone_is_waited_for_where_zoneadm_does_not_do_that(path: Path) -> None:
-    here, script = world("running", path, "ipkg", svcprop=(0, "0\n", ""), zoneadm_list=[
-        listed("running", path, "ipkg"), listed("running", path, "ipkg"), listed("installed", path, "ipkg")])
+    here, script = world(
+        "running",
+        path,
+        "ipkg",
+        svcprop=(0, "0\n", ""),
+        zoneadm_list=[
+            listed("running", path, "ipkg"),
+            listed("running", path, "ipkg"),
+            listed("installed", path, "ipkg"),
+        ],
+    )
     script.answers["zoneadm -z web1 shutdown"] = (1, "", "zone 'web1': unable to shutdown zone\n")
     zone.stop(here, ZONE)
     assert len([line for line in script.asked if line.startswith("zoneadm list")]) == 3
@@ -194,10 +226,18 @@ def test_a_host_that_crashed_with_a_zone_does_not_count_it_among_its_images(path
 
 # ---- what a host lacks
 
-@pytest.mark.parametrize(("one", "other", "later"), [
-    ("11.4.42.111.0", "11.4.9.5.3", True), ("11.4.42.111.0", "11.4.42.111.0", False),
-    ("omnios-r151050-1a", "omnios-r151048-ff", True), ("omnios-r151048-1a", "omnios-r151050-ff", False),
-    ("illumos-2ab3", "illumos-1ab3", False), ("omnios-r151050-1a", "11.4.42", False)])
+
+@pytest.mark.parametrize(
+    ("one", "other", "later"),
+    [
+        ("11.4.42.111.0", "11.4.9.5.3", True),
+        ("11.4.42.111.0", "11.4.42.111.0", False),
+        ("omnios-r151050-1a", "omnios-r151048-ff", True),
+        ("omnios-r151048-1a", "omnios-r151050-ff", False),
+        ("illumos-2ab3", "illumos-1ab3", False),
+        ("omnios-r151050-1a", "11.4.42", False),
+    ],
+)
 def test_a_release_is_later_where_its_name_tells(one: str, other: str, later: bool) -> None:
     assert is_later(one, other) is later
 
@@ -205,9 +245,11 @@ def test_a_release_is_later_where_its_name_tells(one: str, other: str, later: bo
 def test_a_standby_says_before_a_move_what_the_zone_will_miss(path: Path) -> None:
     (path.parent / "web1.cfg").write_text(
         f"create -b; set zonepath=/tank/web1\nadd fs\nset dir=/a\nset special={path}\nset type=lofs\nend\n"
-        "add device; set match=/dev/rdsk/c9*; end\n")
-    here, _ = world("running", path, "ipkg", uname=(0, "omnios-r151050-1a\n", ""),
-                    mount=(0, "rpool/ROOT/be - / zfs - no rw\n", ""))
+        "add device; set match=/dev/rdsk/c9*; end\n"
+    )
+    here, _ = world(
+        "running", path, "ipkg", uname=(0, "omnios-r151050-1a\n", ""), mount=(0, "rpool/ROOT/be - / zfs - no rw\n", "")
+    )
     known: dict[str, str] = zone.known(here, ZONE)
     assert known == {"zone web1": f"omnios-r151050-1a {path}"}
     other, _ = world("configured", "/tank/web1", "ipkg", uname=(0, "omnios-r151048-1a\n", ""))
@@ -217,22 +259,36 @@ def test_a_standby_says_before_a_move_what_the_zone_will_miss(path: Path) -> Non
     assert "this host is older: omnios-r151048-1a" in said and f"uses {path}, which this host has not" in said
 
 
-@pytest.mark.parametrize(("given", "where", "said"), [
-    ("add net; set physical=web0; end", "/tank/web1", "network on web0, which this host has not"),
-    ("add net; set physical=net0; end", "/tank/web1", ""),
-    ("add net; set physical=web0; set global-nic=auto; end", "/tank/web1", ""),
-    ("select anet linkname=net0; set lower-link=net7; end", "/tank/web1", "network on net7"),
-    ("add dataset; set name=rpool/data; end", "/tank/web1", "uses rpool/data, which this host has not"),
-    ("add dataset; set name=tank/data; end", "/tank/web1", ""),
-    ("add fs; set dir=/a; set special=/dev/dsk/c9t0d0s0; set type=ufs; end", "/tank/web1", "uses /dev/dsk/c9t0d0s0"),
-    ("", "/export/zones/web1", "on the disks of the host where it runs, and cannot come here")])
+@pytest.mark.parametrize(
+    ("given", "where", "said"),
+    [
+        ("add net; set physical=web0; end", "/tank/web1", "network on web0, which this host has not"),
+        ("add net; set physical=net0; end", "/tank/web1", ""),
+        ("add net; set physical=web0; set global-nic=auto; end", "/tank/web1", ""),
+        ("select anet linkname=net0; set lower-link=net7; end", "/tank/web1", "network on net7"),
+        ("add dataset; set name=rpool/data; end", "/tank/web1", "uses rpool/data, which this host has not"),
+        ("add dataset; set name=tank/data; end", "/tank/web1", ""),
+        (
+            "add fs; set dir=/a; set special=/dev/dsk/c9t0d0s0; set type=ufs; end",
+            "/tank/web1",
+            "uses /dev/dsk/c9t0d0s0",
+        ),
+        ("", "/export/zones/web1", "on the disks of the host where it runs, and cannot come here"),
+    ],
+)
 def test_a_standby_lacks_what_only_the_other_host_was_given(path: Path, given: str, where: str, said: str) -> None:
     """As the host where the zone runs tells, and its file."""
     (path.parent / "web1.cfg").write_text(f"create -b; set zonepath={where}\n{given}\n")
     mounts = (0, "rpool/ROOT/be - / zfs - no rw\ntank - /tank zfs - no rw\n", "")
     here, _ = world("running", Path(where), "illumos", mount=mounts)
-    other, _ = world("configured", Path(where), "illumos", dladm=(0, "net0\n", ""), ipadm=(0, "lo0:ok\nnet0:ok\n", ""),
-                     zfs=(1, "", "cannot open 'rpool/data': dataset does not exist\n"))
+    other, _ = world(
+        "configured",
+        Path(where),
+        "illumos",
+        dladm=(0, "net0\n", ""),
+        ipadm=(0, "lo0:ok\nnet0:ok\n", ""),
+        zfs=(1, "", "cannot open 'rpool/data': dataset does not exist\n"),
+    )
     problems = zone.preflight(other, ZONE, zone.known(here, ZONE))
     assert len(problems) == bool(said) and all(said in str(one) for one in problems)
 
@@ -243,8 +299,10 @@ def test_a_program_that_only_the_other_host_has_is_missed_and_one_on_the_pool_is
     known = exec_.known(here, shop)
     assert known == {f"program {tmp_path}/shop/start": "host"}
     said = [str(one) for one in exec_.preflight(here, shop, known)]
-    assert said == [f"this host has no {program}, which the resource runs; install it here as well, or keep it on the "
-                    "group's pool" for program in (f"{tmp_path}/shop/start", "/usr/bin/sundog-none")]
+    assert said == [
+        f"this host has no {program}, which the resource runs; install it here as well, or keep it on the group's pool"
+        for program in (f"{tmp_path}/shop/start", "/usr/bin/sundog-none")
+    ]
     there, _ = host(mount=(0, f"rpool/ROOT/be - / zfs - no rw\ntank - {tmp_path} zfs - no rw\n", ""))
     assert exec_.known(there, shop) == {f"program {tmp_path}/shop/start": "pool"}
     assert len(exec_.preflight(here, shop, exec_.known(there, shop))) == 1
@@ -254,7 +312,7 @@ def test_a_program_that_only_the_other_host_has_is_missed_and_one_on_the_pool_is
 def test_a_shell_operator_is_no_part_of_the_name_of_a_program(rest: str) -> None:
     here, _ = host()
     assert exec_.preflight(here, exec_.Params(Command(f"/bin/sh{rest}")), {}) == []
-    missing, = exec_.preflight(here, exec_.Params(Command(f"/usr/bin/sundog-none{rest}")), {})
+    (missing,) = exec_.preflight(here, exec_.Params(Command(f"/usr/bin/sundog-none{rest}")), {})
     assert "has no /usr/bin/sundog-none, " in str(missing)
 
 
@@ -269,10 +327,16 @@ def test_what_is_on_the_groups_pool_is_not_the_hosts_own(path: Path) -> None:
     assert places("add fs; set type=zfs; set special=/x; end; add device; set match=/dev/null; end") == ["/dev/null"]
 
 
-@pytest.mark.parametrize(("text", "said"), [
-    ("set brand=solaris-kz", "zonecfg -z NAME export"), ("set brand=lx", "whether its services run"),
-    ("set brand=bhyve; add net; set physical=vm0; set global-nic=net0; end", "another MAC address on each host"),
-    ("set brand=nlipkg", "not one that Sundog knows"), ("set brand=sparse", "")])
+@pytest.mark.parametrize(
+    ("text", "said"),
+    [
+        ("set brand=solaris-kz", "zonecfg -z NAME export"),
+        ("set brand=lx", "whether its services run"),
+        ("set brand=bhyve; add net; set physical=vm0; set global-nic=net0; end", "another MAC address on each host"),
+        ("set brand=nlipkg", "not one that Sundog knows"),
+        ("set brand=sparse", ""),
+    ],
+)
 def test_a_check_says_what_a_brand_cannot_do(text: str, said: str) -> None:
     remarks = " ".join(f"{what}; {remedy}" for what, remedy in ZoneFile.remarks(text))
     assert said in remarks and bool(said) == bool(remarks)

@@ -1,4 +1,5 @@
 """A zonecfg by hand on the owner is told of, for it does not move with the zone."""
+
 import os
 from pathlib import Path
 from typing import Any, Sequence

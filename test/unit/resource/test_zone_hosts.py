@@ -1,4 +1,5 @@
 """Zone files as editors save them, templates, the zonepath's parent, on-demand VNICs, and hosts without svcs -z."""
+
 from pathlib import Path
 from typing import Any
 
@@ -40,23 +41,42 @@ def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def world(state: str, path: object, brand: str = "sparse", **answers: Any) -> Any:
-    return host(**{"zoneadm_list": (0, f"-:web1:{state}:{path}:u:{brand}:shared\n" if state else "", ""),
-                   "zoneadm": NOTHING, "zonecfg": NOTHING, "zfs": (1, "", "not a ZFS filesystem\n"), "uname": OMNIOS,
-                   **answers})
+    return host(
+        **{
+            "zoneadm_list": (0, f"-:web1:{state}:{path}:u:{brand}:shared\n" if state else "", ""),
+            "zoneadm": NOTHING,
+            "zonecfg": NOTHING,
+            "zfs": (1, "", "not a ZFS filesystem\n"),
+            "uname": OMNIOS,
+            **answers,
+        }
+    )
 
 
 def severities(resource: str, text: str = "", in_force: bool = False) -> "list[str]":
-    found = examine(f"{TWO}groups:\n  g: {{nodes: [n1, n2], resources: {{r: {{{resource}}}}}}}\n", name="c.yaml",
-                    types=parameters(), fetch=lambda name: text, in_force=in_force)
+    found = examine(
+        f"{TWO}groups:\n  g: {{nodes: [n1, n2], resources: {{r: {{{resource}}}}}}}\n",
+        name="c.yaml",
+        types=parameters(),
+        fetch=lambda name: text,
+        in_force=in_force,
+    )
     line = TWO.count("\n") + 2
     return [one.severity for one in found.problems if one.severity != RISK and one.mark.line == line]
 
 
 # ---- the zone's file
 
-@pytest.mark.parametrize("saved", [
-    b"create -b\nset hostid=1", b"\xef\xbb\xbfcreate -b\r\nset hostid=1", b"create -b\rset hostid=1\r",
-    b"create -b\r\nset hostid=1\r\n\x1a"])
+
+@pytest.mark.parametrize(
+    "saved",
+    [
+        b"create -b\nset hostid=1",
+        b"\xef\xbb\xbfcreate -b\r\nset hostid=1",
+        b"create -b\rset hostid=1\r",
+        b"create -b\r\nset hostid=1\r\n\x1a",
+    ],
+)
 def test_zonecfg_gets_plain_lines_that_all_end_with_a_newline(file: Path, saved: bytes) -> None:
     file.write_bytes(saved)
     here, script = world("configured", file.parent / "web1")
@@ -81,9 +101,18 @@ def test_an_invisible_character_is_named_unless_it_is_quoted_or_in_a_comment() -
     assert severities("type: zone, zone: web1, config: web1.cfg", text) == [WARNING, ERROR]
 
 
-@pytest.mark.parametrize("text", [
-    "", "# to be written\n\n", "set zonepath=/tank/web1\n", "create -b\nset autoboot=true\n",
-    'create -b; set autoboot="true"', "<zone name='web1'/>\n", "create -b\nadd net\nset physical=net0\n"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "",
+        "# to be written\n\n",
+        "set zonepath=/tank/web1\n",
+        "create -b\nset autoboot=true\n",
+        'create -b; set autoboot="true"',
+        "<zone name='web1'/>\n",
+        "create -b\nadd net\nset physical=net0\n",
+    ],
+)
 def test_check_and_start_refuse_the_same_files_and_a_stored_one_still_loads(file: Path, text: str) -> None:
     resource = "type: zone, zone: web1, config: web1.cfg"
     assert (severities(resource, text), severities(resource, text, in_force=True)) == ([ERROR], [WARNING])
@@ -94,10 +123,18 @@ def test_check_and_start_refuse_the_same_files_and_a_stored_one_still_loads(file
     assert not any(line.startswith("zonecfg") for line in script.asked)
 
 
-@pytest.mark.parametrize(("text", "kind"), [
-    ("create -t sparse", "exclusive"), ("create -F -t OMNIlipkg", "exclusive"), ('create -t "lx"', "exclusive"),
-    ("create -t sparse; set ip-type=shared", "shared"), ("create -b; set brand=sparse", "shared"),
-    ("create -t site", "exclusive"), ("create", "exclusive")])
+@pytest.mark.parametrize(
+    ("text", "kind"),
+    [
+        ("create -t sparse", "exclusive"),
+        ("create -F -t OMNIlipkg", "exclusive"),
+        ('create -t "lx"', "exclusive"),
+        ("create -t sparse; set ip-type=shared", "shared"),
+        ("create -b; set brand=sparse", "shared"),
+        ("create -t site", "exclusive"),
+        ("create", "exclusive"),
+    ],
+)
 def test_a_standby_takes_the_ip_type_from_the_template(file: Path, text: str, kind: str) -> None:
     for name in ("site", "SUNWdefault"):
         (file.parent / f"{name}.xml").write_text('<zone name="default" brand="ipkg"\n    ip-type="exclusive">\n</zone>')
@@ -106,6 +143,7 @@ def test_a_standby_takes_the_ip_type_from_the_template(file: Path, text: str, ki
 
 
 # ---- attach
+
 
 @pytest.mark.parametrize("brand", ["ipkg", "lipkg", "sparse", "pkgsrc"])
 def test_only_an_attach_that_updates_waits_long_for_the_package_servers(file: Path, brand: str) -> None:
@@ -116,26 +154,46 @@ def test_only_an_attach_that_updates_waits_long_for_the_package_servers(file: Pa
     assert script.environments == {"zoneadm -z web1 attach": list(SHORT_PKG_TIMEOUTS)}
 
 
-@pytest.mark.parametrize(("text", "new", "stored"), [
-    ("create -t sparse; set zonepath=/web1/", [ERROR], [WARNING]),
-    ("create -b; set zonepath=/web1", [WARNING], [WARNING]),
-    ("create -b; set brand=solaris; set zonepath=/web1", [], []),
-    ("create -t sparse; set zonepath=/tank/web1", [], [])])
+@pytest.mark.parametrize(
+    ("text", "new", "stored"),
+    [
+        ("create -t sparse; set zonepath=/web1/", [ERROR], [WARNING]),
+        ("create -b; set zonepath=/web1", [WARNING], [WARNING]),
+        ("create -b; set brand=solaris; set zonepath=/web1", [], []),
+        ("create -t sparse; set zonepath=/tank/web1", [], []),
+    ],
+)
 def test_check_refuses_a_zonepath_in_the_root_directory(text: str, new: "list[str]", stored: "list[str]") -> None:
     resource = "type: zone, zone: web1, config: web1.cfg"
     assert (severities(resource, text), severities(resource, text, in_force=True)) == (new, stored)
 
 
-@pytest.mark.parametrize(("owner_has", "standby_has", "fit"), [
-    ("rpool/zones", "rpool/zones", True), ("rpool/zones", "", False), ("local/zones", "", False), ("", "", False),
-    ("rpool/zones", "rpool/ROOT/be/zones", False), ("web", "", True), ("moving", "", True)])
-def test_a_standby_needs_the_parent_dataset_unless_a_pool_brings_it(file: Path, owner_has: str, standby_has: str,
-                                                                    fit: bool) -> None:
+@pytest.mark.parametrize(
+    ("owner_has", "standby_has", "fit"),
+    [
+        ("rpool/zones", "rpool/zones", True),
+        ("rpool/zones", "", False),
+        ("local/zones", "", False),
+        ("", "", False),
+        ("rpool/zones", "rpool/ROOT/be/zones", False),
+        ("web", "", True),
+        ("moving", "", True),
+    ],
+)
+def test_a_standby_needs_the_parent_dataset_unless_a_pool_brings_it(
+    file: Path, owner_has: str, standby_has: str, fit: bool
+) -> None:
     def mounts(parent: str, more: str = "") -> Any:
         return 0, ROOT + (f"{parent} - /zones zfs - no rw\n" if parent else "") + more, ""
+
     file.write_text("create -b\nset zonepath=/zones/%{zonename}\n")
-    owner, _ = world("running", "/zones/web1", "ipkg", mount=mounts(owner_has, "web/z - /zones/web1 zfs - no rw\n"),
-                     svcprop=(0, "svc:/x:y/:properties/sundog/pool astring moving\n", ""))
+    owner, _ = world(
+        "running",
+        "/zones/web1",
+        "ipkg",
+        mount=mounts(owner_has, "web/z - /zones/web1 zfs - no rw\n"),
+        svcprop=(0, "svc:/x:y/:properties/sundog/pool astring moving\n", ""),
+    )
     standby, _ = world("", "", mount=mounts(standby_has))
     assert (zone.preflight(standby, ZONE, zone.known(owner, ZONE)) == []) is fit
 
@@ -147,6 +205,7 @@ def test_solaris_takes_a_zonepath_in_the_root_directory(file: Path) -> None:
 
 
 # ---- VNICs
+
 
 @pytest.mark.parametrize("hook", [zone.came_up, zone.stop, zone.tidy])
 @pytest.mark.parametrize("state", ["", "configured", "installed"])
@@ -180,11 +239,19 @@ def test_a_vnic_that_cannot_be_deleted_fails_no_stop_and_makes_the_standby_unfit
     assert [one.remedy for one in zone.preflight(here, ZONE)] == ["dladm delete-vnic web0"]
 
 
-@pytest.mark.parametrize(("create", "interfaces", "fit"), [
-    ("create -t sparse", "net1:ok", False), ("create -t sparse", "net1:down", False),
-    ("create -t sparse", "net1:disabled", True), ("create -t sparse", "net0:ok", True), ("create -b", "net1:ok", True)])
-def test_a_standby_that_uses_the_link_of_an_exclusive_ip_zone_is_unfit(file: Path, create: str, interfaces: str,
-                                                                       fit: bool) -> None:
+@pytest.mark.parametrize(
+    ("create", "interfaces", "fit"),
+    [
+        ("create -t sparse", "net1:ok", False),
+        ("create -t sparse", "net1:down", False),
+        ("create -t sparse", "net1:disabled", True),
+        ("create -t sparse", "net0:ok", True),
+        ("create -b", "net1:ok", True),
+    ],
+)
+def test_a_standby_that_uses_the_link_of_an_exclusive_ip_zone_is_unfit(
+    file: Path, create: str, interfaces: str, fit: bool
+) -> None:
     file.write_text(f"{create}\nadd net; set physical=net1; end\n")
     here, _ = world("", "", dladm=(0, "net0\nnet1\n", ""), ipadm=(0, f"{interfaces}\n", ""))
     assert (zone.preflight(here, ZONE) == []) is fit
@@ -212,17 +279,32 @@ def test_a_vnic_or_vlan_carries_no_vnic(kind: str, fit: bool) -> None:
 
 # ---- Solaris
 
-@pytest.mark.parametrize(("inside", "condition"), [
-    ((0, "online\n", ""), Condition.ONLINE), ((1, "", "svcs: Could not bind\n"), Condition.FAILED),
-    ((-9, "", ""), Condition.FAILED), (USAGE, Condition.UNKNOWN), ((127, "", "not found\n"), Condition.UNKNOWN),
-    (NOTHING, Condition.UNKNOWN)])
-def test_without_z_the_zone_is_asked_inside_and_a_usage_error_is_unknown(file: Path, inside: Any,
-                                                                         condition: Condition) -> None:
+
+@pytest.mark.parametrize(
+    ("inside", "condition"),
+    [
+        ((0, "online\n", ""), Condition.ONLINE),
+        ((1, "", "svcs: Could not bind\n"), Condition.FAILED),
+        ((-9, "", ""), Condition.FAILED),
+        (USAGE, Condition.UNKNOWN),
+        ((127, "", "not found\n"), Condition.UNKNOWN),
+        (NOTHING, Condition.UNKNOWN),
+    ],
+)
+def test_without_z_the_zone_is_asked_inside_and_a_usage_error_is_unknown(
+    file: Path, inside: Any, condition: Condition
+) -> None:
     assert zone.second_look(host(svcs=USAGE, zlogin=inside)[0], ZONE).condition is condition
 
 
 def test_without_z_a_zone_in_single_user_mode_is_noticed(file: Path) -> None:
-    here, script = world("running", "/tank/web1", "solaris", svcs=USAGE, svcprop=USAGE,
-                         zlogin=[(0, "disabled\n", ""), (0, "svc:/milestone/single-user:default\n", ""), USAGE])
+    here, script = world(
+        "running",
+        "/tank/web1",
+        "solaris",
+        svcs=USAGE,
+        svcprop=USAGE,
+        zlogin=[(0, "disabled\n", ""), (0, "svc:/milestone/single-user:default\n", ""), USAGE],
+    )
     assert zone.probe(here, ZONE).condition is Condition.FAILED
     assert zone.probe(here, ZONE).condition is Condition.ONLINE

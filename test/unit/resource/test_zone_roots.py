@@ -9,14 +9,17 @@ from unit.scripted import Answer, Script
 ABOVE = "shop/web1\t/shop/web1\n"
 TOP = "shop/web1/ROOT\t-\t-\t{last}\n"
 USED = "shop/web1/ROOT/zbe\ton\tbe1\t{last}\nshop/web1/ROOT/zbe/svc\ton\tbe1\t{last}\n"
-CLONED = "shop/web1/ROOT/zbe-1\ton\tbe2\t{last}\n"        # for the next boot environment of the host that was updated
+CLONED = "shop/web1/ROOT/zbe-1\ton\tbe2\t{last}\n"  # for the next boot environment of the host that was updated
 OLDER = "shop/web1/ROOT/zbe-0\toff\tbe1\t{last}\n"
 
 
 def script(places: str, listed: str, last: str = "-") -> Script:
     answers: dict[str, "Answer | list[Answer]"] = {
-        "zfs list -H -o name,mountpoint": (0, places, ""), "zfs list -H -r": (0, listed.format(last=last), ""),
-        "zfs set": (0, "", ""), "mount": (0, "", "")}
+        "zfs list -H -o name,mountpoint": (0, places, ""),
+        "zfs list -H -r": (0, listed.format(last=last), ""),
+        "zfs set": (0, "", ""),
+        "mount": (0, "", ""),
+    }
     return Script(answers)
 
 
@@ -43,8 +46,10 @@ def test_a_root_that_is_mounted_is_left_and_after_the_attach_the_only_one_to_boo
     zoneroot.mount_last(run, "/shop/web1")
     assert done(run) == []
     zoneroot.keep(run, "/shop/web1")
-    assert done(run) == ["zfs set sundog:parentbe=be1 shop/web1/ROOT",
-                         "zfs set org.opensolaris.libbe:active=off shop/web1/ROOT/zbe-1"]
+    assert done(run) == [
+        "zfs set sundog:parentbe=be1 shop/web1/ROOT",
+        "zfs set org.opensolaris.libbe:active=off shop/web1/ROOT/zbe-1",
+    ]
 
 
 def test_a_zonepath_without_a_file_system_of_its_own_has_no_such_roots() -> None:

@@ -1,4 +1,5 @@
 """Names and values of secrets, and which version wins on a host."""
+
 import json
 
 import pytest
@@ -17,23 +18,50 @@ def send(source, target):
     return target.apply(parse_updates(json.loads(json.dumps(source.updates()))))
 
 
-@pytest.mark.parametrize("raw, text", [
-    (b"pw", "pw"), (b"pw\n", "pw"), (b"pw\r\n\r\n", "pw"), (b"\xef\xbb\xbfpw\r\n", "pw"), (b" p w \n", " p w "),
-    ("pä\r\n".encode("utf-16"), "pä"), (b"key {\r\n};\r\n", "key {\n};")])
+@pytest.mark.parametrize(
+    "raw, text",
+    [
+        (b"pw", "pw"),
+        (b"pw\n", "pw"),
+        (b"pw\r\n\r\n", "pw"),
+        (b"\xef\xbb\xbfpw\r\n", "pw"),
+        (b" p w \n", " p w "),
+        ("pä\r\n".encode("utf-16"), "pä"),
+        (b"key {\r\n};\r\n", "key {\n};"),
+    ],
+)
 def test_a_value_is_taken_as_people_save_it(raw, text):
     assert normalise(raw, "it") == text
 
 
-@pytest.mark.parametrize("raw", [b"", b"\r\n", b"\nhunter2", b"hunter2\xff", b"hunter2\0", b"hunter2" * 600,
-                                 b"hunter2\n" * 3000], ids=lambda raw: repr(raw[:9]))
+@pytest.mark.parametrize(
+    "raw",
+    [b"", b"\r\n", b"\nhunter2", b"hunter2\xff", b"hunter2\0", b"hunter2" * 600, b"hunter2\n" * 3000],
+    ids=lambda raw: repr(raw[:9]),
+)
 def test_a_bad_value_is_refused_without_being_quoted(raw):
     with pytest.raises(ConfigProblem) as refused:
         normalise(raw, "it")
     assert "hunter2" not in str(refused.value)
 
 
-@pytest.mark.parametrize("name", ["", "key", "cluster.yaml", "files", "../shadow", "a/b", "/etc/shadow", ".x", "a b",
-                                  "x" * 65, "bmc\n", "bmc.7.new"])
+@pytest.mark.parametrize(
+    "name",
+    [
+        "",
+        "key",
+        "cluster.yaml",
+        "files",
+        "../shadow",
+        "a/b",
+        "/etc/shadow",
+        ".x",
+        "a b",
+        "x" * 65,
+        "bmc\n",
+        "bmc.7.new",
+    ],
+)
 def test_a_name_is_a_free_file_name_in_the_folder(name):
     assert parse_name("/etc/sundog/db-password") == "db-password"
     with pytest.raises(ConfigProblem):
@@ -42,7 +70,7 @@ def test_a_name_is_a_free_file_name_in_the_folder(name):
 
 def test_the_newest_change_wins_even_with_a_slow_clock(stores):
     one, two = stores
-    assert one.change("bmc", "first", "ann", Version(2 ** 60, "", "x", "")) and not one.change("bmc", "first", "ann")
+    assert one.change("bmc", "first", "ann", Version(2**60, "", "x", "")) and not one.change("bmc", "first", "ann")
     assert two.change("bmc", "second", "bob", one.versions()["bmc"])
     assert (send(one, two), send(two, one), send(two, one)) == ([], ["bmc"], [])
     assert one.updates()["bmc"].value == "second\n"
@@ -72,9 +100,17 @@ def test_a_lost_file_comes_back_and_an_edited_one_does_not_spread(stores, tmp_pa
     assert two.change("bmc", "first", "ann") and file.stat().st_mode & 0o777 == 0o600
 
 
-@pytest.mark.parametrize("plain", [[], {"../x": [[1, "", "", ""], None]}, {"key": [[1, "", "", ""], None]},
-                                   {"a": [["1", "", "", ""], None]}, {"a": [[1, "s", "0" * 64, ""], "other"]},
-                                   {"a": None}])
+@pytest.mark.parametrize(
+    "plain",
+    [
+        [],
+        {"../x": [[1, "", "", ""], None]},
+        {"key": [[1, "", "", ""], None]},
+        {"a": [["1", "", "", ""], None]},
+        {"a": [[1, "s", "0" * 64, ""], "other"]},
+        {"a": None},
+    ],
+)
 def test_malformed_updates_are_refused(plain):
     with pytest.raises(SundogError):
         parse_updates(plain)

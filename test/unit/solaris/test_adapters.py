@@ -46,10 +46,16 @@ def test_nothing_is_enabled_for_ever() -> None:
 NOT_SET = (1, "", f"svcprop: Couldn't find property 'general_ovr/enabled' for instance '{A}'.\n")
 
 
-@pytest.mark.parametrize(("for_now", "for_ever", "wanted"), [
-    (NOT_SET, (0, "true\n", ""), True), (NOT_SET, (0, "false\n", ""), False),
-    ((0, "true\n", ""), (0, "false\n", ""), True), ((0, "false\n", ""), (0, "true\n", ""), False),
-    ((1, "", f"svcprop: Pattern '{A}' doesn't match any entities\n"), NOT_SET, False)])
+@pytest.mark.parametrize(
+    ("for_now", "for_ever", "wanted"),
+    [
+        (NOT_SET, (0, "true\n", ""), True),
+        (NOT_SET, (0, "false\n", ""), False),
+        ((0, "true\n", ""), (0, "false\n", ""), True),
+        ((0, "false\n", ""), (0, "true\n", ""), False),
+        ((1, "", f"svcprop: Pattern '{A}' doesn't match any entities\n"), NOT_SET, False),
+    ],
+)
 def test_what_is_enabled_for_now_goes_before_what_is_for_ever(for_now: Answer, for_ever: Answer, wanted: bool) -> None:
     run = Script({"svcprop -c -p general_ovr/enabled": for_now, "svcprop -c -p general/enabled": for_ever})
     assert smf.enabled(run, A) is wanted
@@ -60,17 +66,30 @@ def test_a_repository_that_does_not_answer_says_nothing_of_what_is_enabled() -> 
         smf.enabled(Script({"svcprop": (1, "", "svcprop: Could not bind to repository server\n")}), A)
 
 
-@pytest.mark.parametrize(("said", "error"), [
-    ("cannot import 'tank': pool was previously in use from another system.\n"
-     "Last accessed by n1 (hostid=1845715f) at Mon Nov 23 11:54:42 2026\n"
-     "The pool can be imported, use 'zpool import -f' to import the pool.\n", zpool.PoolInUse),
-    ("cannot import 'tank': pool may be in use from other system, it was last accessed by n1 (hostid: 0x1845715f) on "
-     "Mon Nov 23 11:54:42 2026\nuse '-f' to import anyway\n", zpool.PoolInUse),
-    ("cannot import 'tank': pool is imported on n1 (hostid: 0x1845715f)\n"
-     "Export the pool on the other system, then run 'zpool import'.\n", zpool.PoolInUse),
-    ("cannot import 'tank': no such pool available\n", zpool.PoolNotFound),
-    ("cannot import 'tank': one or more devices is currently unavailable\n", CommandFailed),
-])
+@pytest.mark.parametrize(
+    ("said", "error"),
+    [
+        (
+            "cannot import 'tank': pool was previously in use from another system.\n"
+            "Last accessed by n1 (hostid=1845715f) at Mon Nov 23 11:54:42 2026\n"
+            "The pool can be imported, use 'zpool import -f' to import the pool.\n",
+            zpool.PoolInUse,
+        ),
+        (
+            "cannot import 'tank': pool may be in use from other system, it was last accessed by n1 (hostid: "
+            "0x1845715f) on "
+            "Mon Nov 23 11:54:42 2026\nuse '-f' to import anyway\n",
+            zpool.PoolInUse,
+        ),
+        (
+            "cannot import 'tank': pool is imported on n1 (hostid: 0x1845715f)\n"
+            "Export the pool on the other system, then run 'zpool import'.\n",
+            zpool.PoolInUse,
+        ),
+        ("cannot import 'tank': no such pool available\n", zpool.PoolNotFound),
+        ("cannot import 'tank': one or more devices is currently unavailable\n", CommandFailed),
+    ],
+)
 def test_a_refused_import_is_told_in_words(said: str, error: type[SundogError]) -> None:
     with pytest.raises(error) as told:
         zpool.import_pool(Script({"zpool import": (1, "", said)}), "tank", force=False, timeout_s=1)
@@ -78,35 +97,49 @@ def test_a_refused_import_is_told_in_words(said: str, error: type[SundogError]) 
 
 
 def test_a_pool_that_is_imported_already_is_success() -> None:
-    said = ("cannot import 'tank': a pool with that name is already created/imported,\n"
-            "and no additional pools with that name were found\n")
+    said = (
+        "cannot import 'tank': a pool with that name is already created/imported,\n"
+        "and no additional pools with that name were found\n"
+    )
     zpool.import_pool(Script({"zpool import": (1, "", said)}), "tank", force=False, timeout_s=1)
 
 
-@pytest.mark.parametrize("text", [
-    "   pool: tank\n     id: 123\n  state: ONLINE\n status: The pool was last accessed by another system.\n action: x\n"
-    "   see: http://illumos.org/msg/ZFS-8000-EY\n config:\n\n\ttank ONLINE\n\n   pool: two\n     id: 4\n"
-    "  state: UNAVAIL\n",
-    "  pool: tank\n    id: 123\n state: ONLINE\nstatus: The pool was last accessed by another system.\naction: x\n"
-    "config:\n\n\ttank ONLINE\n\n  pool: two\n    id: 4\n state: UNAVAIL\n"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "   pool: tank\n     id: 123\n  state: ONLINE\n status: The pool was last accessed by another system.\n "
+        "action: x\n"
+        "   see: http://illumos.org/msg/ZFS-8000-EY\n config:\n\n\ttank ONLINE\n\n   pool: two\n     id: 4\n"
+        "  state: UNAVAIL\n",
+        "  pool: tank\n    id: 123\n state: ONLINE\nstatus: The pool was last accessed by another system.\naction: x\n"
+        "config:\n\n\ttank ONLINE\n\n  pool: two\n    id: 4\n state: UNAVAIL\n",
+    ],
+)
 def test_the_listing_of_importable_pools_is_read_at_any_indentation(text: str) -> None:
     assert zpool.listing(text) == [
         zpool.Importable("ONLINE", "The pool was last accessed by another system.", name="tank", guid="123"),
-        zpool.Importable("UNAVAIL", "", name="two", guid="4")]
+        zpool.Importable("UNAVAIL", "", name="two", guid="4"),
+    ]
 
 
 def test_the_disks_of_an_importable_pool_are_read() -> None:
-    text = ("  pool: tank\n    id: 123\n state: ONLINE\nconfig:\n\n\ttank                       ONLINE\n"
-            "\t  mirror-0                 ONLINE\n\t    c0t600144F0A1d0        ONLINE\n"
-            "\t    /dev/dsk/c1t2d0s0      UNAVAIL  cannot open\n\t    123456789              OFFLINE\n"
-            "\tlogs\n\t  c3d1                     ONLINE\n")
+    text = (
+        "  pool: tank\n    id: 123\n state: ONLINE\nconfig:\n\n\ttank                       ONLINE\n"
+        "\t  mirror-0                 ONLINE\n\t    c0t600144F0A1d0        ONLINE\n"
+        "\t    /dev/dsk/c1t2d0s0      UNAVAIL  cannot open\n\t    123456789              OFFLINE\n"
+        "\tlogs\n\t  c3d1                     ONLINE\n"
+    )
     assert zpool.listing(text)[0].disks == ("c0t600144F0A1d0", "c1t2d0s0", "c3d1")
     assert zpool.listing(text)[0].others == ("123456789",)
 
 
 def test_a_file_system_is_told_from_its_clones_by_when_it_was_made() -> None:
-    run = Script({"zfs list -H -o name /var/sundog": (0, "rpool/ROOT/be1/var\n", ""),
-                  "zfs get -H -p -o value creation rpool/ROOT/be1/var": (0, "1700000000\n", "")})
+    run = Script(
+        {
+            "zfs list -H -o name /var/sundog": (0, "rpool/ROOT/be1/var\n", ""),
+            "zfs get -H -p -o value creation rpool/ROOT/be1/var": (0, "1700000000\n", ""),
+        }
+    )
     assert zfs.created(run, "/var/sundog") == "1700000000"
     assert zfs.created(Script({"zfs list": (1, "", "cannot open '/var/sundog': not a ZFS filesystem\n")}), "/x") == ""
     silent = Script({"zfs list": (1, "", "internal error: failed to initialize ZFS library\n")})
@@ -115,16 +148,27 @@ def test_a_file_system_is_told_from_its_clones_by_when_it_was_made() -> None:
 
 
 def test_zones_are_read_with_as_many_fields_as_a_host_prints() -> None:
-    run = Script({"zoneadm": (0, "0:global:running:/::solaris:shared:-:none:\n"
-                                 "-:web1:configured:/shop\\:web/web1:UUID:solaris:excl:R:solaris:\n"
-                                 "3:web2:running:/z/web2::sparse:shared\n", "")})
-    assert zones.zones(run) == {"web1": zones.Zone("configured", "/shop:web/web1", "solaris", "excl"),
-                                "web2": zones.Zone("running", "/z/web2", "sparse", "shared")}
+    run = Script(
+        {
+            "zoneadm": (
+                0,
+                "0:global:running:/::solaris:shared:-:none:\n"
+                "-:web1:configured:/shop\\:web/web1:UUID:solaris:excl:R:solaris:\n"
+                "3:web2:running:/z/web2::sparse:shared\n",
+                "",
+            )
+        }
+    )
+    assert zones.zones(run) == {
+        "web1": zones.Zone("configured", "/shop:web/web1", "solaris", "excl"),
+        "web2": zones.Zone("running", "/z/web2", "sparse", "shared"),
+    }
 
 
 def test_an_interface_is_made_by_whichever_name_the_host_has_for_that() -> None:
-    run = Script({"ipadm create-ip": (2, "", "ipadm: unrecognized subcommand: 'create-ip'\n"),
-                  "ipadm create-if": (0, "", "")})
+    run = Script(
+        {"ipadm create-ip": (2, "", "ipadm: unrecognized subcommand: 'create-ip'\n"), "ipadm create-if": (0, "", "")}
+    )
     ipadm.create_interface(run, "net1")
     assert run.asked[-1] == "ipadm create-if -t net1"
 
@@ -144,8 +188,16 @@ def test_a_service_that_an_operator_has_disabled_is_not_enabled_again() -> None:
 
 
 def test_names_of_file_systems_may_have_blanks() -> None:
-    here, _ = host(mount=(0, "tank/my files - /tank/my files zfs - no rw,devices\n"
-                             "/tank/my files - /export/my files lofs - no zone=web,ro\nswap - /tmp tmpfs - no -\n", ""))
+    here, _ = host(
+        mount=(
+            0,
+            "tank/my files - /tank/my files zfs - no rw,devices\n"
+            "/tank/my files - /export/my files lofs - no zone=web,ro\nswap - /tmp tmpfs - no -\n",
+            "",
+        )
+    )
     assert mnttab.mounts(here.run) == [
         mnttab.Mount("tank/my files", "/tank/my files", "zfs"),
-        mnttab.Mount("/tank/my files", "/export/my files", "lofs", True), mnttab.Mount("swap", "/tmp", "tmpfs")]
+        mnttab.Mount("/tank/my files", "/export/my files", "lofs", True),
+        mnttab.Mount("swap", "/tmp", "tmpfs"),
+    ]

@@ -1,4 +1,5 @@
 """A program that has to be read from a disk that hangs: exec(2) waits, and nobody else does."""
+
 import contextlib
 import fcntl
 import os

@@ -1,4 +1,5 @@
 """Locks keep out other processes and threads, also where flock is made of fcntl locks, and no user can hold them up."""
+
 import fcntl
 import subprocess
 import sys
@@ -10,15 +11,21 @@ import pytest
 from sundog.errors import ConfigProblem
 from sundog.solaris import lock
 
-HOLDS = ("import fcntl, sys; file = open(sys.argv[1], 'a+'); fcntl.lockf(file, int(sys.argv[2]) | fcntl.LOCK_NB); "
-         "print('held', flush=True); sys.stdin.read()")
+HOLDS = (
+    "import fcntl, sys; file = open(sys.argv[1], 'a+'); fcntl.lockf(file, int(sys.argv[2]) | fcntl.LOCK_NB); "
+    "print('held', flush=True); sys.stdin.read()"
+)
 
 
 @contextmanager
 def other_process(path, kind):
     """Yields whether it has got the lock."""
-    with subprocess.Popen([sys.executable, "-S", "-c", HOLDS, str(path), str(kind)], stdin=subprocess.PIPE,
-                          stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as process:
+    with subprocess.Popen(
+        [sys.executable, "-S", "-c", HOLDS, str(path), str(kind)],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+    ) as process:
         yield process.stdout.readline() == b"held\n"
 
 

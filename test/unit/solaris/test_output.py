@@ -1,4 +1,5 @@
 """What a command prints arrives whatever the locale, and what cannot be written is said in words, or not at all."""
+
 import json
 import os
 import subprocess
@@ -16,8 +17,14 @@ WITNESS = [sys.executable, "-m", "sundog.daemon.start", "--witness", "--check", 
 
 
 def run(command: Sequence[str], **more: Any) -> "subprocess.CompletedProcess[bytes]":
-    return subprocess.run(command, stderr=subprocess.PIPE, timeout=60, check=False,
-                          env={"PYTHONPATH": LIB, "PYTHONIOENCODING": "iso8859-1"}, **more)
+    return subprocess.run(
+        command,
+        stderr=subprocess.PIPE,
+        timeout=60,
+        check=False,
+        env={"PYTHONPATH": LIB, "PYTHONIOENCODING": "iso8859-1"},
+        **more,
+    )
 
 
 @pytest.fixture
@@ -36,10 +43,14 @@ def test_a_character_that_the_locale_lacks_is_escaped(file: str, command: Sequen
     assert "…" in str(json.loads(answer.stdout)["problems"])
 
 
-@pytest.mark.parametrize("command", [[*SUNDOG, "check", "{file}"], [*SUNDOG, "status", "--json"], [*SUNDOG, "--help"],
-                                     [*WITNESS, "{file}"]], ids=["check", "status", "help", "witness"])
+@pytest.mark.parametrize(
+    "command",
+    [[*SUNDOG, "check", "{file}"], [*SUNDOG, "status", "--json"], [*SUNDOG, "--help"], [*WITNESS, "{file}"]],
+    ids=["check", "status", "help", "witness"],
+)
 def test_output_that_cannot_be_written_is_said_and_not_to_a_reader_that_has_gone(
-        file: str, command: Sequence[str]) -> None:
+    file: str, command: Sequence[str]
+) -> None:
     words = [word.format(file=file) for word in command]
     name = b"sundogd" if "--witness" in words else b"sundog"
     with open("/dev/full", "wb") as full:

@@ -1,4 +1,5 @@
 """Commands run to their end, or to the end of their time."""
+
 import errno
 import os
 import resource
@@ -28,7 +29,7 @@ def test_a_command_reads_nothing_of_ours_and_speaks_c() -> None:
 def test_a_command_may_be_begun_before_it_is_asked_for(tmp_path) -> None:
     os.mkfifo(tmp_path / "go")
     later = Host().ahead(["/bin/cat", str(tmp_path / "go")], timeout_s=60)
-    (tmp_path / "go").write_text("late\n")          # waits until the command has opened it
+    (tmp_path / "go").write_text("late\n")  # waits until the command has opened it
     assert later().out == "late\n"
 
 
@@ -176,6 +177,7 @@ def test_a_command_that_has_ended_when_it_is_killed_is_no_error(monkeypatch: pyt
     def late(pid: int, number: int) -> None:
         real(pid, number)
         raise ProcessLookupError(3, "No such process")
+
     monkeypatch.setattr(os, "killpg", late)
     assert run(["/bin/sleep", "77"], timeout_s=0.1).timed_out
     assert run(["/bin/sh", "-c", "exec >&- 2>&-; sleep 100"], timeout_s=0.1).timed_out

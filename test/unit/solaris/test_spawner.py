@@ -1,4 +1,5 @@
 """Commands that a daemon starts through its spawner, also when that is stopped, killed or cannot fork."""
+
 import os
 import pwd
 import resource
@@ -58,8 +59,9 @@ def children(pid: int) -> list:
 
 
 def test_a_command_is_the_spawners_child_with_our_streams_and_its_own_group(helper: Spawner) -> None:
-    done = sh("cat; echo err >&2; echo $PPID $LC_ALL $$; cut -d' ' -f5 /proc/$$/stat; exit 3",
-              input="x" * 300_000 + "\n")
+    done = sh(
+        "cat; echo err >&2; echo $PPID $LC_ALL $$; cut -d' ' -f5 /proc/$$/stat; exit 3", input="x" * 300_000 + "\n"
+    )
     text, parent, locale, pid, group = done.out.split()
     assert (done.rc, done.err, len(text), int(parent), locale, group) == (3, "err\n", 300_000, helper.pid, "C", pid)
     assert len(os.listdir(f"/proc/{helper.pid}/task")) == 1
@@ -67,7 +69,7 @@ def test_a_command_is_the_spawners_child_with_our_streams_and_its_own_group(help
 
 def test_a_command_inherits_no_descriptor_and_no_ignored_signal(helper: Spawner) -> None:
     other = process.start(["/bin/sleep", "60"], {}, (None, 1, 2))
-    assert run(["/bin/ls", "/proc/self/fd"], timeout_s=LIMIT_S).out.split() == ["0", "1", "2", "3"]     # 3 is ls's own
+    assert run(["/bin/ls", "/proc/self/fd"], timeout_s=LIMIT_S).out.split() == ["0", "1", "2", "3"]  # 3 is ls's own
     for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGPIPE):
         assert sh(f"kill -{number} $$").rc == -number
     assert process.wait(other, 0.01) is None
@@ -92,8 +94,9 @@ def test_a_timeout_or_too_much_output_kills_the_process_group(helper: Spawner) -
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can become another user")
 def test_a_command_runs_as_another_user_in_a_session_of_its_own(helper: Spawner) -> None:
     user = pwd.getpwnam("nobody")
-    done = run_as(user, ["/bin/sh", "-c", "id -u; id -G; pwd; echo $PPID $$; cut -d' ' -f6 /proc/$$/stat"],
-                  timeout_s=LIMIT_S)
+    done = run_as(
+        user, ["/bin/sh", "-c", "id -u; id -G; pwd; echo $PPID $$; cut -d' ' -f6 /proc/$$/stat"], timeout_s=LIMIT_S
+    )
     *who, pid, session = done.out.split()
     assert (who, session) == ([str(user.pw_uid), str(user.pw_gid), "/", str(helper.pid)], pid)
 
@@ -101,6 +104,7 @@ def test_a_command_runs_as_another_user_in_a_session_of_its_own(helper: Spawner)
 def test_many_threads_get_their_own_results_and_nothing_is_left_behind(helper: Spawner) -> None:
     def descriptors() -> list:
         return [len(os.listdir(f"/proc/{pid}/fd")) for pid in (os.getpid(), helper.pid)]
+
     until(lambda: not children(helper.pid))
     before = descriptors()
     with ThreadPoolExecutor(20) as pool:
@@ -112,7 +116,8 @@ def test_many_threads_get_their_own_results_and_nothing_is_left_behind(helper: S
 
 
 def test_a_program_that_cannot_be_read_delays_no_other_and_times_out(
-        helper: Spawner, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    helper: Spawner, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("unit.solaris.test_exec_waits.HANGS_S", 4)
     monkeypatch.setattr(spawner, "EXEC_WITHIN_S", 0.1)
     with hanging(tmp_path) as program, ThreadPoolExecutor(1) as pool:
@@ -123,7 +128,8 @@ def test_a_program_that_cannot_be_read_delays_no_other_and_times_out(
 
 
 def test_a_program_whose_exec_fails_late_exits_with_127(
-        helper: Spawner, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    helper: Spawner, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(spawner, "EXEC_WITHIN_S", 0.1)
     monkeypatch.setattr("unit.solaris.test_exec_waits.HANGS_S", 4)
     with hanging(tmp_path, source="/etc/passwd") as program:
@@ -144,11 +150,12 @@ def test_a_stopped_spawner_is_continued_before_and_during_a_command(helper: Spaw
 
 
 def test_a_spawner_that_does_not_answer_is_replaced_and_the_request_never_runs(
-        helper: Spawner, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    helper: Spawner, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     first = helper.pid
     os.kill(first, signal.SIGSTOP)
     with monkeypatch.context() as patch:
-        patch.setattr(helper, "_continue", lambda: None)        # as under a debugger
+        patch.setattr(helper, "_continue", lambda: None)  # as under a debugger
         patch.setattr(spawner, "MOST_WAITS", 1)
         with pytest.raises(CommandNotRun, match="does not answer"):
             sh(f"touch {tmp_path}/ran")

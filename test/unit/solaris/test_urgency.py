@@ -1,4 +1,5 @@
 """The coordinator in the real-time class, what it starts in none."""
+
 import os
 import subprocess
 import sys
@@ -32,8 +33,10 @@ def test_a_child_has_the_class_from_before() -> None:
 
 def test_a_child_that_has_ended_already_needs_no_class(monkeypatch: pytest.MonkeyPatch) -> None:
     """illumos: priocntl(2) knows no process that has ended, though nobody has waited for it yet. Linux does."""
+
     def ended(pid: int, *more: object) -> None:
         raise ProcessLookupError(3, "No such process")
+
     monkeypatch.setitem(urgency._inherited, "scheduler", (0, os.sched_param(0)))
     monkeypatch.setattr(os, "sched_setscheduler", ended)
     urgency.calm(1234)

@@ -1,4 +1,5 @@
 """The demonstration's figures are of what they say."""
+
 import json
 import time
 from pathlib import Path
@@ -9,6 +10,7 @@ from sunlab.demo.main import Demo
 
 class DyingHost:
     """A lab whose host answers one more poll while its power is being cut; another host answers a second later."""
+
     init_pids = dict
 
     def __init__(self, polls: Path) -> None:
@@ -16,8 +18,10 @@ class DyingHost:
 
     def kill(self, _node: str) -> None:
         now = time.time()
-        rows = [{"at": at, "done": at + 0.001, "service": "web", "n": None, "ok": True, "by": "web1"}
-                for at in (now, now + 1.0)]
+        rows = [
+            {"at": at, "done": at + 0.001, "service": "web", "n": None, "ok": True, "by": "web1"}
+            for at in (now, now + 1.0)
+        ]
         self.polls.write_text("".join(json.dumps(row) + "\n" for row in rows))
         while time.time() <= now:
             pass

@@ -1,4 +1,5 @@
 """A disk's faults: how they are written, and what waits when one takes the place of another."""
+
 import math
 import struct
 from pathlib import Path
@@ -9,8 +10,10 @@ from sunlab.disks import server, wire
 from sunlab.disks.fault import fault_of
 
 
-@pytest.mark.parametrize(("text", "delay_s", "fails"), [
-    ("ok", 0.0, False), ("fail", 0.0, True), ("hang", math.inf, False), ("slow 250", 0.25, False)])
+@pytest.mark.parametrize(
+    ("text", "delay_s", "fails"),
+    [("ok", 0.0, False), ("fail", 0.0, True), ("hang", math.inf, False), ("slow 250", 0.25, False)],
+)
 def test_a_fault_is_read(text: str, delay_s: float, fails: bool) -> None:
     fault = fault_of(text)
     assert (fault.delay_s, fault.fails, fault.hangs) == (delay_s, fails, text == "hang")
@@ -40,7 +43,7 @@ class Asked:
     def read(self, unique: int, offset: int, size: int) -> None:
         body = wire.IO.pack(0, offset, size, 0, 0, 0, 0)
         packet = wire.HEADER.pack(wire.HEADER.size + len(body), wire.READ, unique, 1, 0, 0, 0, 0, 0) + body
-        self.server.do(self.disk, self, wire.Request(packet))       # type: ignore[arg-type]
+        self.server.do(self.disk, self, wire.Request(packet))  # type: ignore[arg-type]
 
 
 @pytest.fixture

@@ -1,4 +1,5 @@
 """The marks of faulty disks, which a node reads as it boots."""
+
 from pathlib import Path
 
 import pytest

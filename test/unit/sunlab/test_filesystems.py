@@ -1,4 +1,5 @@
 """Mount table, vfstab, options, superblock and columns of file systems: what is decided without a kernel."""
+
 import struct
 from pathlib import Path
 
@@ -20,13 +21,21 @@ MOUNTINFO = r"""28 1 0:50 / / rw,relatime - overlay overlay rw,lowerdir=a
 
 
 def test_the_mount_table_has_what_solaris_has_and_nothing_of_the_lab() -> None:
-    notes = {"35": "ufs 1700000000 rw,intr,logging", "36": "nfs 1700000001 rw,hard",
-             "37": "lofs 1700000002 rw\n/tank/my home/ann"}
+    notes = {
+        "35": "ufs 1700000000 rw,intr,logging",
+        "36": "nfs 1700000001 rw,hard",
+        "37": "lofs 1700000002 rw\n/tank/my home/ann",
+    }
     found = table.rows(MOUNTINFO, notes, 5)
     assert [(one.special, one.point, one.kind) for one in found] == [
-        ("sunlab", "/", "lofs"), ("proc", "/proc", "proc"), ("swap", "/var/run", "tmpfs"),
-        ("tank/home", "/tank/my home", "zfs"), ("/dev/dsk/c0t1d0s0", "/mnt", "ufs"), ("nas:/export", "/far", "nfs"),
-        ("/tank/my home/ann", "/export/ann", "lofs")]
+        ("sunlab", "/", "lofs"),
+        ("proc", "/proc", "proc"),
+        ("swap", "/var/run", "tmpfs"),
+        ("tank/home", "/tank/my home", "zfs"),
+        ("/dev/dsk/c0t1d0s0", "/mnt", "ufs"),
+        ("nas:/export", "/far", "nfs"),
+        ("/tank/my home/ann", "/export/ann", "lofs"),
+    ]
     assert (found[4].options, found[4].time, found[4].read_only) == ("rw,intr,logging,dev=700", 1700000000, False)
     assert found[3].read_only
     assert table.last(found, special="nas:/export") is found[5]
@@ -34,20 +43,29 @@ def test_the_mount_table_has_what_solaris_has_and_nothing_of_the_lab() -> None:
 
 
 def test_vfstab_is_read_and_lines_of_another_length_are_told() -> None:
-    found, wrong = vfstab.entries("#device x\n\n/dev/dsk/a /dev/rdsk/a /mnt ufs 2 yes logging\nfd - /dev/fd\n"
-                                  "a b c d e f g h\nnas:/x - /far nfs - no -\n")
+    found, wrong = vfstab.entries(
+        "#device x\n\n/dev/dsk/a /dev/rdsk/a /mnt ufs 2 yes logging\nfd - /dev/fd\n"
+        "a b c d e f g h\nnas:/x - /far nfs - no -\n"
+    )
     assert [(one.special, one.raw, one.options) for one in found] == [
-        ("/dev/dsk/a", "/dev/rdsk/a", "logging"), ("nas:/x", "", "")]
+        ("/dev/dsk/a", "/dev/rdsk/a", "logging"),
+        ("nas:/x", "", ""),
+    ]
     assert wrong == [("fd", "few"), ("a", "many")]
     entry = vfstab.match(found, point="/mnt")
     assert entry is found[0]
     assert vfstab.match(found, special="/dev/dsk/a", kind="nfs") is None
 
 
-@pytest.mark.parametrize(("said", "shown"), [
-    ("rw,intr,logging,dev=700", "read/write/setuid/devices/intr/logging/dev=700"),
-    ("ro,xattr", "read only/setuid/devices/xattr"), ("rw,nosuid", "read/write/nosetuid/nodevices"),
-    ("rw,nosetuid,nodevices", "read/write/nosetuid/nodevices")])
+@pytest.mark.parametrize(
+    ("said", "shown"),
+    [
+        ("rw,intr,logging,dev=700", "read/write/setuid/devices/intr/logging/dev=700"),
+        ("ro,xattr", "read only/setuid/devices/xattr"),
+        ("rw,nosuid", "read/write/nosetuid/nodevices"),
+        ("rw,nosetuid,nodevices", "read/write/nosetuid/nodevices"),
+    ],
+)
 def test_options_are_shown_as_mount_does(said: str, shown: str) -> None:
     assert options.told(said, False) == shown
 
@@ -77,9 +95,16 @@ def block(state: int = 1, compatible: int = 4, incompatible: int = 0) -> bytes:
     return bytes(data)
 
 
-@pytest.mark.parametrize(("data", "state", "okay"), [
-    (block(), "logging", True), (block(incompatible=4), "logging", True), (block(compatible=0), "clean", True),
-    (block(state=0, compatible=0), "active", False), (block(state=3), "bad", False)])
+@pytest.mark.parametrize(
+    ("data", "state", "okay"),
+    [
+        (block(), "logging", True),
+        (block(incompatible=4), "logging", True),
+        (block(compatible=0), "clean", True),
+        (block(state=0, compatible=0), "active", False),
+        (block(state=3), "bad", False),
+    ],
+)
 def test_the_state_of_a_ufs_says_whether_it_may_be_mounted(data: bytes, state: str, okay: bool) -> None:
     found = superblock.decode(data)
     assert found is not None
@@ -91,9 +116,18 @@ def test_something_else_is_no_ufs() -> None:
     assert superblock.decode(b"short") is None
 
 
-@pytest.mark.parametrize(("number", "unit", "shown"), [
-    (0, 1024, "   0K"), (15, 1024, "  15K"), (58085, 1024, "  57M"), (9 * 1024 * 1024, 1024, "9.0G"),
-    (1536 * 1024, 1024, "1.5G"), (2, 512, "   1K"), (11 * 1024, 1024, "  11M")])
+@pytest.mark.parametrize(
+    ("number", "unit", "shown"),
+    [
+        (0, 1024, "   0K"),
+        (15, 1024, "  15K"),
+        (58085, 1024, "  57M"),
+        (9 * 1024 * 1024, 1024, "9.0G"),
+        (1536 * 1024, 1024, "1.5G"),
+        (2, 512, "   1K"),
+        (11 * 1024, 1024, "  11M"),
+    ],
+)
 def test_a_number_is_scaled_as_df_h_does(number: int, unit: int, shown: str) -> None:
     assert usage.scaled(number, unit) == shown
 
@@ -102,9 +136,11 @@ def test_rows_of_df_have_each_systems_widths() -> None:
     space = usage.Space(1024, 1000, 400, 300, 50, 40)
     assert usage.row_k("tank", "/tank", space, False) == "tank                    1000     600    300    67%    /tank\n"
     assert usage.row_k("tank", "/tank", space, True) == (
-        "tank                        1000         600        300    67%    /tank\n")
+        "tank                        1000         600        300    67%    /tank\n"
+    )
     assert usage.row("tank", "/tank", space) == (
-        "/tank              (tank              ):     800 blocks       40 files\n")
+        "/tank              (tank              ):     800 blocks       40 files\n"
+    )
     assert usage.header_h(False).split() == ["Filesystem", "size", "used", "avail", "capacity", "Mounted", "on"]
 
 
@@ -120,7 +156,8 @@ def test_newfs_shows_the_geometry_of_an_efi_label() -> None:
         "Warning: 4096 sector(s) in last cylinder unallocated",
         "/dev/rdsk/c0:\t26378240 sectors in 4294 cylinders of 48 tracks, 128 sectors",
         "\t12880.0MB in 269 cyl groups (16 c/g, 48.00MB/g, 5824 i/g)",
-        "super-block backups (for fsck -F ufs -o b=#) at:"]
+        "super-block backups (for fsck -F ufs -o b=#) at:",
+    ]
     assert " 32, 98464, 196896, 295328" in text
 
 

@@ -1,4 +1,5 @@
 """The lab's getopt reads short options as Python's does."""
+
 import getopt as peer
 
 from hypothesis import given, settings

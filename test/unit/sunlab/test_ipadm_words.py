@@ -1,4 +1,5 @@
 """The lab's ipadm: its columns, its addresses, and the frames by which hosts ask and tell about addresses."""
+
 import socket
 import struct
 
@@ -30,22 +31,32 @@ def test_a_single_field_is_not_escaped() -> None:
 
 def test_options_are_read_as_getopt_does() -> None:
     assert columns.options(["-tT", "static", "-a10.0.0.1/24", "net0/a"], "Ta", "t") == (
-        {"t": "", "T": "static", "a": "10.0.0.1/24"}, ["net0/a"])
+        {"t": "", "T": "static", "a": "10.0.0.1/24"},
+        ["net0/a"],
+    )
     with pytest.raises(Usage, match="requires a value"):
         columns.options(["-T"], "T", "")
     with pytest.raises(Usage, match="unrecognized option '-x'"):
         columns.options(["-x"], "T", "")
 
 
-@pytest.mark.parametrize("text, address", [
-    ("10.0.0.9/24", ("10.0.0.9", 24)), ("local=10.0.0.9/24", ("10.0.0.9", 24)), ("10.0.0.9", ("10.0.0.9", 32)),
-    ("FD00:0:0::9/64", ("fd00::9", 64)), ("fd00::9", ("fd00::9", 128))])
+@pytest.mark.parametrize(
+    "text, address",
+    [
+        ("10.0.0.9/24", ("10.0.0.9", 24)),
+        ("local=10.0.0.9/24", ("10.0.0.9", 24)),
+        ("10.0.0.9", ("10.0.0.9", 32)),
+        ("FD00:0:0::9/64", ("fd00::9", 64)),
+        ("fd00::9", ("fd00::9", 128)),
+    ],
+)
 def test_an_address_is_read_in_the_kernels_spelling(text: str, address: "tuple[str, int]") -> None:
     assert read_address(text) == address
 
 
-@pytest.mark.parametrize("text", ["", "10.0.0", "10.0.0.1/33", "10.0.0.1/-1", "10.0.0.1/x", "fd00::9/129", "web",
-                                  "remote=10.0.0.1/24"])
+@pytest.mark.parametrize(
+    "text", ["", "10.0.0", "10.0.0.1/33", "10.0.0.1/-1", "10.0.0.1/x", "fd00::9/129", "web", "remote=10.0.0.1/24"]
+)
 def test_what_is_no_address_is_refused(text: str) -> None:
     with pytest.raises(Refused):
         read_address(text)
@@ -109,7 +120,8 @@ def test_addresses_leave_a_failed_link_and_stay_where_they_are_when_none_works()
 
 @given(st.lists(st.booleans(), min_size=1, max_size=4), st.lists(st.integers(0, 4), max_size=8))
 def test_every_address_is_on_a_working_link_evenly_and_deciding_again_changes_nothing(
-        works: "list[bool]", at: "list[int]") -> None:
+    works: "list[bool]", at: "list[int]"
+) -> None:
     here = present(**{f"net{number}": up for number, up in enumerate(works)})
     group = groups.Group("ipmp0", tuple(here))
     bound = {f"10.0.0.{number}": f"net{place}" if f"net{place}" in here else "" for number, place in enumerate(at)}
@@ -148,15 +160,20 @@ def test_what_is_no_netmask_is_refused(text: str) -> None:
         ifconfig.prefix_of(text)
 
 
-@pytest.mark.parametrize("text, found", [
-    ("default", ("0.0.0.0", 0)), ("10.1.0.0/16", ("10.1.0.0", 16)), ("10.1.2.0", ("10.1.2.0", 24)),
-    ("10.1.2.3", ("10.1.2.3", 32))])
+@pytest.mark.parametrize(
+    "text, found",
+    [
+        ("default", ("0.0.0.0", 0)),
+        ("10.1.0.0/16", ("10.1.0.0", 16)),
+        ("10.1.2.0", ("10.1.2.0", 24)),
+        ("10.1.2.3", ("10.1.2.3", 32)),
+    ],
+)
 def test_a_destination_is_a_net_or_a_host(text: str, found: "tuple[str, int]") -> None:
     assert route.destination(text, False) == found
 
 
-def test_an_unknown_field_is_refused_with_p_and_only_warned_of_without(
-        capsys: pytest.CaptureFixture[str]) -> None:
+def test_an_unknown_field_is_refused_with_p_and_only_warned_of_without(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(Refused, match="unknown output field `b'"):
         columns.show({"A": 5}, "a", [], {"p": "", "o": "a,b"})
     columns.show({"A": 5}, "a", [{"A": "x"}], {"o": "a,b"})

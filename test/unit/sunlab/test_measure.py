@@ -1,4 +1,5 @@
 """What the client saw is counted right: gaps, first answers, acknowledged writes, double holders; and what it costs."""
+
 import os
 import subprocess
 import sys

@@ -1,4 +1,5 @@
 """What the lab asks of the kernel that all its hosts share."""
+
 from pathlib import Path
 
 from sunlab.network import make_room

@@ -1,4 +1,5 @@
 """The NFS client's parts: XDR, RPC records, attributes and options; and the lab's NAS as its file has it."""
+
 import errno
 import struct
 from pathlib import Path
@@ -10,8 +11,10 @@ from sunlab.nfs import nas, rpc, v3
 from sunlab.nfs.xdr import Reader, long, numbers, opaque
 from sunlab.spec import Spec, SpecError, parse
 
-LAB = ("lab: x\nnetworks: {p: {subnet: 10.0.0.0/24}}\nnodes: {n1: {addresses: {p: 10.0.0.1/24}}}\n"
-       "nas: {filer: {addresses: {p: 10.0.0.9/24}, exports: [/export/home]}}\n")
+LAB = (
+    "lab: x\nnetworks: {p: {subnet: 10.0.0.0/24}}\nnodes: {n1: {addresses: {p: 10.0.0.1/24}}}\n"
+    "nas: {filer: {addresses: {p: 10.0.0.9/24}, exports: [/export/home]}}\n"
+)
 
 
 def test_opaque_data_is_filled_up_to_four_bytes() -> None:
@@ -37,8 +40,9 @@ def test_a_call_is_answered_by_its_number() -> None:
         rpc.results(numbers(5, 1, 0, 0, 0, 1))
 
 
-@pytest.mark.parametrize(("status", "number"), [(2, errno.ENOENT), (66, errno.ENOTEMPTY), (70, errno.ESTALE),
-                                                (10004, errno.EOPNOTSUPP)])
+@pytest.mark.parametrize(
+    ("status", "number"), [(2, errno.ENOENT), (66, errno.ENOTEMPTY), (70, errno.ESTALE), (10004, errno.EOPNOTSUPP)]
+)
 def test_a_status_of_nfs_is_an_errno(status: int, number: int) -> None:
     with pytest.raises(OSError) as caught:
         v3.checked(Reader(numbers(status)))
@@ -48,8 +52,16 @@ def test_a_status_of_nfs_is_an_errno(status: int, number: int) -> None:
 def test_attributes_to_be_set_are_those_that_were_named() -> None:
     body = v3.SETATTR_IN.pack(v3.MODE | v3.SIZE | v3.MTIME, 0, 0, 100, 0, 1, 2, 3, 4, 5, 6, 0o100644, 0, 7, 8, 0)
     assert v3.set_attributes(b"h", body) == (
-        opaque(b"h") + numbers(1, 0o644) + numbers(0) + numbers(0) + numbers(1) + long(100) + numbers(0)
-        + numbers(2, 2, 5) + numbers(0))
+        opaque(b"h")
+        + numbers(1, 0o644)
+        + numbers(0)
+        + numbers(0)
+        + numbers(1)
+        + long(100)
+        + numbers(0)
+        + numbers(2, 2, 5)
+        + numbers(0)
+    )
 
 
 def test_a_directory_is_told_as_far_as_there_is_room() -> None:
@@ -70,8 +82,10 @@ def test_the_options_of_a_mount_say_how_long_it_waits() -> None:
     assert nfs.shown(["ro", "soft"]) == "ro,soft,xattr"
 
 
-@pytest.mark.parametrize(("special", "found"), [("filer:/export", ("filer", "/export")), ("filer:", ("filer", "/")),
-                                                ("[fd00::1]:/x", ("fd00::1", "/x"))])
+@pytest.mark.parametrize(
+    ("special", "found"),
+    [("filer:/export", ("filer", "/export")), ("filer:", ("filer", "/")), ("[fd00::1]:/x", ("fd00::1", "/x"))],
+)
 def test_a_resource_is_a_host_and_a_path(special: str, found: "tuple[str, str]") -> None:
     assert nfs.split(special) == found
 
@@ -90,11 +104,15 @@ def test_a_lab_file_has_a_nas(tmp_path: Path) -> None:
     assert 'Path = "/mnt/exports/export/home"; Pseudo = "/export/home"' in nas.configuration(spec.nas["filer"])
 
 
-@pytest.mark.parametrize(("old", "new", "said"), [
-    ("filer:", "n1:", "lab.yaml:4:11: error: a NAS's name is"),
-    (", exports: [/export/home]", "", "lab.yaml:4:14: error: a NAS exports a list of paths"),
-    ("[/export/home]", "[home]", "lab.yaml:4:54: error: 'home' is no path to export"),
-    ("10.0.0.9", "10.0.0.1", "lab.yaml:4:30: error: 10.0.0.1 is taken already")])
+@pytest.mark.parametrize(
+    ("old", "new", "said"),
+    [
+        ("filer:", "n1:", "lab.yaml:4:11: error: a NAS's name is"),
+        (", exports: [/export/home]", "", "lab.yaml:4:14: error: a NAS exports a list of paths"),
+        ("[/export/home]", "[home]", "lab.yaml:4:54: error: 'home' is no path to export"),
+        ("10.0.0.9", "10.0.0.1", "lab.yaml:4:30: error: 10.0.0.1 is taken already"),
+    ],
+)
 def test_mistakes_about_a_nas_are_told_with_their_place(tmp_path: Path, old: str, new: str, said: str) -> None:
     with pytest.raises(SpecError) as caught:
         parse(LAB.replace(old, new, 1), "lab.yaml", tmp_path)

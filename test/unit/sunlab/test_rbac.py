@@ -1,4 +1,5 @@
 """What the lab's databases of rights give a user: matching, profiles, fragments, and SMF's rules on top."""
+
 from pathlib import Path
 
 import pytest
@@ -12,18 +13,33 @@ from sunlab.smf.configd.repository import Instance, Repository
 
 BASE = Database(
     users=records.names(["ann::::profiles=Operator;auths=solaris.x\n", "bob::::profiles=Stop,Operator\n"]),
-    profiles=records.names(["Operator:::d:auths=solaris.smf.manage.web;profiles=Deep\n",
-                            "Deep:::d:auths=solaris.deep\n",
-                            "Basic:::d:profiles=All\n", "All:::d:\n", "Stop:::d:\n"]),
+    profiles=records.names(
+        [
+            "Operator:::d:auths=solaris.smf.manage.web;profiles=Deep\n",
+            "Deep:::d:auths=solaris.deep\n",
+            "Basic:::d:profiles=All\n",
+            "All:::d:\n",
+            "Stop:::d:\n",
+        ]
+    ),
     executions=records.executions(["All:suser:cmd:::*:\n", "Operator:solaris:cmd:::/sbin/zfs:euid=0\n"]),
-    policy={"AUTHS_GRANTED": "solaris.all", "PROFS_GRANTED": "Basic"})
+    policy={"AUTHS_GRANTED": "solaris.all", "PROFS_GRANTED": "Basic"},
+)
 
 
-@pytest.mark.parametrize("pattern, name, expected", [
-    ("solaris.smf.manage", "solaris.smf.manage", True), ("solaris.smf.manage", "solaris.smf.manage.web", False),
-    ("solaris.*", "solaris.smf.modify", True), ("solaris.smf.*", "solaris.smf.manage.web", True),
-    ("solaris.smf.*", "solaris.zone.manage", False), ("solaris.*", "solaris.smf.grant", False),
-    ("*", "anything", True), ("solaris.*.web", "solaris.smf.web", False)])
+@pytest.mark.parametrize(
+    "pattern, name, expected",
+    [
+        ("solaris.smf.manage", "solaris.smf.manage", True),
+        ("solaris.smf.manage", "solaris.smf.manage.web", False),
+        ("solaris.*", "solaris.smf.modify", True),
+        ("solaris.smf.*", "solaris.smf.manage.web", True),
+        ("solaris.smf.*", "solaris.zone.manage", False),
+        ("solaris.*", "solaris.smf.grant", False),
+        ("*", "anything", True),
+        ("solaris.*.web", "solaris.smf.web", False),
+    ],
+)
 def test_a_star_counts_at_the_end_and_gives_no_right_to_grant(pattern: str, name: str, expected: bool) -> None:
     assert matches(pattern, name) is expected
 
@@ -68,27 +84,35 @@ def test_lists_are_replaced_added_to_and_taken_from() -> None:
 
 def instance() -> Instance:
     found = Repository().add_instance("site/web", "default")
-    text = lambda value: Prop("astring", (value,))       # noqa: E731
-    found.groups["general"] = Group("framework", {"action_authorization": text("act.web"),
-                                                  "value_authorization": text("set.web")})
-    found.groups["config"] = Group("application", {"port": text("80"), "value_authorization": text("port.web"),
-                                                   "read_authorization": text("see.web")})
+    text = lambda value: Prop("astring", (value,))  # noqa: E731
+    found.groups["general"] = Group(
+        "framework", {"action_authorization": text("act.web"), "value_authorization": text("set.web")}
+    )
+    found.groups["config"] = Group(
+        "application",
+        {"port": text("80"), "value_authorization": text("port.web"), "read_authorization": text("see.web")},
+    )
     return found
 
 
-@pytest.mark.parametrize("auth, act, temporary, lasting, port, other, read", [
-    ("solaris.smf.manage", True, True, False, False, False, False),
-    ("act.web", True, True, False, False, False, False),
-    ("set.web", False, False, False, False, False, False),
-    ("port.web", False, False, False, True, False, True),
-    ("see.web", False, False, False, False, False, True),
-    ("solaris.smf.modify", True, True, True, True, True, True),
-    ("solaris.smf.modify.framework", True, True, True, False, False, False),
-    ("solaris.smf.modify.application", False, False, False, True, True, True),
-    ("solaris.*", True, True, True, True, True, True),
-    ("solaris.zone", False, False, False, False, False, False)])
-def test_what_each_authorisation_lets_do(auth: str, act: bool, temporary: bool, lasting: bool, port: bool,
-                                         other: bool, read: bool) -> None:
+@pytest.mark.parametrize(
+    "auth, act, temporary, lasting, port, other, read",
+    [
+        ("solaris.smf.manage", True, True, False, False, False, False),
+        ("act.web", True, True, False, False, False, False),
+        ("set.web", False, False, False, False, False, False),
+        ("port.web", False, False, False, True, False, True),
+        ("see.web", False, False, False, False, False, True),
+        ("solaris.smf.modify", True, True, True, True, True, True),
+        ("solaris.smf.modify.framework", True, True, True, False, False, False),
+        ("solaris.smf.modify.application", False, False, False, True, True, True),
+        ("solaris.*", True, True, True, True, True, True),
+        ("solaris.zone", False, False, False, False, False, False),
+    ],
+)
+def test_what_each_authorisation_lets_do(
+    auth: str, act: bool, temporary: bool, lasting: bool, port: bool, other: bool, read: bool
+) -> None:
     web = instance()
     caller = Caller(5, lambda uid: [auth])
     assert caller.may_act(web) is act

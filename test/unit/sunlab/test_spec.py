@@ -1,4 +1,5 @@
 """The lab file: what it may say, and that every mistake in it is said with its place."""
+
 from pathlib import Path
 
 import pytest
@@ -36,7 +37,7 @@ def test_a_lab_file_is_read_whole(folder: Path) -> None:
     spec = parse(GOOD, "lab.yaml", folder)
     assert spec.disks == {"c0t1d0s0": 128 << 20, "c0t2d0s0": 1 << 30}
     assert spec.faulty == ("c0t2d0s0",)
-    assert list(spec.nodes["n1"].addresses) == ["private", "public"]        # the order of net0 and net1
+    assert list(spec.nodes["n1"].addresses) == ["private", "public"]  # the order of net0 and net1
     assert spec.nodes["n1"].disks == ("c0t1d0s0", "c0t2d0s0")
     assert (spec.nodes["n2"].hostid, spec.nodes["n2"].disks) == (0x1845715F, ("c0t2d0s0",))
     assert spec.nodes["n1"].bmc == BmcSpec({"private": "192.168.7.101/24"}, "admin", "sunlab")
@@ -55,29 +56,36 @@ def test_what_a_lab_remembers_is_what_it_was_built_from(folder: Path) -> None:
     assert Spec.load(spec.dump()) == spec
 
 
-@pytest.mark.parametrize(("old", "new", "said"), [
-    ("lab: demo", "lab: Demo!", "lab.yaml:1:6: error: a lab's name is"),
-    ("clients:", "purple: 1\nclients:", "lab.yaml:7:1: error: unknown key 'purple'; allowed here: lab, networks,"),
-    ("size: 128M", "size: lots", "lab.yaml:3:26: error: a size needs a number and a unit"),
-    ("faults: true", "array: san", "lab.yaml:3:61: error: disk c0t2d0s0 is on array 'san', which is not in `clients`"),
-    ("faults: true", "faults: maybe", "lab.yaml:3:62: error: faults is true or false"),
-    ("10.0.0.1/24", "10.0.0.300/24", "is not ADDRESS/PREFIX"),
-    ("10.0.0.1/24", "10.0.1.1/24", "is not in the network's subnet 10.0.0.0/24"),
-    ("10.0.0.2/24", "10.0.0.1/24", "lab.yaml:6:28: error: 10.0.0.1 is taken already"),
-    ("10.0.0.0/24", "10.0.0.1/24", "is not NETWORK/PREFIX"),
-    ("{client:", "{n1:", "a client's name is"),
-    ("{public: 10.0.0.2/24}", "{pubic: 10.0.0.2/24}", "lab.yaml:6:27: error: network 'pubic' is not in `networks`"),
-    ("disks: [c0t2d0s0]", "disks: [c9t9d9s9]", "disk 'c9t9d9s9' is not in `disks`"),
-    ("disks: [c0t2d0s0]", "controllers: {c0: three}", "error: controllers are c0, c1 and so on"),
-    ("solaris11.4", "hpux", "platform is one of illumos, solaris11.4"),
-    ("7.101/24}}", "7.101/24}, user: a b}", "lab.yaml:5:117: error: a controller's user is up to 16 letters"),
-    ("bmc: {address: {private: 192.168.7.101/24}}", "bmc: {address: {}}", "give its address on one network"),
-    ("192.168.7.101", "192.168.7.1", "192.168.7.1 is taken already"),
-    ("1845715f", "xyz", "a hostid is a number of base 16"),
-    ("from: key", "from: nokey", "lab.yaml:9:20: error: there is no file"),
-    ("/etc/sundog/key:", "etc/key:", "must be an absolute path on the node"),
-    ("lab: demo", "lab: [demo", "error: this is not YAML"),
-])
+@pytest.mark.parametrize(
+    ("old", "new", "said"),
+    [
+        ("lab: demo", "lab: Demo!", "lab.yaml:1:6: error: a lab's name is"),
+        ("clients:", "purple: 1\nclients:", "lab.yaml:7:1: error: unknown key 'purple'; allowed here: lab, networks,"),
+        ("size: 128M", "size: lots", "lab.yaml:3:26: error: a size needs a number and a unit"),
+        (
+            "faults: true",
+            "array: san",
+            "lab.yaml:3:61: error: disk c0t2d0s0 is on array 'san', which is not in `clients`",
+        ),
+        ("faults: true", "faults: maybe", "lab.yaml:3:62: error: faults is true or false"),
+        ("10.0.0.1/24", "10.0.0.300/24", "is not ADDRESS/PREFIX"),
+        ("10.0.0.1/24", "10.0.1.1/24", "is not in the network's subnet 10.0.0.0/24"),
+        ("10.0.0.2/24", "10.0.0.1/24", "lab.yaml:6:28: error: 10.0.0.1 is taken already"),
+        ("10.0.0.0/24", "10.0.0.1/24", "is not NETWORK/PREFIX"),
+        ("{client:", "{n1:", "a client's name is"),
+        ("{public: 10.0.0.2/24}", "{pubic: 10.0.0.2/24}", "lab.yaml:6:27: error: network 'pubic' is not in `networks`"),
+        ("disks: [c0t2d0s0]", "disks: [c9t9d9s9]", "disk 'c9t9d9s9' is not in `disks`"),
+        ("disks: [c0t2d0s0]", "controllers: {c0: three}", "error: controllers are c0, c1 and so on"),
+        ("solaris11.4", "hpux", "platform is one of illumos, solaris11.4"),
+        ("7.101/24}}", "7.101/24}, user: a b}", "lab.yaml:5:117: error: a controller's user is up to 16 letters"),
+        ("bmc: {address: {private: 192.168.7.101/24}}", "bmc: {address: {}}", "give its address on one network"),
+        ("192.168.7.101", "192.168.7.1", "192.168.7.1 is taken already"),
+        ("1845715f", "xyz", "a hostid is a number of base 16"),
+        ("from: key", "from: nokey", "lab.yaml:9:20: error: there is no file"),
+        ("/etc/sundog/key:", "etc/key:", "must be an absolute path on the node"),
+        ("lab: demo", "lab: [demo", "error: this is not YAML"),
+    ],
+)
 def test_a_mistake_is_said_with_its_place(folder: Path, old: str, new: str, said: str) -> None:
     assert old in GOOD
     assert any(said in problem for problem in problems(GOOD.replace(old, new, 1), folder))
@@ -88,13 +96,16 @@ def test_all_mistakes_are_said_in_one_run(folder: Path) -> None:
     assert len(problems(text, folder)) == 3
 
 
-@pytest.mark.parametrize(("lines", "said"), [
-    ("{n1: a, n2: a}", "serial is a list of lines"),
-    ("[{n1: a}]", "lab.yaml:1:10: error: a line has two ends"),
-    ("[{n1: a, n9: a}]", "there is no node 'n9'"),
-    ("[{n1: a, n2: ttyb}]", "a port is a letter, as in /dev/term/a, not 'ttyb'"),
-    ("[{n1: a, n2: a}, {n2: b, n1: a}]", "port a of n1 is taken already"),
-])
+@pytest.mark.parametrize(
+    ("lines", "said"),
+    [
+        ("{n1: a, n2: a}", "serial is a list of lines"),
+        ("[{n1: a}]", "lab.yaml:1:10: error: a line has two ends"),
+        ("[{n1: a, n9: a}]", "there is no node 'n9'"),
+        ("[{n1: a, n2: ttyb}]", "a port is a letter, as in /dev/term/a, not 'ttyb'"),
+        ("[{n1: a, n2: a}, {n2: b, n1: a}]", "port a of n1 is taken already"),
+    ],
+)
 def test_a_serial_line_that_makes_no_sense_is_said(folder: Path, lines: str, said: str) -> None:
     assert any(said in problem for problem in problems(f"serial: {lines}\n{GOOD}", folder))
 

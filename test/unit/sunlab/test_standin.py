@@ -1,4 +1,5 @@
 """The numbers and layouts that the product uses with ctypes are those of lib/sunlab/standin/abi.txt."""
+
 import ctypes
 
 from sundog.console.login import pam
@@ -11,26 +12,42 @@ from sunlab.standin import abi
 
 def test_the_product_uses_the_numbers_and_layouts_of_the_headers():
     ours = {
-        "A_REBOOT": ending.EXPIRIES["reset"][0], "A_DUMP": ending.EXPIRIES["panic"][0],
-        "AD_BOOT": ending.EXPIRIES["panic"][1], "AD_NOSYNC": ending.NOSYNC[1], "GLOBAL_ZONEID": ending.GLOBAL_ZONEID,
-        "MCL_CURRENT | MCL_FUTURE": server.LOCK_ALL_MEMORY, "SO_EXCLBIND": lan.SO_EXCLBIND,
-        "POSIX_SPAWN_SETPGROUP": unlocked._SETPGROUP, "POSIX_SPAWN_SETSIGDEF": unlocked._SETSIGDEF,
+        "A_REBOOT": ending.EXPIRIES["reset"][0],
+        "A_DUMP": ending.EXPIRIES["panic"][0],
+        "AD_BOOT": ending.EXPIRIES["panic"][1],
+        "AD_NOSYNC": ending.NOSYNC[1],
+        "GLOBAL_ZONEID": ending.GLOBAL_ZONEID,
+        "MCL_CURRENT | MCL_FUTURE": server.LOCK_ALL_MEMORY,
+        "SO_EXCLBIND": lan.SO_EXCLBIND,
+        "POSIX_SPAWN_SETPGROUP": unlocked._SETPGROUP,
+        "POSIX_SPAWN_SETSIGDEF": unlocked._SETSIGDEF,
         "POSIX_SPAWN_SETSCHEDULER": unlocked._SETSCHEDULER,
-        **{f"sizeof({kind}) <= {unlocked._ROOM}": 1
-           for kind in ("posix_spawnattr_t", "posix_spawn_file_actions_t", "sigset_t", "struct sched_param")},
+        **{
+            f"sizeof({kind}) <= {unlocked._ROOM}": 1
+            for kind in ("posix_spawnattr_t", "posix_spawn_file_actions_t", "sigset_t", "struct sched_param")
+        },
         **{f"sizeof({kind})": ctypes.sizeof(ctypes.c_int) for kind in ("pid_t", "uid_t", "zoneid_t")},
-        "DL_CURR_PHYS_ADDR": Dlpi.CURRENT, "DL_SYSERR": Dlpi.SYSTEM_ERROR, "DLPI_SUCCESS": Dlpi.FINE,
-        "DLPI_ETIMEDOUT": Dlpi.TIMED_OUT, "DLPI_PHYSADDR_MAX": Dlpi.MOST,
+        "DL_CURR_PHYS_ADDR": Dlpi.CURRENT,
+        "DL_SYSERR": Dlpi.SYSTEM_ERROR,
+        "DLPI_SUCCESS": Dlpi.FINE,
+        "DLPI_ETIMEDOUT": Dlpi.TIMED_OUT,
+        "DLPI_PHYSADDR_MAX": Dlpi.MOST,
         "sizeof(dlpi_handle_t)": ctypes.sizeof(ctypes.c_void_p),
-        "PAM_CONV_ERR": pam._SUN_CONV_ERR, "PAM_PROMPT_ECHO_OFF": pam._PROMPT_ECHO_OFF,
-        "PAM_PROMPT_ECHO_ON": pam._PROMPT_ECHO_ON, "PAM_TTY": pam._TTY, "PAM_RHOST": pam._RHOST,
-        "PAM_DISALLOW_NULL_AUTHTOK": pam._DISALLOW_NULL_AUTHTOK, "PAM_SUCCESS": pam._SUCCESS,
-        "PAM_ESTABLISH_CRED": login._ESTABLISH_CRED, "PAM_ERROR_MSG": login._ERROR_MSG,
+        "PAM_CONV_ERR": pam._SUN_CONV_ERR,
+        "PAM_PROMPT_ECHO_OFF": pam._PROMPT_ECHO_OFF,
+        "PAM_PROMPT_ECHO_ON": pam._PROMPT_ECHO_ON,
+        "PAM_TTY": pam._TTY,
+        "PAM_RHOST": pam._RHOST,
+        "PAM_DISALLOW_NULL_AUTHTOK": pam._DISALLOW_NULL_AUTHTOK,
+        "PAM_SUCCESS": pam._SUCCESS,
+        "PAM_ESTABLISH_CRED": login._ESTABLISH_CRED,
+        "PAM_ERROR_MSG": login._ERROR_MSG,
         "PAM_TEXT_INFO": login._TEXT_INFO,
         "sizeof(struct pam_message)": ctypes.sizeof(pam.Message),
         "offsetof(struct pam_message, msg)": pam.Message.text.offset,
         "sizeof(struct pam_response)": ctypes.sizeof(pam._Response),
         "offsetof(struct pam_response, resp_retcode)": pam._Response.code.offset,
         "sizeof(struct pam_conv)": ctypes.sizeof(pam._Conversation),
-        "offsetof(struct pam_conv, appdata_ptr)": pam._Conversation.argument.offset}
+        "offsetof(struct pam_conv, appdata_ptr)": pam._Conversation.argument.offset,
+    }
     assert ours == {fact.expression: fact.value for fact in abi.facts()}

@@ -1,4 +1,5 @@
 """Which svc.startd a command of the lab asks: what -z names, and nothing that is no name of a zone."""
+
 from typing import Optional
 
 import pytest
@@ -6,9 +7,18 @@ import pytest
 from sunlab.smf.client import DOOR, door_of, zone_of
 
 
-@pytest.mark.parametrize("words, zone", [
-    (["-z", "z1", "-a"], "z1"), (["-zz1"], "z1"), (["-Ho", "state", "-z", "z1"], "z1"), (["x", "-z", "z1"], None),
-    (["-z"], None), (["-o", "-z"], None), (["-z", ""], "")])
+@pytest.mark.parametrize(
+    "words, zone",
+    [
+        (["-z", "z1", "-a"], "z1"),
+        (["-zz1"], "z1"),
+        (["-Ho", "state", "-z", "z1"], "z1"),
+        (["x", "-z", "z1"], None),
+        (["-z"], None),
+        (["-o", "-z"], None),
+        (["-z", ""], ""),
+    ],
+)
 def test_z_is_an_option_with_a_value_before_the_operands(words: list[str], zone: Optional[str]) -> None:
     assert zone_of("svcs", words) == zone
 

@@ -10,25 +10,40 @@ from sundog.trial.standins import StandIns
 # ---- stand-ins
 
 
-@pytest.mark.parametrize("text, told", [
-    ("10.1.2.3 and 10.1.2.4, 10.1.2.3/24", "address-1 and address-2, address-1/24"),
-    ("net0/v6:static:ok:fd00\\:\\:7/64", "net0/v6:static:ok:address-1/64"),
-    ("fe80::8:20ff:fe11:2233%net0", "address-1%net0"),
-    ("held by 2:8:20:11:22:33", "held by mac-1"),
-    ("Publisher: Using shop (https://ann:key@pkg.shop.example/r1/core/).", "Publisher: Using shop (https://server-1/…)."),
-    ("https://pkg.omnios.org/r151054/core/", "https://pkg.omnios.org/r151054/core/"),
-    ("last accessed by x (hostid=845a1b)", "last accessed by x (hostid=hostid-1)"),
-    ("/export/home/ann/x.xml", "/export/home/user-1/x.xml"),
-    ("1:z:running:/z/z:a0a4ba0d-9d6d-cf2c-cc42-f123a5e3ee11:solaris:excl", "1:z:running:/z/z:uuid-1:solaris:excl"),
-    ("c0t600144F0C0A80101d0s0", "disk-1s0"),
-])
+@pytest.mark.parametrize(
+    "text, told",
+    [
+        ("10.1.2.3 and 10.1.2.4, 10.1.2.3/24", "address-1 and address-2, address-1/24"),
+        ("net0/v6:static:ok:fd00\\:\\:7/64", "net0/v6:static:ok:address-1/64"),
+        ("fe80::8:20ff:fe11:2233%net0", "address-1%net0"),
+        ("held by 2:8:20:11:22:33", "held by mac-1"),
+        (
+            "Publisher: Using shop (https://ann:key@pkg.shop.example/r1/core/).",
+            "Publisher: Using shop (https://server-1/…).",
+        ),
+        ("https://pkg.omnios.org/r151054/core/", "https://pkg.omnios.org/r151054/core/"),
+        ("last accessed by x (hostid=845a1b)", "last accessed by x (hostid=hostid-1)"),
+        ("/export/home/ann/x.xml", "/export/home/user-1/x.xml"),
+        ("1:z:running:/z/z:a0a4ba0d-9d6d-cf2c-cc42-f123a5e3ee11:solaris:excl", "1:z:running:/z/z:uuid-1:solaris:excl"),
+        ("c0t600144F0C0A80101d0s0", "disk-1s0"),
+    ],
+)
 def test_addresses_and_what_else_tells_who_somebody_is_have_stand_ins(text: str, told: str) -> None:
     assert StandIns().text(text) == told
 
 
-@pytest.mark.parametrize("text", ["11.4.42.111.0", "omnios-r151060-1f2e3d", "at 12:03:10", "127.0.0.1 ::1 192.0.2.2",
-                                  "svc:/milestone/multi-user:default", "17793504939798327254",
-                                  "-:z:configured:/z::x:y"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "11.4.42.111.0",
+        "omnios-r151060-1f2e3d",
+        "at 12:03:10",
+        "127.0.0.1 ::1 192.0.2.2",
+        "svc:/milestone/multi-user:default",
+        "17793504939798327254",
+        "-:z:configured:/z::x:y",
+    ],
+)
 def test_releases_times_and_the_trials_own_things_are_told(text: str) -> None:
     assert StandIns().text(text) == text
 
@@ -36,8 +51,10 @@ def test_releases_times_and_the_trials_own_things_are_told(text: str) -> None:
 def test_names_are_learned_and_what_is_published_stays() -> None:
     standins = StandIns(["10.0.0.9", "shop"])
     standins.learn("zone", ["web", "shop", "global"])
-    assert standins.text("web, web1, shop, global at 10.0.0.9 and 10.0.0.8") == \
-        "zone-1, web1, shop, global at 10.0.0.9 and address-1"
+    assert (
+        standins.text("web, web1, shop, global at 10.0.0.9 and 10.0.0.8")
+        == "zone-1, web1, shop, global at 10.0.0.9 and address-1"
+    )
 
 
 # ---- the report
@@ -49,13 +66,26 @@ def ran(line: str, out: str = "", err: str = "", rc: int = 0) -> Done:
 
 def test_the_report_has_nothing_of_the_hosts_other_things() -> None:
     commands = [
-        ran("/usr/sbin/zoneadm list -cp", "0:global:running:/::solaris:shared\n"
-            "3:payroll:running:/salaries/payroll:u:x:y\n4:sundog-trial:running:/sundog-trial/zone::solaris:shared\n"),
-        ran("/usr/sbin/zpool import x", err="cannot import 'x': it is mounted in payroll on db1.shop.example", rc=1)]
-    outcomes = [Outcome("boot the zone", course.PASSED, "", 1.5, [("db1.shop.example", one) for one in commands]),
-                Outcome("stop it", course.FAILED, "10.0.0.1 answers", 0.5, [])]
-    facts = {"db1.shop.example": {"release": "11.4.42.111.0", "machine": "i86pc", "sundog": "1", "python": "3.9.2",
-                                  "brands": ["solaris"]}}
+        ran(
+            "/usr/sbin/zoneadm list -cp",
+            "0:global:running:/::solaris:shared\n"
+            "3:payroll:running:/salaries/payroll:u:x:y\n4:sundog-trial:running:/sundog-trial/zone::solaris:shared\n",
+        ),
+        ran("/usr/sbin/zpool import x", err="cannot import 'x': it is mounted in payroll on db1.shop.example", rc=1),
+    ]
+    outcomes = [
+        Outcome("boot the zone", course.PASSED, "", 1.5, [("db1.shop.example", one) for one in commands]),
+        Outcome("stop it", course.FAILED, "10.0.0.1 answers", 0.5, []),
+    ]
+    facts = {
+        "db1.shop.example": {
+            "release": "11.4.42.111.0",
+            "machine": "i86pc",
+            "sundog": "1",
+            "python": "3.9.2",
+            "brands": ["solaris"],
+        }
+    }
     text = report.written(outcomes, facts, StandIns())
     assert not [word for word in ("payroll", "salaries", "db1", "shop.example", "10.0.0.1") if word in text]
     assert "4:sundog-trial:running:/sundog-trial/zone::solaris:shared" in text

@@ -1,4 +1,5 @@
 """A trial's failure spares the rest, and only what a trial has made is taken away."""
+
 import errno
 import json
 import os
@@ -40,23 +41,32 @@ class Playing:
 def raising(error: BaseException) -> Callable[..., None]:
     def act(*_: Any) -> None:
         raise error
+
     return act
 
 
 def test_what_fails_is_taken_away_and_the_rest_goes_on_without_it() -> None:
     host = Playing()
-    steps = [step("zone pool", "boot", raising(SundogError("no"))), step("zone pool", "write", raising(OSError())),
-             step("pool", "export", lambda: None, lambda: "fine")]
+    steps = [
+        step("zone pool", "boot", raising(SundogError("no"))),
+        step("zone pool", "write", raising(OSError())),
+        step("pool", "export", lambda: None, lambda: "fine"),
+    ]
     found = carry_out(steps, [host], [], lambda outcome: None)
     assert [(one.verdict, one.said) for one in found] == [
-        ("failed", "no"), ("skipped", "the zone failed before"), ("passed", "fine")]
+        ("failed", "no"),
+        ("skipped", "the zone failed before"),
+        ("passed", "fine"),
+    ]
     assert host.dropped == ["zone"]
 
 
 def test_after_control_c_nothing_more_is_begun_and_what_runs_is_killed() -> None:
     recorder = Recorder()
-    steps = [step("pool", "wait", lambda: recorder(["/bin/sleep", "20"], timeout_s=30)),
-             step("pool", "more", lambda: recorder(["/bin/true"], timeout_s=30))]
+    steps = [
+        step("pool", "wait", lambda: recorder(["/bin/sleep", "20"], timeout_s=30)),
+        step("pool", "more", lambda: recorder(["/bin/true"], timeout_s=30)),
+    ]
     begun = time.monotonic()
     threading.Timer(0.1, recorder.end).start()
     found = carry_out(steps, [], [], lambda outcome: None)
@@ -122,28 +132,44 @@ def test_only_what_is_noted_is_taken_away(folder: str) -> None:
 
 
 def test_a_pool_and_a_zone_of_that_name_that_are_somebody_elses_are_left_alone(folder: str) -> None:
-    one, script = player(folder, "pool", "zone", zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""),
-                         zpool_status=(0, "\t  c0t5d0  ONLINE 0 0 0\n", ""),
-                         zoneadm_list=(0, "-:sundog-trial:installed:/tank/z::sparse:shared\n", ""))
+    one, script = player(
+        folder,
+        "pool",
+        "zone",
+        zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""),
+        zpool_status=(0, "\t  c0t5d0  ONLINE 0 0 0\n", ""),
+        zoneadm_list=(0, "-:sundog-trial:installed:/tank/z::sparse:shared\n", ""),
+    )
     assert ["on other disks" in text or "where no trial makes one" in text for text in one.do("clean")] == [True, True]
     assert not [line for line in script.asked if "destroy" in line or "uninstall" in line or "delete" in line]
     assert Path(folder, "made").exists()
 
 
 def test_a_running_zone_and_its_pool_are_taken_away_in_this_order(folder: str) -> None:
-    one, script = player(folder, "pool", "zone", zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""),
-                         zpool_status=(0, f"\t  {pool.DISK}  ONLINE 0 0 0\n", ""), zpool_destroy=(0, "", ""),
-                         zoneadm_list=(0, "1:sundog-trial:running:/sundog-trial/zone::sparse:shared\n", ""),
-                         zoneadm=(0, "", ""), zonecfg=(0, "", ""))
+    one, script = player(
+        folder,
+        "pool",
+        "zone",
+        zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""),
+        zpool_status=(0, f"\t  {pool.DISK}  ONLINE 0 0 0\n", ""),
+        zpool_destroy=(0, "", ""),
+        zoneadm_list=(0, "1:sundog-trial:running:/sundog-trial/zone::sparse:shared\n", ""),
+        zoneadm=(0, "", ""),
+        zonecfg=(0, "", ""),
+    )
     assert one.do("clean") == []
     assert [line for line in script.asked if "list" not in line and "status" not in line] == [
-        "zoneadm -z sundog-trial halt", "zoneadm -z sundog-trial uninstall -F", "zonecfg -z sundog-trial delete -F",
-        "zpool destroy -f sundog-trial"]
+        "zoneadm -z sundog-trial halt",
+        "zoneadm -z sundog-trial uninstall -F",
+        "zonecfg -z sundog-trial delete -F",
+        "zpool destroy -f sundog-trial",
+    ]
     assert not os.path.exists(folder)
 
 
-def test_what_a_boot_without_the_pool_has_written_in_its_place_is_taken_away(folder: str, tmp_path: Path,
-                                                                             monkeypatch: pytest.MonkeyPatch) -> None:
+def test_what_a_boot_without_the_pool_has_written_in_its_place_is_taken_away(
+    folder: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     place = tmp_path / "sundog-trial"
     (place / "zone/log").mkdir(parents=True)
     (place / "zone/log/zone.log").write_text("ERROR: No zonepath dataset\n")
@@ -154,27 +180,49 @@ def test_what_a_boot_without_the_pool_has_written_in_its_place_is_taken_away(fol
 
 def test_a_zone_whose_pool_went_with_a_reset_of_the_host_is_forgotten(folder: str) -> None:
     found = "-:sundog-trial:installed:/sundog-trial/zone::sparse:shared\n"
-    one, script = player(folder, "zone", zoneadm_list=(0, found, ""), zoneadm=(0, "", ""), zonecfg=(0, "", ""),
-                         **{"zoneadm_-z_sundog-trial_uninstall": (1, "", "could not get zone path\n")})
+    one, script = player(
+        folder,
+        "zone",
+        zoneadm_list=(0, found, ""),
+        zoneadm=(0, "", ""),
+        zonecfg=(0, "", ""),
+        **{"zoneadm_-z_sundog-trial_uninstall": (1, "", "could not get zone path\n")},
+    )
     assert one.do("clean") == []
     assert script.asked[-2:] == ["zoneadm -z sundog-trial mark -F configured", "zonecfg -z sundog-trial delete -F"]
 
 
 def test_the_network_of_a_killed_trial_goes_with_its_links_also_on_an_older_illumos(folder: str) -> None:
-    one, script = player(folder, "network", **{
-        "ipadm_show-addr": (0, "net0/v4:static:ok:10.0.0.1/24\nsdtrial1/host:static:ok:192.0.2.1/24\n", ""),
-        "ipadm_show-if": (0, "net0:ok\nsdtrial1:ok\n", ""), "ipadm_delete-addr": (0, "", ""),
-        "ipadm_delete-ip": (1, "", "ipadm: unrecognized subcommand: 'delete-ip'\n"), "ipadm_delete-if": (0, "", ""),
-        "dladm_show-link": (0, "net0\nsdtrial0\nsdtrial1\n", ""), "dladm": (0, "", "")})
+    one, script = player(
+        folder,
+        "network",
+        **{
+            "ipadm_show-addr": (0, "net0/v4:static:ok:10.0.0.1/24\nsdtrial1/host:static:ok:192.0.2.1/24\n", ""),
+            "ipadm_show-if": (0, "net0:ok\nsdtrial1:ok\n", ""),
+            "ipadm_delete-addr": (0, "", ""),
+            "ipadm_delete-ip": (1, "", "ipadm: unrecognized subcommand: 'delete-ip'\n"),
+            "ipadm_delete-if": (0, "", ""),
+            "dladm_show-link": (0, "net0\nsdtrial0\nsdtrial1\n", ""),
+            "dladm": (0, "", ""),
+        },
+    )
     assert one.do("clean") == []
     assert [line for line in script.asked if "show" not in line] == [
-        "ipadm delete-addr sdtrial1/host", "ipadm delete-ip sdtrial1", "ipadm delete-if sdtrial1",
-        "dladm delete-vnic -t sdtrial1", "dladm delete-etherstub -t sdtrial0"]
+        "ipadm delete-addr sdtrial1/host",
+        "ipadm delete-ip sdtrial1",
+        "ipadm delete-if sdtrial1",
+        "dladm delete-vnic -t sdtrial1",
+        "dladm delete-etherstub -t sdtrial0",
+    ]
 
 
 def test_a_trial_is_refused_where_its_names_are_taken_and_where_one_was_killed(folder: str) -> None:
-    one, _ = player(folder, zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""), zoneadm_list=(0, "", ""),
-                    dladm=(0, "net0\nsdtrial1\n", ""))
+    one, _ = player(
+        folder,
+        zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""),
+        zoneadm_list=(0, "", ""),
+        dladm=(0, "net0\nsdtrial1\n", ""),
+    )
     one.made.close()
     with pytest.raises(TrialFailed, match="has a pool sundog-trial and a link sdtrial1, which no trial has made"):
         one.do("open")
@@ -185,11 +233,13 @@ def test_a_trial_is_refused_where_its_names_are_taken_and_where_one_was_killed(f
 
 
 def test_on_a_full_disk_nothing_is_asked_of_the_pool_and_the_disk_is_named(
-        folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    folder: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     one, script = player(folder, "pool", "zone")
     monkeypatch.setattr(one, "free", lambda: 0)
-    assert ["trial is full, so the trial's pool stands still; remove something of yours" in text
-            for text in one.do("clean")] == [True]
+    assert [
+        "trial is full, so the trial's pool stands still; remove something of yours" in text for text in one.do("clean")
+    ] == [True]
     with pytest.raises(TrialFailed, match="is full, so"):
         monkeypatch.setattr(one.pool, "stop", raising(SundogError("it hangs")))
         one.do("stop", thing="pool")
@@ -208,22 +258,32 @@ def test_what_waits_for_a_full_disk_is_not_waited_for(folder: str, monkeypatch: 
 
 
 def test_a_pool_whose_disk_has_room_again_is_taken_away(folder: str) -> None:
-    one, script = player(folder, "pool", zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""), zpool_clear=(0, "", ""),
-                         zpool_status=(0, f"  pool: sundog-trial\n   see: x/ZFS-8000-HC\n\t  {pool.DISK}\n", ""),
-                         zpool_destroy=(0, "", ""))
+    one, script = player(
+        folder,
+        "pool",
+        zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""),
+        zpool_clear=(0, "", ""),
+        zpool_status=(0, f"  pool: sundog-trial\n   see: x/ZFS-8000-HC\n\t  {pool.DISK}\n", ""),
+        zpool_destroy=(0, "", ""),
+    )
     assert one.do("clean") == [] and script.asked[-2:] == ["zpool clear sundog-trial", "zpool destroy -f sundog-trial"]
 
 
 def test_who_keeps_the_pool_from_being_taken_away_is_named(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    one, _ = player(folder, "pool", zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""),
-                    zpool_status=(0, f"\t  {pool.DISK}  ONLINE 0 0 0\n", ""),
-                    zpool_destroy=(1, "", "cannot destroy 'sundog-trial': pool is busy\n"))
+    one, _ = player(
+        folder,
+        "pool",
+        zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""),
+        zpool_status=(0, f"\t  {pool.DISK}  ONLINE 0 0 0\n", ""),
+        zpool_destroy=(1, "", "cannot destroy 'sundog-trial': pool is busy\n"),
+    )
     monkeypatch.setattr(pool.resource, "holders", lambda *_, **more: ["process 7 (sh) of ann sits in /sundog-trial"])
     assert "pool sundog-trial is in use (process 7 (sh) of ann sits in /sundog-trial)" in one.do("clean")[0]
 
 
 def test_what_another_host_was_told_of_the_zone_goes_with_the_trial(
-        folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    folder: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     one, _ = player(folder, zoneadm_list=(0, "", ""))
     monkeypatch.setattr(zone, "FILE", f"{folder}/zone.cfg")
     one.do("know_zone", brand="sparse")
@@ -244,6 +304,7 @@ def test_a_copy_of_the_disk_is_whole_and_has_its_holes(tmp_path: Path) -> None:
 
 def test_the_network_is_one_that_the_host_does_not_know() -> None:
     from sundog.solaris.net.ipadm import AddressObject
+
     assert free_network([AddressObject("net0/v4", "static", "ok", "192.0.2.7/24")]) == "198.51.100"
 
 
@@ -267,8 +328,13 @@ class Line:
 
 
 def test_a_host_does_what_it_is_asked_and_cleans_up_when_the_line_is_cut(folder: str) -> None:
-    one, script = player(folder, zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""), zpool_destroy=(0, "", ""),
-                         zpool_status=(0, f"\t  {pool.DISK}  ONLINE 0 0 0\n", ""), zoneadm_list=(0, "", ""))
+    one, script = player(
+        folder,
+        zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""),
+        zpool_destroy=(0, "", ""),
+        zpool_status=(0, f"\t  {pool.DISK}  ONLINE 0 0 0\n", ""),
+        zoneadm_list=(0, "", ""),
+    )
     one.begun = True
     one.made.note("pool", "9")
     line = Line(one)
@@ -307,18 +373,22 @@ def test_a_zone_is_of_the_brand_that_is_installed_fastest() -> None:
     assert command.chosen(["bhyve", "ipkg", "sparse"], "", "", "", False).brand == "sparse"
     assert command.chosen(["solaris", "solaris-kz"], "", "", "", False).brand == "solaris"
     assert command.chosen(["lx"], "", "", "", True).brand == ""
-    for known, brand, said in ((["lx"], "", "no brand of zones that"), (["lx"], "lx", "from an image"),
-                               (["lx"], "sparse", "no brand sparse")):
+    for known, brand, said in (
+        (["lx"], "", "no brand of zones that"),
+        (["lx"], "lx", "from an image"),
+        (["lx"], "sparse", "no brand sparse"),
+    ):
         with pytest.raises(Failed, match=said):
             command.chosen(known, "", brand, "", False)
 
 
 class Ready:
     """A host that a trial could begin on; `taken`: the address is somebody's."""
+
     name = "n1"
 
     def __init__(self, taken: bool = False) -> None:
-        self.taken, self.asked = taken, []      # type: bool, list[str]
+        self.taken, self.asked = taken, []  # type: bool, list[str]
 
     def do(self, name: str, **given: Any) -> None:
         self.asked.append(name)
@@ -329,7 +399,7 @@ class Ready:
 def test_an_address_that_somebody_has_is_refused_before_anything_is_made() -> None:
     host = Ready(taken=True)
     with pytest.raises(TrialFailed, match="10.0.0.9/24 is not free"):
-        command.begin([host], [{}], Wanted("solaris", "", 1, "10.0.0.9/24"))        # type: ignore[list-item]
+        command.begin([host], [{}], Wanted("solaris", "", 1, "10.0.0.9/24"))  # type: ignore[list-item]
     assert host.asked == ["open", "room", "free"]
 
 

@@ -1,4 +1,5 @@
 """A witness and its nodes over real sockets and files: what is kept, what is refused, and what both sides are told."""
+
 import shutil
 import socket
 import struct
@@ -74,7 +75,8 @@ class Watched:
 
 
 def test_a_request_has_the_time_of_its_own_exchange_and_not_what_the_one_before_has_left(
-        site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    site: Site, monkeypatch: pytest.MonkeyPatch
+) -> None:
     made: list[Watched] = []
     real = socket.create_connection
 
@@ -211,7 +213,7 @@ def test_what_was_recorded_of_one_connection_is_of_no_use_on_another(site: Site)
         request = to_witness.seal(witness_messages.request(0, pack(block("n1", 9))))
         sock.sendall(proof.framed(answered) + proof.framed(request))
         assert b"n1" in to_node.open(receive(sock))
-        sock.sendall(proof.framed(request))                     # the same once more
+        sock.sendall(proof.framed(request))  # the same once more
         assert sock.recv(1) == b""
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
         sock.sendall(said)
@@ -250,7 +252,7 @@ def test_a_message_that_claims_to_be_huge_is_not_waited_for(site: Site) -> None:
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
         sock.sendall(proof.hello("shop"))
         receive(sock)
-        sock.sendall(struct.pack(">I", 0x7fffffff))
+        sock.sendall(struct.pack(">I", 0x7FFFFFFF))
         assert sock.recv(1) == b""
 
 
@@ -281,7 +283,8 @@ def test_damaged_files_of_one_cluster_leave_the_others_served(site: Site) -> Non
 
 
 def test_a_folder_that_cannot_be_opened_leaves_the_others_served_and_is_tried_again(
-        site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    site: Site, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("sundog.witness.server._AGAIN_S", 0.05)
     site.stop()
     site.serve("bank", bytes(32))
@@ -345,8 +348,13 @@ def test_a_directory_that_is_none_is_tried_again_by_whoever_runs_the_witness(tmp
     site.store.write_text("in the way")
     file = tmp_path / "witness.yaml"
     file.write_text(WITNESS.format(port=3122, site=site))
-    done = subprocess.run([sys.executable, "-m", "sundog.daemon.start", "--witness", "--config", str(file)],
-                          stderr=subprocess.PIPE, text=True, timeout=30, check=False)
+    done = subprocess.run(
+        [sys.executable, "-m", "sundog.daemon.start", "--witness", "--config", str(file)],
+        stderr=subprocess.PIPE,
+        text=True,
+        timeout=30,
+        check=False,
+    )
     assert done.returncode == 1 and f"{site.store}: File exists; ls -ld {site.store}" in done.stderr
 
 

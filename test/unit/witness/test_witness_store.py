@@ -1,4 +1,5 @@
 """The files that a witness keeps of a cluster: torn, damaged, half finished, of another version, not to be written."""
+
 from pathlib import Path
 
 import pytest
@@ -9,12 +10,14 @@ from sundog.witness.store import PLACE, StoreFailed, WitnessStore
 
 
 def test_a_folder_that_cannot_be_written_is_told_with_what_to_look_at(
-        tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     (tmp_path / "file").touch()
     with pytest.raises(StoreFailed) as failed:
         WitnessStore(str(tmp_path / "file" / "shop"))
-    assert str(failed.value) == (f"{tmp_path}/file/shop: Not a directory; look at 'df -h {tmp_path}/file' and 'ls -ld "
-                                 f"{tmp_path}/file'")
+    assert str(failed.value) == (
+        f"{tmp_path}/file/shop: Not a directory; look at 'df -h {tmp_path}/file' and 'ls -ld {tmp_path}/file'"
+    )
     store = WitnessStore(str(tmp_path / "shop"))
     monkeypatch.setattr("sundog.witness.store.os.pwrite", lambda *_: 7)
     with pytest.raises(StoreFailed, match=f"no space left; look at 'df -h {tmp_path}/shop'"):
@@ -30,7 +33,7 @@ def test_a_write_that_was_torn_leaves_the_one_before(tmp_path: Path, torn: int) 
     store.close()
     path = tmp_path / "shop" / "n1.block"
     raw = bytearray(path.read_bytes())
-    raw[PLACE + torn:] = bytes(len(raw) - PLACE - torn)
+    raw[PLACE + torn :] = bytes(len(raw) - PLACE - torn)
     path.write_bytes(bytes(raw))
     assert WitnessStore(str(tmp_path / "shop")).kept().blocks == {"n1": b"first" * 200}
 

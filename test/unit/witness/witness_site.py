@@ -1,4 +1,5 @@
 """A witness in a thread of its own, on loopback, and nodes that use it."""
+
 import asyncio
 import base64
 import os
@@ -18,7 +19,7 @@ class Site:
     """`said`: what the witness logged."""
 
     def __init__(self, folder: Path) -> None:
-        self.folder, self.said = folder, []     # type: Path, list[str]
+        self.folder, self.said = folder, []  # type: Path, list[str]
         self.port = free_port()
         self.key_files: dict[str, str] = {}
         self.serve("shop")

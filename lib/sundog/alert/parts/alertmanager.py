@@ -7,6 +7,7 @@ apply. That needs no memory, so any node can resolve what another has fired.
 An alert without `endsAt` ends by itself unless it is repeated every few minutes. Sundog sends only changes, so a firing
 alert gets an end that lies far ahead.
 """
+
 import json
 import time
 from datetime import datetime
@@ -40,8 +41,9 @@ def endpoint(url: str) -> str:
 def query_url(url: str, message: Message) -> str:
     """Return the URL that lists the firing alerts of the message's incident or problem."""
     parts = urlsplit(url)
-    filters = urlencode([("filter", f"{name}={json.dumps(value, ensure_ascii=False)}")
-                         for name, value in _identity(message).items()])
+    filters = urlencode(
+        [("filter", f"{name}={json.dumps(value, ensure_ascii=False)}") for name, value in _identity(message).items()]
+    )
     return parts._replace(query=f"{parts.query}&{filters}" if parts.query else filters).geturl()
 
 
@@ -82,11 +84,18 @@ def _alert(message: Message, severity: str, now: float, ends_at: float) -> dict[
     labels = {"alertname": name, **_identity(message), "severity": severity}
     if message.problem:
         labels["code"] = message.problem["code"]
-    annotations = {"summary": fit(message.subject, _SUMMARY_BYTES, size=json_size),
-                   "description": fit(message.text, _DESCRIPTION_BYTES, size=json_size),
-                   "groups": fit(" ".join(message.groups), _SUMMARY_BYTES), "nodes": " ".join(message.nodes)}
-    return {"labels": labels, "annotations": annotations, "startsAt": _rfc3339(min(_began(message, now), now)),
-            "endsAt": _rfc3339(ends_at)}
+    annotations = {
+        "summary": fit(message.subject, _SUMMARY_BYTES, size=json_size),
+        "description": fit(message.text, _DESCRIPTION_BYTES, size=json_size),
+        "groups": fit(" ".join(message.groups), _SUMMARY_BYTES),
+        "nodes": " ".join(message.nodes),
+    }
+    return {
+        "labels": labels,
+        "annotations": annotations,
+        "startsAt": _rfc3339(min(_began(message, now), now)),
+        "endsAt": _rfc3339(ends_at),
+    }
 
 
 def _began(message: Message, default: float) -> float:

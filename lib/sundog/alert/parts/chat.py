@@ -1,4 +1,5 @@
 """The request bodies of chat services. Text from outside stays text there: it formats nothing and mentions nobody."""
+
 import hashlib
 import re
 from typing import Any
@@ -19,6 +20,7 @@ _TEAMS_COLOURS = {"critical": "attention", "warning": "warning", "unknown": "war
 
 def slack(message: Message) -> dict[str, Any]:
     """For an incoming webhook. Notifications show `text`, and the channel shows the blocks."""
+
     def plain_text(text: str, limit: int) -> dict[str, Any]:
         return {"type": "plain_text", "text": fit(text, limit, _escape_for_slack), "emoji": False}
 
@@ -26,13 +28,16 @@ def slack(message: Message) -> dict[str, Any]:
     text = message.text.strip()
     if not text or header["text"] != _escape_for_slack(message.subject):
         text = f"{message.headline}\n\n{text}".strip()
-    return {"text": fit(message.subject, _SLACK_SECTION, _escape_for_slack), "mrkdwn": False,
-            "blocks": [{"type": "header", "text": header},
-                       {"type": "section", "text": plain_text(text, _SLACK_SECTION)}]}
+    return {
+        "text": fit(message.subject, _SLACK_SECTION, _escape_for_slack),
+        "mrkdwn": False,
+        "blocks": [{"type": "header", "text": header}, {"type": "section", "text": plain_text(text, _SLACK_SECTION)}],
+    }
 
 
 def teams(message: Message) -> dict[str, Any]:
     """An Adaptive Card for a workflow's webhook. It has text runs, because a TextBlock would obey Markdown."""
+
     def paragraph(text: str, spacing: str, **style: str) -> dict[str, Any]:
         return {"type": "RichTextBlock", "spacing": spacing, "inlines": [{"type": "TextRun", "text": text, **style}]}
 
@@ -44,10 +49,17 @@ def teams(message: Message) -> dict[str, Any]:
     for previous, line in zip(["", *lines], lines):
         if line:
             body.append(paragraph(line, "none" if previous else "medium"))
-    card = {"$schema": "http://adaptivecards.io/schemas/adaptive-card.json", "type": "AdaptiveCard", "version": "1.2",
-            "body": body, "msteams": {"width": "Full"}}
-    return {"type": "message",
-            "attachments": [{"contentType": "application/vnd.microsoft.card.adaptive", "content": card}]}
+    card = {
+        "$schema": "http://adaptivecards.io/schemas/adaptive-card.json",
+        "type": "AdaptiveCard",
+        "version": "1.2",
+        "body": body,
+        "msteams": {"width": "Full"},
+    }
+    return {
+        "type": "message",
+        "attachments": [{"contentType": "application/vnd.microsoft.card.adaptive", "content": card}],
+    }
 
 
 def google_chat(message: Message) -> dict[str, Any]:

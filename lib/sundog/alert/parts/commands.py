@@ -1,4 +1,5 @@
 """Runs a command that delivers a message, and quotes its output without the secrets of its command line."""
+
 import re
 from typing import Sequence
 
@@ -11,11 +12,12 @@ _OUTPUT_BYTES = 64 << 10
 _SEARCHED_CHARACTERS = 2000
 _QUOTED_CHARACTERS = 200
 _SECRETS_IN_COMMAND = (
-    r"://([^/\s]*)@",                                                   # the login in a URL
-    r"://[^/?\s]*([/?][^\s'\"]{4,})",                                   # its path and query
+    r"://([^/\s]*)@",  # the login in a URL
+    r"://[^/?\s]*([/?][^\s'\"]{4,})",  # its path and query
     r"(?i)(?:pass\w*|pwd|secret|token|key|bearer|basic)['\"]?[=:\s]+['\"]?([^\s'\"]+)",
     r"\s(?:-[upPk]|--(?:proxy-)?user)[=\s]+['\"]?([^\s'\"]+)",
-    r"[\s='\"]((?=[^\s'\"]*\d)(?=[^\s'\"]*[A-Za-z])[^\s'\"/$][^\s'\"]{5,})")     # a word of letters and digits
+    r"[\s='\"]((?=[^\s'\"]*\d)(?=[^\s'\"]*[A-Za-z])[^\s'\"/$][^\s'\"]{5,})",
+)  # a word of letters and digits
 #: A script may use secrets that its command line does not show. These are what error pages repeat of them: the rest
 #: of a URL, the path of a request, and long words of letters and digits.
 _SECRETS_IN_OUTPUT = r"(://[^/?\s]*[/?]|\b(?:POST|GET|PUT|URL) /)\S+|(?=[\w+=%-]*\d)[\w+=%-]{20,}"

@@ -3,6 +3,7 @@
 The path, the query and the headers of a request may be secret, and a server can repeat them anywhere in its answer.
 So no error raised here quotes the request or the answer. Redirects are never followed.
 """
+
 import base64
 import contextlib
 import socket
@@ -26,12 +27,14 @@ LONGEST_PAUSE_S = 3600.0
 
 class Proxy(NamedTuple):
     """`login` is USER:PASSWORD, or empty."""
+
     url: str
     login: str = ""
 
 
 class Response(NamedTuple):
     """`body` is empty if it was not asked for, or did not arrive within the limits."""
+
     status: int
     headers: Headers
     body: bytes
@@ -57,16 +60,29 @@ class Response(NamedTuple):
         return min(max(until - (self.date or time.time()), 0.0), LONGEST_PAUSE_S)
 
 
-def request(method: str, url: str, body: bytes = b"", headers: Mapping[str, str] = {}, *,
-            certificate: str = "trusted", proxy: Optional[Proxy] = None, wants_body: bool = False) -> Response:
+def request(
+    method: str,
+    url: str,
+    body: bytes = b"",
+    headers: Mapping[str, str] = {},
+    *,
+    certificate: str = "trusted",
+    proxy: Optional[Proxy] = None,
+    wants_body: bool = False,
+) -> Response:
     """Send a request and return the answer, whatever its status. Raises SundogError if there is none.
 
     The body of a success is read only with `wants_body`. `headers` must be printable ASCII.
     """
     target = urlsplit(url)
     path = (target.path or "/") + (f"?{target.query}" if target.query else "")
-    all_headers = {"Host": target.netloc, "User-Agent": "sundog", "Accept-Encoding": "identity", "Connection": "close",
-                   **headers}
+    all_headers = {
+        "Host": target.netloc,
+        "User-Agent": "sundog",
+        "Accept-Encoding": "identity",
+        "Connection": "close",
+        **headers,
+    }
     if method != "GET":
         all_headers["Content-Length"] = str(len(body))
     is_tls = target.scheme == "https"
@@ -78,14 +94,16 @@ def request(method: str, url: str, body: bytes = b"", headers: Mapping[str, str]
     try:
         with contextlib.ExitStack() as stack:
             connection = stack.enter_context(
-                socket.create_connection((first_hop.hostname, _port(first_hop)), alert.ANSWER_S))
+                socket.create_connection((first_hop.hostname, _port(first_hop)), alert.ANSWER_S)
+            )
             if proxy and is_tls:
                 _open_tunnel(connection, peer, target, proxy)
             if proxy:
                 peer = f"{target.hostname} through {peer}"
             if is_tls:
                 connection = stack.enter_context(
-                    tls.context(certificate).wrap_socket(connection, server_hostname=target.hostname))
+                    tls.context(certificate).wrap_socket(connection, server_hostname=target.hostname)
+                )
             connection.sendall(_request_head(method, path, all_headers) + body)
             return _read_response(connection, peer, wants_body)
     except (OSError, HTTPException, ValueError) as error:
@@ -120,17 +138,20 @@ def _open_tunnel(connection: socket.socket, peer: str, target: SplitResult, prox
     connection.sendall(_request_head("CONNECT", authority, {"Host": authority, **_proxy_headers(proxy)}))
     status = _read_head(connection, peer).status
     if not 200 <= status < 300:
-        remedy = "check proxy_user and proxy_password_file" if status in (401, 407) \
+        remedy = (
+            "check proxy_user and proxy_password_file"
+            if status in (401, 407)
             else f"check that the proxy may connect to {authority}"
+        )
         raise SundogError(f"{peer} answers {status_text(status)}", remedy)
 
 
 def _read_head(connection: socket.socket, peer: str) -> HTTPResponse:
-    response = HTTPResponse(LimitedSocket(connection, peer, alert.ANSWER_S))        # type: ignore[arg-type]
+    response = HTTPResponse(LimitedSocket(connection, peer, alert.ANSWER_S))  # type: ignore[arg-type]
     response.begin()
     # http.client skips only status 100 of the interim answers.
     while response.status < 200 and response.status != HTTPStatus.SWITCHING_PROTOCOLS:
-        response.headers = None                                                     # type: ignore[assignment]
+        response.headers = None  # type: ignore[assignment]
         response.begin()
     return response
 

@@ -2,6 +2,7 @@
 
 A socket's timeout starts again with every byte, so it never ends an answer that comes one byte at a time.
 """
+
 import io
 import socket
 import time
@@ -40,8 +41,10 @@ class LimitedSocket(io.RawIOBase):
 
     def readinto(self, buffer: Any) -> int:
         if self._bytes_left <= 0:
-            raise AnswerCutOff(f"the answer of {self._peer} is larger than {ANSWER_BYTES >> 10} KiB",
-                               "check the address and port of the alert")
+            raise AnswerCutOff(
+                f"the answer of {self._peer} is larger than {ANSWER_BYTES >> 10} KiB",
+                "check the address and port of the alert",
+            )
         time_left_s = self._deadline - time.monotonic()
         if time_left_s <= 0:
             raise self._timed_out()

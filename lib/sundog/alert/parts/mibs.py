@@ -1,4 +1,5 @@
 """A message as the variable bindings of a notification: of SUNDOG-MIB (pkg/mib), or of SYSLOG-MSG-MIB (RFC 5676)."""
+
 import os
 import time
 from typing import Any
@@ -14,24 +15,52 @@ _SUNDOG = "1.3.6.1.4.1.8072.9999.9999.3121"
 _DAEMON = 3
 _SEVERITIES = {"error": 3, "warning": 4, "notice": 5}
 #: The worst first, with their numbers in SUNDOG-MIB.
-_KINDS = {"no-host": 1, "down": 2, "host-lost": 3, "degraded": 8, "unknown": 9, "moved": 4, "well": 5, "warning": 6,
-          "ping": 10, "test": 7}
+_KINDS = {
+    "no-host": 1,
+    "down": 2,
+    "host-lost": 3,
+    "degraded": 8,
+    "unknown": 9,
+    "moved": 4,
+    "well": 5,
+    "warning": 6,
+    "ping": 10,
+    "test": 7,
+}
 
 Bindings = list[tuple[str, Any]]
 
 
 def sundog(message: Message) -> Bindings:
-    values = (_text(message.cluster), _text(message.incident), Unsigned32(message.number),
-              Integer32(_SEVERITIES[message.severity]), _text(" ".join(message.groups)), _text(" ".join(message.nodes)),
-              _text(message.headline), _text(message.facts.get("cause", "")))
-    return [*_head(f"{_SUNDOG}.0.{_KINDS[_worst(message)]}"),
-            *((f"{_SUNDOG}.1.{number}.0", one) for number, one in enumerate(values, 1))]
+    values = (
+        _text(message.cluster),
+        _text(message.incident),
+        Unsigned32(message.number),
+        Integer32(_SEVERITIES[message.severity]),
+        _text(" ".join(message.groups)),
+        _text(" ".join(message.nodes)),
+        _text(message.headline),
+        _text(message.facts.get("cause", "")),
+    )
+    return [
+        *_head(f"{_SUNDOG}.0.{_KINDS[_worst(message)]}"),
+        *((f"{_SUNDOG}.1.{number}.0", one) for number, one in enumerate(values, 1)),
+    ]
 
 
 def syslog(message: Message, now: float) -> Bindings:
-    columns = (Integer32(_DAEMON), Integer32(_SEVERITIES[message.severity]), Unsigned32(1), _instant(now),
-               _text(os.uname().nodename), _text("sundog"), _text(message.incident), _text(_worst(message)),
-               Unsigned32(0), _text(f"{message.cluster}: {message.headline}", 1000))
+    columns = (
+        Integer32(_DAEMON),
+        Integer32(_SEVERITIES[message.severity]),
+        Unsigned32(1),
+        _instant(now),
+        _text(os.uname().nodename),
+        _text("sundog"),
+        _text(message.incident),
+        _text(_worst(message)),
+        Unsigned32(0),
+        _text(f"{message.cluster}: {message.headline}", 1000),
+    )
     return [*_head(f"{_SYSLOG}.0.1"), *((f"{_SYSLOG}.1.2.1.{column}.1", one) for column, one in enumerate(columns, 2))]
 
 
@@ -50,5 +79,6 @@ def _text(text: str, most: int = 255) -> Any:
 def _instant(now: float) -> Any:
     """SyslogTimeStamp: year, month, day, time, microseconds, and that it is UTC."""
     at = time.gmtime(now)
-    return OctetString(at.tm_year.to_bytes(2, "big") + bytes(at[1:6]) + int(now % 1 * 1e6).to_bytes(3, "big")
-                       + b"+\0\0")
+    return OctetString(
+        at.tm_year.to_bytes(2, "big") + bytes(at[1:6]) + int(now % 1 * 1e6).to_bytes(3, "big") + b"+\0\0"
+    )

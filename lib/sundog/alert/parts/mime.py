@@ -1,4 +1,5 @@
 """A message as a mail (RFC 5322)."""
+
 import hashlib
 import re
 from email.header import Header

@@ -1,4 +1,5 @@
 """Prepares a message for a receiver. Its text may hold a server's answer, a command's output or a user's note."""
+
 import json
 from typing import Any, Callable, Mapping
 
@@ -8,8 +9,11 @@ from sundog.text import ELLIPSIS, clean, printable, shorten
 
 def sanitized(message: Message) -> Message:
     """Return the message without escape sequences and control characters. Only `text` keeps its line breaks."""
-    return message._replace(headline=clean(message.headline), text=printable(message.text, keep="\n"),
-                            facts=_printable_values(message.facts))
+    return message._replace(
+        headline=clean(message.headline),
+        text=printable(message.text, keep="\n"),
+        facts=_printable_values(message.facts),
+    )
 
 
 def _printable_values(value: Any) -> Any:

@@ -1,4 +1,5 @@
 """The events of PagerDuty's Events API v2."""
+
 import hashlib
 from typing import Any
 
@@ -31,8 +32,16 @@ def _dedup_key(message: Message) -> str:
 
 
 def _payload(message: Message) -> dict[str, Any]:
-    details = {"incident": message.incident, "groups": message.groups, "nodes": message.nodes,
-               "text": fit(message.text, _TEXT_CHARACTERS)}
-    return {"summary": fit(message.subject, _SUMMARY_CHARACTERS), "source": message.cluster,
-            "severity": _SEVERITIES.get(message.level, "info"),
-            "class": message.problem["code"] if message.problem else "incident", "custom_details": details}
+    details = {
+        "incident": message.incident,
+        "groups": message.groups,
+        "nodes": message.nodes,
+        "text": fit(message.text, _TEXT_CHARACTERS),
+    }
+    return {
+        "summary": fit(message.subject, _SUMMARY_CHARACTERS),
+        "source": message.cluster,
+        "severity": _SEVERITIES.get(message.level, "info"),
+        "class": message.problem["code"] if message.problem else "incident",
+        "custom_details": details,
+    }

@@ -4,6 +4,7 @@ Errors go to logs and to the status, which more people can read than the secret.
 because a server may repeat a part of what it got, encoded. So the answer is decoded in the common ways, and is left
 out as a whole if any decoding has a piece of a secret.
 """
+
 import base64
 import html
 import quopri
@@ -51,7 +52,7 @@ def _letters(text: str) -> str:
 def _pieces(secret: str) -> set[str]:
     """A secret without letters gives the empty piece, which is found in any text."""
     letters = _letters(secret)
-    return {letters[start:start + _PIECE] for start in range(max(len(letters) - _PIECE, 0) + 1)}
+    return {letters[start : start + _PIECE] for start in range(max(len(letters) - _PIECE, 0) + 1)}
 
 
 def _decodings(text: str) -> Iterator[str]:
@@ -72,4 +73,4 @@ def _from_base64(word: str) -> str:
 
 
 def _from_hex(word: str) -> str:
-    return bytes.fromhex(word[:len(word) // 2 * 2]).decode(errors="replace")
+    return bytes.fromhex(word[: len(word) // 2 * 2]).decode(errors="replace")

@@ -1,4 +1,5 @@
 """An SMTP client whose server cannot hold it for ever, nor fill its memory."""
+
 import smtplib
 import socket
 import ssl
@@ -36,7 +37,7 @@ class Client(smtplib.SMTP):
     def getreply(self) -> tuple[int, bytes]:
         is_confirmation = self._last_code == _START_MAIL_INPUT
         timeout_s = self._confirmation_s if is_confirmation else self.reply_s
-        if self.file is None:           # a new connection, or TLS has just begun
+        if self.file is None:  # a new connection, or TLS has just begun
             if self.sock is None:
                 raise smtplib.SMTPServerDisconnected("the connection is closed")
             self._limited = LimitedSocket(self.sock, self._peer, timeout_s)

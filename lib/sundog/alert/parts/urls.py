@@ -1,4 +1,5 @@
 """The URLs in the configuration of alerts. They may hold secrets, so an error quotes only the host."""
+
 import re
 
 from sundog.config.fields import quoted
@@ -7,6 +8,7 @@ from sundog.monitor.parts.words import Url
 
 class SecretUrl(Url):
     """A URL whose path and query work as a password."""
+
     kind = "a URL"
     example = "https://chat.example.com/hooks/T0/x9"
     _instead_of_login = "use token_file"
@@ -22,15 +24,17 @@ class SecretUrl(Url):
         if re.match(r"\w+://[^/?#]*@", text):
             return f"it holds a user: {cls._instead_of_login}"
         from urllib.parse import urlsplit
+
         try:
             _ = urlsplit(text).port
-        except ValueError:              # which quotes a part of the URL
+        except ValueError:  # which quotes a part of the URL
             return "its host or port is not valid"
         return super().objection(text)
 
 
 class ProxyUrl(SecretUrl):
     """An HTTP proxy. Requests to https URLs go through it by CONNECT."""
+
     kind = "the URL of a proxy"
     example = "http://proxy.example.com:3128"
     _instead_of_login = "use proxy_user and proxy_password_file"

@@ -2,6 +2,7 @@
 
 It takes long to import: a command that also has subcommands that only look imports it where it edits.
 """
+
 import os
 from pathlib import Path
 
@@ -35,8 +36,9 @@ def of_nodes(text: str, nodes: set[str]) -> Cluster:
     """What was edited, if it has these nodes. Raises ConfigError, CannotEdit."""
     found = read(text, f"{path()} as changed")
     if set(found.nodes) != nodes:
-        raise CannotEdit("the nodes are written in a way that is not understood", "change the file by hand, and sundog "
-                         "apply it")
+        raise CannotEdit(
+            "the nodes are written in a way that is not understood", "change the file by hand, and sundog apply it"
+        )
     return found
 
 
@@ -44,8 +46,10 @@ def of_holders(text: str, holders: set[str]) -> Cluster:
     """What was edited, if it has these vote holders. Raises ConfigError, CannotEdit."""
     found = read(text, f"{path()} as changed")
     if set(found.holders) != holders:
-        raise CannotEdit(f"{path()}: the quorum section is written in a way that is not understood",
-                         "change quorum.holders by hand, and sundog apply it")
+        raise CannotEdit(
+            f"{path()}: the quorum section is written in a way that is not understood",
+            "change quorum.holders by hand, and sundog apply it",
+        )
     return found
 
 
@@ -57,14 +61,21 @@ def must_be_usable(cluster: Cluster, holder: PassiveHolder) -> None:
     device = holder.on(here)
     from sundog.link.key import load_key
     from sundog.link.partition import initdisk
+
     key = load_key(cluster.key_file)
     initdisk.must_be_usable(device, cluster.name, tuple(cluster.nodes), key)
     life = initdisk.life(device, cluster.name, key)
     for other in cluster.holders.values():
-        if life and other != holder and isinstance(other, DiskHolder) \
-                and initdisk.life(other.on(here), cluster.name, key) == life:
-            raise CannotEdit(f"{device} is the same partition as {other.on(here)}, which votes as {other.name}",
-                             "choose one on another disk; 'format' lists the disks, and stmsboot(8) joins their paths")
+        if (
+            life
+            and other != holder
+            and isinstance(other, DiskHolder)
+            and initdisk.life(other.on(here), cluster.name, key) == life
+        ):
+            raise CannotEdit(
+                f"{device} is the same partition as {other.on(here)}, which votes as {other.name}",
+                "choose one on another disk; 'format' lists the disks, and stmsboot(8) joins their paths",
+            )
 
 
 def read(text: str, name: str) -> Cluster:
@@ -77,13 +88,20 @@ def read(text: str, name: str) -> Cluster:
 
 def examined(text: str, name: str) -> Reading:
     from sundog.resource import parameters
+
     return examine(text, name=name, types=parameters(), fetch=lambda file: text_of(Path(named(DIRECTORY, file))))
 
 
 def brought(old: Cluster, new: Cluster) -> list[str]:
     """Warnings that a change brings with it: of three votes two are left, for instance."""
-    before, after = ([f"{one.severity}: {one.text}; {one.remedy}" for one in examined(cluster.source, "").problems
-                      if one.severity == WARNING] for cluster in (old, new))
+    before, after = (
+        [
+            f"{one.severity}: {one.text}; {one.remedy}"
+            for one in examined(cluster.source, "").problems
+            if one.severity == WARNING
+        ]
+        for cluster in (old, new)
+    )
     return [one for one in after if one not in before]
 
 

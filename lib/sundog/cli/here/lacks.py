@@ -1,4 +1,5 @@
 """What this host lacks to be a node of a configured cluster. Nothing is changed, no fence device asked."""
+
 import os
 from typing import Optional
 
@@ -14,6 +15,7 @@ def objections(cluster: Cluster) -> list[str]:
     from sundog.errors import ConfigProblem
     from sundog.link.key import load_key, must_be_ours
     from sundog.solaris.watchdog import missing
+
     found = []
     try:
         if not cluster.single or os.path.lexists(cluster.key_file):
@@ -38,8 +40,10 @@ def message_objections(cluster: Cluster) -> list[str]:
     from sundog import alert
     from sundog.errors import ConfigProblem
     from sundog.link.key import load_key
-    found = [f"alert {name}: {text}" for name, one in cluster.alerts.items()
-             for text in alert.lacks(one.type, one.params)]
+
+    found = [
+        f"alert {name}: {text}" for name, one in cluster.alerts.items() for text in alert.lacks(one.type, one.params)
+    ]
     for name, link in cluster.cluster_links.items():
         try:
             load_key(link.key_file)
@@ -52,12 +56,18 @@ def type_objections(cluster: Cluster, name: str) -> list[str]:
     """What the resources that may come to this host need of it, as their types tell, and what their monitors need."""
     from sundog import monitor
     from sundog.resource import RESOURCES, hook
+
     found: list[object] = []
     for one in (one for group in cluster.groups.values() if name in group.nodes for one in group.resources):
         lacks = hook(one.type, "lacks")
         found += [*RESOURCES.lacking(one.type), *(lacks(one.params, cluster.files) if lacks is not None else ())]
-    found += [text for group in cluster.groups.values() if name in group.nodes for one in group.monitors
-              for text in monitor.lacks(one)]
+    found += [
+        text
+        for group in cluster.groups.values()
+        if name in group.nodes
+        for one in group.monitors
+        for text in monitor.lacks(one)
+    ]
     found += [text for one in cluster.monitors for text in monitor.lacks(one)]
     return list(dict.fromkeys(map(str, found)))
 
@@ -84,35 +94,44 @@ def device_objections(what: str, device: Optional[str], remedy: str) -> list[str
 def partition_objections(what: str, device: str) -> list[str]:
     """Of a partition that votes or beats. No path: this host is no node, which is said already."""
     from sundog.link.partition import disklabel, label
+
     pool = "" if disklabel.seen(label.begins(device, disklabel.SIZE)) else label.pool_of_disk(device)
     if pool:
-        return [f"{what}: all of the disk of {device} belongs to the ZFS pool {pool}, which leaves no slice for it; "
-                "choose a partition of another disk"]
+        return [
+            f"{what}: all of the disk of {device} belongs to the ZFS pool {pool}, which leaves no slice for it; "
+            "choose a partition of another disk"
+        ]
     return device_objections(what, device or None, PARTITION)
 
 
 def address_objections(link: str, address: str) -> list[str]:
     """An address that can be bound is this host's."""
     import socket
+
     with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as sock:
         try:
             sock.bind((address, 0))
         except OSError as error:
-            return [f"link {link}: {address} cannot be used here: {error.strerror}; 'ipadm show-addr' lists the "
-                    "addresses of this host"]
+            return [
+                f"link {link}: {address} cannot be used here: {error.strerror}; 'ipadm show-addr' lists the "
+                "addresses of this host"
+            ]
     return []
 
 
 def holder_objections(holder: PassiveHolder, node: str = "") -> list[str]:
     """What this host, `node`, lacks to use a vote holder."""
     from sundog.errors import ConfigProblem
+
     if isinstance(holder, DiskHolder):
         return partition_objections(f"holder {holder.name}", holder.on(node))
     if isinstance(holder, WitnessHolder):
         return [unreached("witness " + holder.name, holder.address, holder.port)] * (
-            not reached(holder.address, holder.port))
+            not reached(holder.address, holder.port)
+        )
     from sundog.link.ensemble import login_of, tls_of
     from sundog.link.zookeeper import require_kazoo
+
     found = []
     try:
         require_kazoo()
@@ -121,12 +140,16 @@ def holder_objections(holder: PassiveHolder, node: str = "") -> list[str]:
     except ConfigProblem as error:
         found.append(str(error))
     servers = [server.rpartition(":") for server in holder.servers]
-    return found + [unreached("ZooKeeper server", host.strip("[]"), int(port)) for host, _, port in servers
-                    if not reached(host.strip("[]"), int(port))]
+    return found + [
+        unreached("ZooKeeper server", host.strip("[]"), int(port))
+        for host, _, port in servers
+        if not reached(host.strip("[]"), int(port))
+    ]
 
 
 def reached(address: str, port: int) -> bool:
     import socket
+
     try:
         socket.create_connection((address, port), timeout=3).close()
     except OSError:
@@ -142,6 +165,7 @@ def fence_objections(cluster: Cluster, name: str) -> list[str]:
     """What this host lacks to use the fence devices: password files, ipmitool, agents. No device is asked."""
     from sundog.fence.parts.device import FenceFailed
     from sundog.fence.parts.sequence import device_of
+
     found = []
     for node, levels in cluster.fence.items():
         for level in levels:
@@ -159,9 +183,21 @@ def controller_objections(cluster: Cluster, name: str) -> list[str]:
 
     from sundog.joining.here import controller
     from sundog.solaris.run import run
-    others = {ip_address(level.params.address): node for node, levels in cluster.fence.items() if node != name
-              for level in levels if hasattr(level.params, "address") and name in cluster.nodes}
+
+    others = {
+        ip_address(level.params.address): node
+        for node, levels in cluster.fence.items()
+        if node != name
+        for level in levels
+        if hasattr(level.params, "address") and name in cluster.nodes
+    }
     own = controller(run) if others else ""
     node = others.get(ip_address(own)) if own else None
-    return [f"fence device of {node}: {own} is the controller of this host, {name}, which would be switched off in its "
-            "place; exchange the addresses"] if node else []
+    return (
+        [
+            f"fence device of {node}: {own} is the controller of this host, {name}, which would be switched off in its "
+            "place; exchange the addresses"
+        ]
+        if node
+        else []
+    )

@@ -3,6 +3,7 @@
 A look returns what is there in place of what is wanted, "" where all is well. It changes nothing; it may raise
 SundogError.
 """
+
 import os
 from typing import Sequence
 
@@ -96,8 +97,11 @@ def services_of_zones(host: Host) -> str:
 def process_contracts(host: Host) -> str:
     """svc.startd has begun something on every host."""
     found = contracts(host.run)
-    return "" if any(one.fmri.startswith("svc:/") and one.members for one in found) else \
-        f"of {len(found)} contracts none has an instance and members"
+    return (
+        ""
+        if any(one.fmri.startswith("svc:/") and one.members for one in found)
+        else f"of {len(found)} contracts none has an instance and members"
+    )
 
 
 def zone_list(host: Host) -> str:

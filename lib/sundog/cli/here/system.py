@@ -2,6 +2,7 @@
 
 As outputs.py: "" where all is well.
 """
+
 import ctypes
 import glob
 import os
@@ -32,10 +33,16 @@ VOTES = "/var/sundog"
 PASSING = ("/var/run", "/etc/svc/volatile")
 RIGHTS = "/etc/security/prof_attr"
 PROFILE = "Sundog Operation"
-NEEDED = ("svc:/system/filesystem/local:default", "svc:/milestone/network:default",
-          "svc:/system/manifest-import:default")
-OWN = ("svc:/system/sundog/failfast:default", "svc:/system/sundog/coordinator:default",
-       "svc:/system/sundog/monitor:default")
+NEEDED = (
+    "svc:/system/filesystem/local:default",
+    "svc:/milestone/network:default",
+    "svc:/system/manifest-import:default",
+)
+OWN = (
+    "svc:/system/sundog/failfast:default",
+    "svc:/system/sundog/coordinator:default",
+    "svc:/system/sundog/monitor:default",
+)
 UPGRADE = "svc:/system/sundog/upgrade:default"
 #: Commands that are only started where there is something for them to do.
 OTHERS = (smf.SVCADM, smf.SVCCFG, instances.METHOD, ipadm.ARP, zpool.DD, "/usr/sbin/route", "/usr/bin/env")
@@ -99,8 +106,11 @@ def urgency(host: Host) -> str:
 
 def clock(host: Host) -> str:
     found = time.get_clock_info("monotonic")
-    return "" if found.monotonic and not found.adjustable and found.resolution <= FINE_S else \
-        f"{found.implementation} counts in steps of {found.resolution:g} s"
+    return (
+        ""
+        if found.monotonic and not found.adjustable and found.resolution <= FINE_S
+        else f"{found.implementation} counts in steps of {found.resolution:g} s"
+    )
 
 
 def emptied_at_boot(host: Host) -> str:
@@ -172,15 +182,21 @@ def served_volumes(host: Host) -> str:
 
 def zones_without_files(host: Host) -> str:
     """What a crash leaves where a zone has moved on."""
-    names = [name for name, one in zones.zones(host.run).items()
-             if one.state == "installed" and brand(one.brand).files and not has_files(one.path)]
+    names = [
+        name
+        for name, one in zones.zones(host.run).items()
+        if one.state == "installed" and brand(one.brand).files and not has_files(one.path)
+    ]
     return f"{', '.join(names)} counts as installed and has no files here" if names else ""
 
 
 def base_services(host: Host) -> str:
     found = smf.states(host.run, *NEEDED)
-    return "; ".join(stands(name, found) for name in NEEDED
-                     if name not in found or found[name].state not in (smf.ONLINE, smf.DEGRADED))
+    return "; ".join(
+        stands(name, found)
+        for name in NEEDED
+        if name not in found or found[name].state not in (smf.ONLINE, smf.DEGRADED)
+    )
 
 
 def stands(name: str, found: Mapping[str, smf.Seen]) -> str:
@@ -191,8 +207,7 @@ def stands(name: str, found: Mapping[str, smf.Seen]) -> str:
 def own_services(host: Host) -> str:
     """Those that are disabled are so on purpose."""
     found = smf.states(host.run, *OWN)
-    return "; ".join(stands(name, found) for name in OWN
-                     if name not in found or found[name].state == smf.MAINTENANCE)
+    return "; ".join(stands(name, found) for name in OWN if name not in found or found[name].state == smf.MAINTENANCE)
 
 
 def upgrade_service(host: Host) -> str:

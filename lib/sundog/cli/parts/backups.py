@@ -1,4 +1,5 @@
 """What `sundog backup` and `sundog restore` share."""
+
 import os
 from typing import Any
 
@@ -8,11 +9,20 @@ from sundog.cli.parts.session import Failed
 from sundog.solaris.log import harmless
 
 passphrase_option = click.option(
-    "--passphrase-file", metavar="FILE",
-    help="Read the passphrase from FILE, or from standard input if that is '-'. At a terminal it is asked for.")
-_LABELS = {"configuration": "configuration", "key": "cluster key", "credentials": "passwords and certificates",
-           "secrets": "secrets", "scripts": "scripts", "console": "console settings", "rights": "rights of",
-           "pools": "identity of pools"}
+    "--passphrase-file",
+    metavar="FILE",
+    help="Read the passphrase from FILE, or from standard input if that is '-'. At a terminal it is asked for.",
+)
+_LABELS = {
+    "configuration": "configuration",
+    "key": "cluster key",
+    "credentials": "passwords and certificates",
+    "secrets": "secrets",
+    "scripts": "scripts",
+    "console": "console settings",
+    "rights": "rights of",
+    "pools": "identity of pools",
+}
 
 
 def require_root(command: str) -> None:

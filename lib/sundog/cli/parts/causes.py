@@ -1,4 +1,5 @@
 """The codes by which commands decide. An earlier coordinator sends only sentences; core/cause/legacy.py reads those."""
+
 from typing import Any, Mapping
 
 from sundog.errors import SundogError
@@ -22,12 +23,14 @@ def cause_of(group: Mapping[str, Any]) -> Mapping[str, str]:
     if cause:
         return cause
     from sundog.core.cause import legacy
+
     online_on = group.get("owner") or "" if group["state"] == "online" else ""
     return legacy.causes_of(group.get("why") or "", online_on)[0].as_json()
 
 
 def code_of(refused: SundogError) -> str:
     from sundog.core.cause import legacy
+
     return legacy.refusal_code(refused.code, refused.what)
 
 

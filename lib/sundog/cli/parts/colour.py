@@ -1,4 +1,5 @@
 """Colours for a terminal, by rich. It is imported at the first coloured word, so a pipe never waits for it."""
+
 import os
 
 

@@ -1,4 +1,5 @@
 """The option --comment of the commands that make a configuration version."""
+
 from typing import Any, Callable
 
 import click
@@ -7,8 +8,13 @@ from sundog.control.client import LONGEST_COMMENT
 
 
 def comment_option(handler: Callable[..., Any]) -> Callable[..., Any]:
-    return click.option("--comment", default="", metavar="TEXT", callback=_bounded,
-                        help="Why the change is made; shown by 'sundog rollback --list'.")(handler)
+    return click.option(
+        "--comment",
+        default="",
+        metavar="TEXT",
+        callback=_bounded,
+        help="Why the change is made; shown by 'sundog rollback --list'.",
+    )(handler)
 
 
 def _bounded(context: click.Context, option: click.Parameter, value: str) -> str:

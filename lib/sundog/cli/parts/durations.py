@@ -1,4 +1,5 @@
 """Durations on the command line, written as in the configuration."""
+
 from typing import Any, Iterable, Mapping
 
 import click

@@ -1,4 +1,5 @@
 """Asks other hosts directly, for root on a host whose coordinator is down or out of the cluster."""
+
 import os
 from typing import Any, Mapping, Optional
 
@@ -20,6 +21,7 @@ def status(node: str = "") -> Answer:
     import asyncio
 
     from sundog.peers import of_this_host
+
     peers = of_this_host(CLUSTER)
     request = {"op": "status"}
     if node:
@@ -45,6 +47,7 @@ def all_hosts(control: str, request: Mapping[str, Any]) -> dict[str, Answer]:
     import asyncio
 
     from sundog.peers import of_this_host
+
     try:
         return asyncio.run(of_this_host(CLUSTER).ask_all(request, within_s=WITHIN_S))
     except SundogError as error:

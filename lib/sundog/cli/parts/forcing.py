@@ -1,4 +1,5 @@
 """The steps and the texts of `sundog quorum force`."""
+
 import sys
 import time
 from typing import Any, Optional
@@ -12,11 +13,15 @@ from sundog.control.asker import asker
 Plan = dict[str, Any]
 
 _LOOK_S = 0.2
-_ELECTION_S = 30.0                      # beside the cluster's timeouts
+_ELECTION_S = 30.0  # beside the cluster's timeouts
 _OUTCOMES = {
-    "starts": "starts on a surviving node", "runs": "goes on running", "offline": "stays offline",
-    "suspended": "stays down until it is resumed", "no-node": "stays down: its nodes are lost or drained",
-    "manual": "may wait for 'sundog group online'"}
+    "starts": "starts on a surviving node",
+    "runs": "goes on running",
+    "offline": "stays offline",
+    "suspended": "stays down until it is resumed",
+    "no-node": "stays down: its nodes are lost or drained",
+    "manual": "may wait for 'sundog group online'",
+}
 
 
 def ask(session: Session, dry_run: bool, lost: Optional[list[str]] = None) -> Plan:
@@ -34,8 +39,9 @@ def ask(session: Session, dry_run: bool, lost: Optional[list[str]] = None) -> Pl
 def confirm(session: Session, plan: Plan) -> None:
     """Raises Failed unless the operator agrees."""
     if session.json or not sys.stdin.isatty():
-        raise Failed("confirmation needs a terminal, so quorum was not forced",
-                     "read the risk with --dry-run, then use --yes")
+        raise Failed(
+            "confirmation needs a terminal, so quorum was not forced", "read the risk with --dry-run, then use --yes"
+        )
     session.close()
     click.echo(show.fit(f"{described(plan)}\n"))
     lost = ", ".join(plan["lost_nodes"])
@@ -51,8 +57,10 @@ def wait_for_leader(session: Session, plan: Plan) -> str:
         if leader:
             return str(leader)
         if time.monotonic() > until:
-            raise TimedOut(f"quorum was forced, but {', '.join(plan['voters'])} have not elected a leader yet",
-                           "'sundog link list' shows whether they hear each other")
+            raise TimedOut(
+                f"quorum was forced, but {', '.join(plan['voters'])} have not elected a leader yet",
+                "'sundog link list' shows whether they hear each other",
+            )
         session.step("the surviving nodes elect a leader")
         time.sleep(_LOOK_S)
 
@@ -60,9 +68,13 @@ def wait_for_leader(session: Session, plan: Plan) -> str:
 def described(plan: Plan) -> str:
     """What is lost, what becomes of the groups, and the risks."""
     source = f"version {plan['ledger']}, from {plan['ledger_of']}" if plan["ledger"] else "none is left"
-    lines = [f"surviving nodes: {', '.join(plan['survivors'])}",
-             f"lost nodes: {', '.join(plan['lost_nodes']) or 'none'}",
-             f"other lost votes: {', '.join(plan['lost_holders']) or 'none'}", f"ledger: {source}", ""]
+    lines = [
+        f"surviving nodes: {', '.join(plan['survivors'])}",
+        f"lost nodes: {', '.join(plan['lost_nodes']) or 'none'}",
+        f"other lost votes: {', '.join(plan['lost_holders']) or 'none'}",
+        f"ledger: {source}",
+        "",
+    ]
     rows = [(name, one["owner"] or "-", _OUTCOMES[one["outcome"]]) for name, one in plan["groups"].items()]
     if rows:
         lines += [show.table(("GROUP", "WAS ON", "THEN"), rows), ""]
@@ -73,22 +85,34 @@ def risks(plan: Plan) -> list[str]:
     lost = ", ".join(plan["lost_nodes"])
     found = []
     if lost:
-        found += [f"Sundog does not fence {lost}, and imports pools by force. If a lost node still runs, or boots "
-                  "without hearing a survivor, groups can run twice and their pools can be destroyed."]
-    found += [f"{node} was running groups without its coordinator. Its silence does not show that it is off."
-              for node in plan["detached"]]
+        found += [
+            f"Sundog does not fence {lost}, and imports pools by force. If a lost node still runs, or boots "
+            "without hearing a survivor, groups can run twice and their pools can be destroyed."
+        ]
+    found += [
+        f"{node} was running groups without its coordinator. Its silence does not show that it is off."
+        for node in plan["detached"]
+    ]
     if plan["ledger"]:
-        found += [f"Whatever the cluster decided after ledger {plan['ledger']} is discarded: configuration changes, "
-                  "maintenance, and which copy of the data is current."]
+        found += [
+            f"Whatever the cluster decided after ledger {plan['ledger']} is discarded: configuration changes, "
+            "maintenance, and which copy of the data is current."
+        ]
     else:
-        found += ["No survivor has a ledger. Maintenance, offline groups and the identities of pools are forgotten, "
-                  "and pools are imported by force."]
+        found += [
+            "No survivor has a ledger. Maintenance, offline groups and the identities of pools are forgotten, "
+            "and pools are imported by force."
+        ]
         found += [f"The version of Sundog on {lost} is unknown. Upgrade it before it is connected."] if lost else []
     if lost and plan["redundant_pools"]:
-        found += [f"These pools have mirrors or raidz: {', '.join(plan['redundant_pools'])}. If the lost side wrote to "
-                  "devices that the survivors cannot reach, a pool starts without those writes. Connect every device "
-                  "that is left first."]
+        found += [
+            f"These pools have mirrors or raidz: {', '.join(plan['redundant_pools'])}. If the lost side wrote to "
+            "devices that the survivors cannot reach, a pool starts without those writes. Connect every device "
+            "that is left first."
+        ]
     if plan["ledger"] and plan["config_replaced"]:
-        found += ["No survivor has the configuration that was in force. A survivor's cluster.yaml becomes "
-                  f"configuration {plan['config_version']}."]
+        found += [
+            "No survivor has the configuration that was in force. A survivor's cluster.yaml becomes "
+            f"configuration {plan['config_version']}."
+        ]
     return found

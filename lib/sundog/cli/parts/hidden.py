@@ -1,4 +1,5 @@
 """Takes secrets out of what is sent to others: by what stands before them, and those that this host's files have."""
+
 import json
 import os
 import re
@@ -10,26 +11,47 @@ REMOVED = "(removed)"
 LEAST = 4
 LARGEST = 4096
 
-_SECOND_KEY = re.compile(r"^[A-Za-z0-9+/]{43}=$")       # while the cluster's key changes
+_SECOND_KEY = re.compile(r"^[A-Za-z0-9+/]{43}=$")  # while the cluster's key changes
 _NAMED = r"(?:pass(?:word|wd|phrase)?|pwd|secret|token|(?:api|secret)[-_]?key|community|credential|_kg)s?"
 #: svc.startd writes each method into its log as the shell gets it, with a backslash before blanks and quotes.
 _BLANK = r"(?:\\?[ \t])"
 #: A variable, the output of a command, or a path is none.
-_VALUE = (r"(?!\\?['\"]?(?:[$`/<@{\[]|file:|env:|\(removed\)))"
-          r"(?:\\?\"[^\"\n]*\"|\\?'[^'\n]*'|(?:\\[;&,}'\"]|[^\s'\",;}&])+)")
+_VALUE = (
+    r"(?!\\?['\"]?(?:[$`/<@{\[]|file:|env:|\(removed\)))"
+    r"(?:\\?\"[^\"\n]*\"|\\?'[^'\n]*'|(?:\\[;&,}'\"]|[^\s'\",;}&])+)"
+)
 _PATTERNS: tuple[tuple[Pattern[str], Union[str, Callable[[Match[str]], str]]], ...] = (
     (re.compile(r"-----BEGIN ([A-Z ]*PRIVATE KEY)-----.*?(?:-----END \1-----|\Z)", re.DOTALL), REMOVED),
     (re.compile(r"(://[^\s/:@'\"]*:)[^\s/@]+@"), rf"\1{REMOVED}@"),
-    (re.compile(rf"(\bauthorization\\?['\"]?\s*[:=](?:\\?\s)*\\?['\"]?)(?:(?:basic|bearer|digest){_BLANK}+)?"
-                r"[^\s'\"\\]+", re.IGNORECASE), rf"\1{REMOVED}"),
+    (
+        re.compile(
+            rf"(\bauthorization\\?['\"]?\s*[:=](?:\\?\s)*\\?['\"]?)(?:(?:basic|bearer|digest){_BLANK}+)?"
+            r"[^\s'\"\\]+",
+            re.IGNORECASE,
+        ),
+        rf"\1{REMOVED}",
+    ),
     (re.compile(rf"({_NAMED}\\?['\"]?{_BLANK}*[=:]{_BLANK}*){_VALUE}", re.IGNORECASE), rf"\1{REMOVED}"),
     (re.compile(rf"((?:^|\s)--?[\w-]*{_NAMED}{_BLANK}+)(?!-){_VALUE}", re.IGNORECASE | re.MULTILINE), rf"\1{REMOVED}"),
     # sqlplus NAME/PASSWORD, mysql -pPASSWORD, ipmitool -P PASSWORD
-    *((re.compile(rf"(\b{program}\b[^\n;|&]{{0,200}}?[ \t]{before}){_VALUE}"), rf"\1{REMOVED}") for program, before in (
-        ("(?:sqlplus|rman|dgmgrl)", r"\\?['\"]?\w+/"), (r"(?:mysql|mariadb)\w*", "-p"), ("ipmitool", f"-P{_BLANK}*"))),
+    *(
+        (re.compile(rf"(\b{program}\b[^\n;|&]{{0,200}}?[ \t]{before}){_VALUE}"), rf"\1{REMOVED}")
+        for program, before in (
+            ("(?:sqlplus|rman|dgmgrl)", r"\\?['\"]?\w+/"),
+            (r"(?:mysql|mariadb)\w*", "-p"),
+            ("ipmitool", f"-P{_BLANK}*"),
+        )
+    ),
     # curl -u NAME:PASSWORD
-    (re.compile(rf"((?:^|\s)(?:-u|--user|--proxy-user)(?:=|{_BLANK}+)\\?['\"]?[^\s:'\"\\/$]+:)(?![$`/])"
-                r"(?:\\\S|[^\s'\"\\])+", re.MULTILINE), rf"\1{REMOVED}"))
+    (
+        re.compile(
+            rf"((?:^|\s)(?:-u|--user|--proxy-user)(?:=|{_BLANK}+)\\?['\"]?[^\s:'\"\\/$]+:)(?![$`/])"
+            r"(?:\\\S|[^\s'\"\\])+",
+            re.MULTILINE,
+        ),
+        rf"\1{REMOVED}",
+    ),
+)
 
 
 def without(text: str, secrets: Sequence[str] = ()) -> str:

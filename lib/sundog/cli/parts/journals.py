@@ -1,4 +1,5 @@
 """Where `sundog log` gets its entries: this host's coordinator, its files, or the other hosts."""
+
 import os
 import time
 from dataclasses import replace
@@ -63,12 +64,11 @@ def _following(session: Session, choice: Choice, answer: Mapping[str, Any]) -> I
             seen.pop(entries.identity(entry), None)
             seen[entries.identity(entry)] = None
         if len(seen) > 4 * MOST_LINES:
-            seen = dict.fromkeys(list(seen)[-2 * MOST_LINES:])
+            seen = dict.fromkeys(list(seen)[-2 * MOST_LINES :])
         cursors.update(answer.get("cursors", {}))
         time.sleep(POLL_S)
         missed = answer["missing"]
-        answer = (session.control.ask(**choice.request(MOST_LINES), after=after,
-                                                                cursors=cursors))
+        answer = session.control.ask(**choice.request(MOST_LINES), after=after, cursors=cursors)
         session.close()
         report_missing({node: why for node, why in answer["missing"].items() if node not in missed})
         yield from [entry for entry in answer["entries"] if entries.identity(entry) not in seen]
@@ -88,8 +88,10 @@ def _without_coordinator(session: Session, lines: int, choice: Choice, error: No
     answers = elsewhere.all_hosts(session.path, {**choice.request(lines), "here": True})
     name = os.uname().nodename.split(".")[0]
     try:
-        own = [*choice.last(entries.last_words(), lines),
-               *choice.last(({"host": name, **entry} for entry in entries.with_audit()), lines)]
+        own = [
+            *choice.last(entries.last_words(), lines),
+            *choice.last(({"host": name, **entry} for entry in entries.with_audit()), lines),
+        ]
     except NoJournal:
         if not any(answer["ok"] for answer in answers.values()):
             raise error from None
@@ -106,7 +108,7 @@ def of_this_host(session: Session, lines: int, follow: bool, choice: Choice) -> 
         try:
             yield from choice.last(entries.with_audit(), lines)
             return
-        except NoJournal:               # The coordinator answers users who may not read its files.
+        except NoJournal:  # The coordinator answers users who may not read its files.
             pass
     asked = min(lines, RECENT) if follow or not choice else RECENT
     try:

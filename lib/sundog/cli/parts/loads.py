@@ -1,14 +1,17 @@
 """What a node carries, as `sundog balance` and `sundog simulate` print it."""
+
 from typing import Any, Mapping
 
 from sundog.config.sections.placement import written
 
 
 def load(node: Mapping[str, Any]) -> str:
-    """"2 groups, memory 24G/64G"."""
+    """ "2 groups, memory 24G/64G"."""
     count = len(node["groups"])
     used = node["used"]
     capacity = node["capacity"]
-    units = [f"{unit} {written(used.get(unit, 0))}" + (f"/{written(capacity[unit])}" if unit in capacity else "")
-             for unit in {**capacity, **used}]
+    units = [
+        f"{unit} {written(used.get(unit, 0))}" + (f"/{written(capacity[unit])}" if unit in capacity else "")
+        for unit in {**capacity, **used}
+    ]
     return ", ".join([f"{count} group{'' if count == 1 else 's'}", *units])

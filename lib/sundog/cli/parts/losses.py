@@ -1,4 +1,5 @@
 """The request behind `sundog group online --accept-loss`, and what is printed about it."""
+
 from datetime import datetime, timezone
 from typing import Any, Mapping, NamedTuple
 
@@ -13,6 +14,7 @@ ANSWER_S = 180.0
 
 class Loss(NamedTuple):
     """`stale` has the pools that `node` sees only stale devices of; empty if there is no loss to accept."""
+
     node: str
     stale: list[Mapping[str, Any]]
 
@@ -25,9 +27,11 @@ def accept(session: Session, group: str, node: str, dry_run: bool) -> Loss:
 
 def describe(group: str, loss: Loss, dry_run: bool) -> list[str]:
     starts, is_lost = ("would start", "would be given up") if dry_run else ("starts", "is given up")
-    return [f"{group} {starts} on {loss.node} with pool {one['pool']} on stale {', '.join(one['devices'])}, "
-            f"last written {one['last_written']} ({_age(one['last_written'])} ago); newer data {is_lost}"
-            for one in loss.stale]
+    return [
+        f"{group} {starts} on {loss.node} with pool {one['pool']} on stale {', '.join(one['devices'])}, "
+        f"last written {one['last_written']} ({_age(one['last_written'])} ago); newer data {is_lost}"
+        for one in loss.stale
+    ]
 
 
 def _age(instant: str) -> str:

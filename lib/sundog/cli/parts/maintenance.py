@@ -1,4 +1,5 @@
 """What `suspend`, `resume`, `node drain` and their kin have in common: the options, and the wait."""
+
 import time
 from typing import Any, Callable, Iterable, Mapping, NamedTuple, Optional
 
@@ -13,12 +14,13 @@ from sundog.cli.parts.show import age, under_way
 from sundog.cli.parts.wait import is_in_use, is_online, with_owner
 from sundog.control.client import Refused
 
-QUIET_S = 3.0                           # nothing has moved for so long: is there anything yet to come?
+QUIET_S = 3.0  # nothing has moved for so long: is there anything yet to come?
 _LONGEST_S = 366 * 86400
 
 
 class Left(NamedTuple):
     """A group that a drain has yet to move."""
+
     state: str
     why: str
     is_in_use: bool
@@ -43,16 +45,25 @@ def said(context: click.Context, option: click.Parameter, value: Optional[str]) 
 
 
 def reason(handler: Callable[..., Any]) -> Callable[..., Any]:
-    return click.option("--reason", required=True, metavar="TEXT", callback=said,
-                        help="Why; shown in every status until it is over.")(handler)
+    return click.option(
+        "--reason", required=True, metavar="TEXT", callback=said, help="Why; shown in every status until it is over."
+    )(handler)
 
 
 def suspending(handler: Callable[..., Any]) -> Callable[..., Any]:
     """The options of everything that suspends."""
     for option in (
-            click.option("--fail-over", is_flag=True, help="Start a group elsewhere all the same when its host dies."),
-            click.option("--for", "for_s", required=True, metavar="DURATION", callback=lasting,
-                         help="When it ends by itself: 30m, 4h."), reason):
+        click.option("--fail-over", is_flag=True, help="Start a group elsewhere all the same when its host dies."),
+        click.option(
+            "--for",
+            "for_s",
+            required=True,
+            metavar="DURATION",
+            callback=lasting,
+            help="When it ends by itself: 30m, 4h.",
+        ),
+        reason,
+    ):
         handler = option(handler)
     return json_option(pass_session(handler))
 
@@ -73,6 +84,7 @@ def ends_maintenance(session: Session, group: str, node: str = "") -> bool:
 def entry_of(status: Mapping[str, Any], group: str, node: str) -> Optional[Mapping[str, Any]]:
     """The suspension or drain of the node, else of the group, else of the cluster."""
     from sundog.core.ledger.upkeep import key, subject
+
     what = subject(key(group, node))
     return next((one for one in status.get("maintenance") or () if one["what"] == what and "factor" not in one), None)
 
@@ -84,8 +96,10 @@ def put(session: Session, request: str, **words: Any) -> str:
     except Refused as refused:
         if not has_older_leader(refused, words.get("group", "")):
             raise
-        raise Failed("the node that leads runs an earlier version of Sundog, which does not know of this",
-                     "upgrade all hosts first") from refused
+        raise Failed(
+            "the node that leads runs an earlier version of Sundog, which does not know of this",
+            "upgrade all hosts first",
+        ) from refused
 
 
 def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float | None") -> None:
@@ -108,15 +122,23 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
             progress.step(f"yet to move: {', '.join(left)}")
             now = time.monotonic()
             if now >= begin + timeout:
-                first = [text for name, group in session.control.status()["groups"].items()
-                         if name in left and (text := under_way(name, group))]
-                raise TimedOut(f"not yet online elsewhere: {', '.join(left)}; they go on moving"
-                               + "".join(f"; {text}" for text in first), "sundog status --watch")
+                first = [
+                    text
+                    for name, group in session.control.status()["groups"].items()
+                    if name in left and (text := under_way(name, group))
+                ]
+                raise TimedOut(
+                    f"not yet online elsewhere: {', '.join(left)}; they go on moving"
+                    + "".join(f"; {text}" for text in first),
+                    "sundog status --watch",
+                )
             if now >= quiet_since + QUIET_S:
                 stays = staying(session, node, left)
                 if stays:
-                    raise Failed(f"{node} takes no group any more, but no other host has {'; '.join(stays)}",
-                                 ways_on(session.control.status(), node, left))
+                    raise Failed(
+                        f"{node} takes no group any more, but no other host has {'; '.join(stays)}",
+                        ways_on(session.control.status(), node, left),
+                    )
                 quiet_since = now
             answer = lines.next(0.5)
             left = moving(answer["status"], node, there) if answer and "status" in answer else left
@@ -125,22 +147,34 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
                 quiet_since = time.monotonic()
     took = time.monotonic() - begin
     end = f"for {age(for_s)}" if for_s else f"until 'sundog node resume {node}'"
-    session.say(f"{node} is empty, after {took:.1f} s, and stays so {end}",
-                {"ok": True, "text": text, "node": node, "elapsed_s": round(took, 3)})
+    session.say(
+        f"{node} is empty, after {took:.1f} s, and stays so {end}",
+        {"ok": True, "text": text, "node": node, "elapsed_s": round(took, 3)},
+    )
 
 
 def ways_on(status: Mapping[str, Any], node: str, left: Mapping[str, Left]) -> str:
     """The remedy for a drain that has left groups behind."""
     in_use = any(one.is_in_use for one in left.values())
-    return "; ".join(filter(None, (
-        resuming(status, left), "'sundog group move GROUP --anyway' insists where somebody uses it" if in_use else "",
-        f"'sundog group offline GROUP' stops it; 'sundog node resume {node}' ends the drain")))
+    return "; ".join(
+        filter(
+            None,
+            (
+                resuming(status, left),
+                "'sundog group move GROUP --anyway' insists where somebody uses it" if in_use else "",
+                f"'sundog group offline GROUP' stops it; 'sundog node resume {node}' ends the drain",
+            ),
+        )
+    )
 
 
 def resuming(status: Mapping[str, Any], groups: Iterable[str], node: str = "") -> str:
     """The remedy for maintenance that holds these groups or that node; "" if none does."""
-    commands = {"the cluster": "resume", f"node {node}": f"node resume {node}",
-                **{f"group {name}": f"group resume {name}" for name in groups}}
+    commands = {
+        "the cluster": "resume",
+        f"node {node}": f"node resume {node}",
+        **{f"group {name}": f"group resume {name}" for name in groups},
+    }
     due = [f"'sundog {commands[one['what']]}'" for one in status.get("maintenance") or () if one["what"] in commands]
     return f"the maintenance ends with {' and '.join(due)}" if due else ""
 
@@ -151,10 +185,12 @@ def is_at(group: Mapping[str, Any], node: str) -> bool:
 
 def moving(status: Mapping[str, Any], node: str, there: set[str]) -> dict[str, Left]:
     """The groups that are on the node, or were `there` and are not online yet elsewhere."""
-    return {name: Left(group["state"], str(group.get("why") or ""), is_in_use(group))
-            for name, group in status["groups"].items()
-            if is_at(group, node) or (name in there and not is_online(with_owner(status, group))
-                                      and group.get("wanted", "online") == "online")}
+    return {
+        name: Left(group["state"], str(group.get("why") or ""), is_in_use(group))
+        for name, group in status["groups"].items()
+        if is_at(group, node)
+        or (name in there and not is_online(with_owner(status, group)) and group.get("wanted", "online") == "online")
+    }
 
 
 def staying(session: Session, node: str, left: Mapping[str, Left]) -> list[str]:

@@ -1,4 +1,5 @@
 """Names for the shell's completion, as the coordinator of this host knows them; and what a file's name stands for."""
+
 import os
 from typing import Any, Iterable, Mapping, Optional
 

@@ -4,6 +4,7 @@ A host resets itself if its coordinator and failfast are not back before its lea
 twice what a restart takes on an idle host, so timeouts are stretched for the restart. The daemons are restarted even
 if that fails: they must not run on with the files of another release.
 """
+
 import math
 import time
 from contextlib import suppress

@@ -1,4 +1,5 @@
 """Groups by their names and by shell patterns."""
+
 from fnmatch import fnmatchcase
 from typing import Collection, Sequence
 
@@ -17,7 +18,9 @@ def matching(words: Sequence[str], groups: Collection[str], nodes: Collection[st
         if not names and word in nodes:
             raise Failed(f"{word} is a host, not a group", f"write --node {word}")
         if not names:
-            raise Failed(f"no group matches {word}" if is_pattern(word) else f"there is no group {word}",
-                         "see 'sundog status'; put a pattern in quotes, or the shell expands it")
+            raise Failed(
+                f"no group matches {word}" if is_pattern(word) else f"there is no group {word}",
+                "see 'sundog status'; put a pattern in quotes, or the shell expands it",
+            )
         found += names
     return list(dict.fromkeys(found))

@@ -1,4 +1,5 @@
 """What `--dry-run` of a group's move, start or stop, or of a drain, prints; and what is warned of before them."""
+
 from contextlib import suppress
 from typing import Any, Collection, Iterator, Mapping, Optional, Sequence
 
@@ -24,8 +25,13 @@ def show_previews(session: Session, aims: Sequence[Aim]) -> None:
     """Each group is judged as if it were the only one."""
     if len(aims) > 1 and aims[0].request != "offline" and not session.json:
         click.echo("note: each group is judged alone; taken together they may not fit, or go elsewhere", err=True)
-    _show(session, [session.control.ask(op="preview", group=aim.group, request=aim.request, node=aim.node)["preview"]
-                    for aim in aims])
+    _show(
+        session,
+        [
+            session.control.ask(op="preview", group=aim.group, request=aim.request, node=aim.node)["preview"]
+            for aim in aims
+        ],
+    )
 
 
 def show_drain(session: Session, node: str) -> None:
@@ -36,15 +42,20 @@ def _show(session: Session, found: Sequence[Mapping[str, Any]]) -> None:
     """The exit status is 1 if a group would be refused or held up."""
     ok = not any(one["refusal"] or one["obstacles"] for first in found for one in (first, *first["others"]))
     warn(session, _stopped(found))
-    session.say("\n".join(line for one in found for line in lines(one)) or "no group runs there",
-                {"ok": ok, "groups": found})
+    session.say(
+        "\n".join(line for one in found for line in lines(one)) or "no group runs there", {"ok": ok, "groups": found}
+    )
     if not ok:
         raise click.exceptions.Exit(FAILED)
 
 
 def _stopped(found: Sequence[Mapping[str, Any]]) -> set[str]:
-    return {one["group"] for first in found for one in (first, *first["others"])
-            if not one["refusal"] and one["from"] != one["to"]}
+    return {
+        one["group"]
+        for first in found
+        for one in (first, *first["others"])
+        if not one["refusal"] and one["from"] != one["to"]
+    }
 
 
 def never_good(session: Session, status: Mapping[str, Any]) -> dict[str, list[str]]:
@@ -53,8 +64,11 @@ def never_good(session: Session, status: Mapping[str, Any]) -> dict[str, list[st
     if any(group["state"] == "online" and group.get("monitors") for group in status["groups"].values()):
         with suppress(SundogError):
             for one in Control(session.path, _WARNING_S).ask(op="monitors")["monitors"]:
-                if one["group"] and not one["frozen"] \
-                        and (line := show.never_good(one["group"], one["monitor"], one["node"], one)):
+                if (
+                    one["group"]
+                    and not one["frozen"]
+                    and (line := show.never_good(one["group"], one["monitor"], one["node"], one))
+                ):
                     found.setdefault(one["group"], []).append(line)
     return found
 
@@ -63,12 +77,18 @@ def warn(session: Session, groups: Collection[str], request: str = "", node: str
     """Of such monitors, before the groups stop. With a `request`, also of groups that would stop with them."""
     found: dict[str, list[str]] = {}
     stopped = set(groups)
-    with suppress(SundogError):         # the request itself tells what is wrong with the coordinator
+    with suppress(SundogError):  # the request itself tells what is wrong with the coordinator
         control = Control(session.path, _WARNING_S)
         found = never_good(session, control.status()) if groups else {}
         if request and found.keys() - stopped:
-            stopped |= _stopped([control.ask(op="preview", group=group, node=node, request="move" if request == "move"
-                                             else "offline")["preview"] for group in groups])
+            stopped |= _stopped(
+                [
+                    control.ask(
+                        op="preview", group=group, node=node, request="move" if request == "move" else "offline"
+                    )["preview"]
+                    for group in groups
+                ]
+            )
     for line in (line for group in found if group in stopped for line in found[group]):
         session.close()
         click.echo(f"{local('warning')}: {show.printable(local(line))}", err=True)
@@ -81,8 +101,11 @@ def lines(preview: Mapping[str, Any]) -> Iterator[str]:
     if preview["refusal"] or source == target:
         yield f"{group} would stay as it is" + (f": {preview['refusal']}" if preview["refusal"] else "")
         return
-    yield f"{group} would move from {source} to {target}; time away: {about(preview['away_s'])}" if source and target \
+    yield (
+        f"{group} would move from {source} to {target}; time away: {about(preview['away_s'])}"
+        if source and target
         else f"{group} would go {'online' if target else 'offline'}"
+    )
     if source:
         yield f"  stops on {source}: {', '.join(preview['stops'])} (time: {about(preview['stop_s'])})"
     if target:

@@ -1,4 +1,5 @@
 """The coordinator's problems as lines of text, for `sundog status` and `sundog health`. It judges nothing."""
+
 from itertools import groupby
 from typing import Any, Callable, Iterable, Mapping
 

@@ -1,4 +1,5 @@
 """The present step of what takes more than a second: one line at a terminal, which is gone when it is done."""
+
 import sys
 import time
 from typing import Any
@@ -21,6 +22,7 @@ class Progress:
         took_s = time.monotonic() - self._begin
         if took_s >= self._after_s and sys.stderr.isatty():
             import shutil
+
             room = shutil.get_terminal_size().columns - 10
             self._write(f"{CLEAR}{shortened(printable(text), room)} ({took_s:.0f} s)")
             self._shown = True

@@ -1,4 +1,5 @@
 """Reads a password or passphrase from a prompt, a file or standard input: never from the command line."""
+
 import sys
 from typing import Optional
 
@@ -25,6 +26,8 @@ def read_hidden(file: Optional[str], what: str, twice: bool) -> str:
         return normalise(typed.encode(errors="surrogateescape"), f"the {what}")
     raw = sys.stdin.buffer.read(MAX_BYTES + 1) if sys.stdin is not None else b""
     if not raw:
-        raise ConfigProblem(f"no {what} was given, and there is no terminal to ask at",
-                            "pass it in a file or on standard input; see --help")
+        raise ConfigProblem(
+            f"no {what} was given, and there is no terminal to ask at",
+            "pass it in a file or on standard input; see --help",
+        )
     return normalise(raw, f"the {what} on standard input")

@@ -1,4 +1,5 @@
 """The table of resources, and the operations on resources that a coordinator of an earlier version lacks."""
+
 from typing import Any, Mapping, Sequence
 
 from sundog.cli.parts import show
@@ -16,8 +17,10 @@ def ask(session: Session, instead: str, wait_s: float = 0, **request: Any) -> di
     except Refused as refused:
         if not is_older(refused):
             raise
-        raise Failed("the coordinator on this host is of an earlier version of Sundog, which lacks this command",
-                     f"upgrade this host, or run '{instead}'") from refused
+        raise Failed(
+            "the coordinator on this host is of an earlier version of Sundog, which lacks this command",
+            f"upgrade this host, or run '{instead}'",
+        ) from refused
 
 
 def listed(session: Session, groups: Sequence[str]) -> dict[str, Any]:
@@ -28,8 +31,10 @@ def listed(session: Session, groups: Sequence[str]) -> dict[str, Any]:
 
 
 def table(answer: Mapping[str, Any]) -> str:
-    rows = [(f"{row['group']}.{row['resource']}", row["type"], row["state"], row["node"] or "-", health(row))
-            for row in answer["resources"]]
+    rows = [
+        (f"{row['group']}.{row['resource']}", row["type"], row["state"], row["node"] or "-", health(row))
+        for row in answer["resources"]
+    ]
     unreached = [show.printable(f"no answer from {node}: {why}") for node, why in answer["unreached"].items()]
     return "\n".join([show.table(HEAD, rows) if rows else "no resources are configured", *unreached])
 

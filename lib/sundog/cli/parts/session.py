@@ -1,4 +1,5 @@
 """What every subcommand has: the way to the daemon, the form of the answer, and what the exit statuses mean."""
+
 from contextlib import contextmanager
 from typing import Any, Callable, ClassVar, Iterator, TypeVar
 
@@ -23,6 +24,7 @@ Handler = TypeVar("Handler", bound=Callable[..., Any])
 
 class Failed(SundogError):
     """The command did not do what it was asked for."""
+
     exit: ClassVar[int] = FAILED
 
 
@@ -37,7 +39,7 @@ class Session:
     def __init__(self, path: str = CONTROL, json: bool = False) -> None:
         self.path = path
         self.json = json
-        self.facts: dict[str, Any] = {}                     # what --json tells of an error besides its text
+        self.facts: dict[str, Any] = {}  # what --json tells of an error besides its text
         self._progress = Progress()
 
     @property
@@ -77,6 +79,7 @@ class Session:
 
 def as_json(answer: Any) -> str:
     import json
+
     return json.dumps(answer)
 
 
@@ -87,12 +90,14 @@ def pass_session(command: Callable[..., Any]) -> Callable[..., Any]:
 
 def json_option(command: Handler) -> Handler:
     """--json, remembered in the session, so that errors are JSON as well."""
+
     def remember(context: click.Context, _: click.Parameter, value: bool) -> bool:
         context.ensure_object(Session).json = value
         return value
 
-    return click.option("--json", is_flag=True, expose_value=False, is_eager=True, callback=remember,
-                        help="Print JSON instead of text.")(command)
+    return click.option(
+        "--json", is_flag=True, expose_value=False, is_eager=True, callback=remember, help="Print JSON instead of text."
+    )(command)
 
 
 @contextmanager

@@ -1,4 +1,5 @@
 """How answers look: tables, ages, reasons. A terminal gets colours and lines that fit, a pipe plain columns."""
+
 import re
 import sys
 from datetime import date, datetime
@@ -12,10 +13,18 @@ from sundog.text import printable as printable
 from sundog.text import shorten
 
 Row = Sequence[str]
-LEAST = 20                              # what the last column of a table has at least
+LEAST = 20  # what the last column of a table has at least
 COLOURS: Mapping[str, str] = {
-    "up": "green", "online": "green", "down": "red", "out": "red", "stop-failed": "red", "maintenance": "red",
-    "starting": "yellow", "stopping": "yellow", "unknown": "yellow", "chosen": "green",
+    "up": "green",
+    "online": "green",
+    "down": "red",
+    "out": "red",
+    "stop-failed": "red",
+    "maintenance": "red",
+    "starting": "yellow",
+    "stopping": "yellow",
+    "unknown": "yellow",
+    "chosen": "green",
 }
 
 #: Columns that hold Sundog's own words. The others hold names, which are never translated.
@@ -34,6 +43,7 @@ def fit(text: str) -> str:
 
 class Page(NamedTuple):
     """What an answer is written on. A pipe has no width, no height and no colours."""
+
     width: int = 0
     height: int = 0
 
@@ -42,12 +52,13 @@ def page() -> Page:
     if not sys.stdout.isatty():
         return Page()
     import shutil
+
     return Page(*shutil.get_terminal_size())
 
 
 def table(head: Row, rows: Sequence[Row], on: Optional[Page] = None, cut: bool = False) -> str:
     """The rows under their heads, the columns aligned. `cut`: the last column is cut, rather than wrapped."""
-    worded = lru_cache(maxsize=None)(local)             # hundreds of rows say the same
+    worded = lru_cache(maxsize=None)(local)  # hundreds of rows say the same
     rows = [_laid_out([worded(cell) if name in _WORDY else cell for name, cell in zip(head, row)]) for row in rows]
     head = [_widened(local(name)) for name in head]
     width = (on or page()).width
@@ -63,6 +74,7 @@ def _widened(text: str) -> str:
     if text.isascii():
         return text
     from unicodedata import east_asian_width
+
     return "".join(_HALF + c if east_asian_width(c) in "WF" else c for c in text.replace(_HALF, ""))
 
 
@@ -79,8 +91,11 @@ def drawn(head: Row, rows: Sequence[Row], width: int, cut: bool = False) -> str:
     """In colour, and no wider than the terminal as far as the last column can give way."""
     *before, _ = widths_of(head, rows)
     room = max(width - sum(before) - 2 * len(before), LEAST)
-    lines = ["  ".join(coloured(cell, "bold") + " " * (wide - len(cell))
-                       for cell, wide in zip(head, [*before, len(head[-1])]))]
+    lines = [
+        "  ".join(
+            coloured(cell, "bold") + " " * (wide - len(cell)) for cell, wide in zip(head, [*before, len(head[-1])])
+        )
+    ]
     for *cells, last in rows:
         first, *more = [shortened(last, room)] if cut else wrapped(last, room)
         begin = "".join(painted(cell) + " " * (wide - len(cell) + 2) for cell, wide in zip(cells, before))
@@ -104,6 +119,7 @@ def wrapped(text: str, width: int, indent: str = "") -> list[str]:
     if len(text) <= width and text.isascii() and text.isprintable():
         return [text.rstrip()]
     import textwrap
+
     text = _widened(text)
     # A break between the halves of a character makes the next line one column longer.
     lines = textwrap.wrap(text, max(width - (_HALF in text), 1), subsequent_indent=indent, break_on_hyphens=False)
@@ -181,7 +197,7 @@ def reason(group: Mapping[str, Any]) -> str:
 
 
 def resources(group: Mapping[str, Any], brief: bool = False) -> str:
-    """"2/3": so many are online and well; and what is to say of the others, unless it is to be `brief`."""
+    """ "2/3": so many are online and well; and what is to say of the others, unless it is to be `brief`."""
     states: dict[str, str] = group.get("resources") or {}
     if not states or group["state"] == "offline" and set(states.values()) <= {"offline", "disabled"}:
         return "-"
@@ -216,10 +232,14 @@ def asides(group: Mapping[str, Any], strange: Mapping[str, str]) -> Iterator[str
 def never_good(group: str, monitor: str, node: str, row: Mapping[str, Any]) -> str:
     """What to do about a monitor that counts only from its group's next start; empty for any other monitor."""
     from sundog.core.cause.legacy import is_unverified
+
     name = f"{group}.{monitor}"
-    return (f"monitor {name} has never been good, and may restart and move {group} after its next start; try it: "
-            f"'sundog monitor test {name} --node {node}'; then correct it, or 'sundog monitor freeze {name}'"
-            if is_unverified(row) else "")
+    return (
+        f"monitor {name} has never been good, and may restart and move {group} after its next start; try it: "
+        f"'sundog monitor test {name} --node {node}'; then correct it, or 'sundog monitor freeze {name}'"
+        if is_unverified(row)
+        else ""
+    )
 
 
 def stale_pools(name: str, group: Mapping[str, Any]) -> list[str]:
@@ -227,13 +247,15 @@ def stale_pools(name: str, group: Mapping[str, Any]) -> list[str]:
     rule = "the group starts only where a current one is visible"
     if group["state"] == "offline":
         rule += f", or by 'sundog group online {name} --accept-loss'"
-    return [f"{name}: pool {one['pool']} has had a stale device for {age(one['since_s'])}; "
-            + ("an operator has accepted the loss for the next start" if one["loss_accepted"] else rule)
-            for one in group.get("stale_pools", ())]
+    return [
+        f"{name}: pool {one['pool']} has had a stale device for {age(one['since_s'])}; "
+        + ("an operator has accepted the loss for the next start" if one["loss_accepted"] else rule)
+        for one in group.get("stale_pools", ())
+    ]
 
 
 def under_way(name: str, group: Mapping[str, Any]) -> str:
-    """"web is stopping on n1 for 12 s: zone web1 shuts down"; empty where nothing is under way."""
+    """ "web is stopping on n1 for 12 s: zone web1 shuts down"; empty where nothing is under way."""
     if group.get("waits_for_groups"):
         step = "start" if group["state"] == "offline" else "stop"
         return f"the {step} of {name} waits for {', '.join(group['waits_for_groups'])}"

@@ -1,4 +1,5 @@
 """The comment by which an exported cluster.yaml names its version, so that applying it undoes no later change."""
+
 import re
 from typing import Optional
 

@@ -1,4 +1,5 @@
 """Orders a stretch of time-outs, and waits until hosts have the longer leases."""
+
 import time
 from typing import Any, Mapping, Optional
 
@@ -10,7 +11,7 @@ from sundog.core.ledger.timeouts import MOST_STRETCH
 FACTOR = click.FloatRange(1, MOST_STRETCH)
 _IN_FORCE_WITHIN_S = 20.0
 _LOOK_S = 0.05
-_RENEWED_AFTER = 0.3                    # of L: three heartbeats of every host
+_RENEWED_AFTER = 0.3  # of L: three heartbeats of every host
 
 
 def timeouts_of(status: Mapping[str, Any]) -> Mapping[str, float]:

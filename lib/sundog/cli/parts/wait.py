@@ -1,18 +1,20 @@
 """When has a group done what was asked of it? Pure: from what the status said before, and says now."""
+
 from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.cli.parts import causes
 from sundog.cli.parts.causes import cause_of
 from sundog.cli.parts.show import is_unconfirmed
 
-Entry = Mapping[str, Any]               # a group in the status; see docs/reference/control.md
+Entry = Mapping[str, Any]  # a group in the status; see docs/reference/control.md
 
 
 class Aim(NamedTuple):
     """What was asked for. `before` is the group's entry from before the request."""
-    request: str                        # online | offline | move | restart
+
+    request: str  # online | offline | move | restart
     group: str
-    node: str                           # empty: wherever the cluster places it
+    node: str  # empty: wherever the cluster places it
     before: Entry
 
 
@@ -20,7 +22,7 @@ class End(NamedTuple):
     ok: bool
     text: str
     remedy: str = ""
-    code: str = ""                      # of the error
+    code: str = ""  # of the error
 
 
 def is_restarting(entry: Entry) -> bool:
@@ -42,8 +44,9 @@ def with_owner(status: Mapping[str, Any], entry: Entry) -> Entry:
 
 def has_lost_owner(entry: Entry) -> bool:
     """The ledger has a group online until its dead owner is fenced, or until that node's lease has run out."""
-    return entry["state"] != "offline" and (cause_of(entry)["code"] == causes.WAITS_FOR_FENCE
-                                            or bool(entry.get("owner_lost")))
+    return entry["state"] != "offline" and (
+        cause_of(entry)["code"] == causes.WAITS_FOR_FENCE or bool(entry.get("owner_lost"))
+    )
 
 
 def is_online(entry: Entry) -> bool:
@@ -93,10 +96,12 @@ def unfenced(aim: Aim, now: Entry) -> Optional[End]:
     if cause["code"] != causes.WAITS_FOR_FENCE or not cause.get("detail"):
         return None
     node = cause.get("node") or now["owner"]
-    return End(False, f"{aim.group} is not serving: its owner {node} is down and could not be fenced: "
-               f"{cause['detail']}",
-               f"it starts elsewhere when fencing succeeds; if {node} is surely off, run 'sundog fence confirm {node}'",
-               causes.WAITS_FOR_FENCE)
+    return End(
+        False,
+        f"{aim.group} is not serving: its owner {node} is down and could not be fenced: {cause['detail']}",
+        f"it starts elsewhere when fencing succeeds; if {node} is surely off, run 'sundog fence confirm {node}'",
+        causes.WAITS_FOR_FENCE,
+    )
 
 
 def essence(entry: Entry) -> tuple[Any, ...]:
@@ -111,8 +116,12 @@ def unmoved(aim: Aim, now: Optional[Entry]) -> Optional[End]:
     # Whoever asks for it on another node moves it.
     verb = "offline" if aim.request in ("offline", "restart") else "move"
     node = f" --node {aim.node}" if aim.node else ""
-    return End(False, f"{aim.group} stays online on {now['owner']}: {cause_of(now).get('detail', '')}",
-               f"see to that, or: sundog group {verb} {aim.group}{node} --anyway", causes.STOP_ABORTED)
+    return End(
+        False,
+        f"{aim.group} stays online on {now['owner']}: {cause_of(now).get('detail', '')}",
+        f"see to that, or: sundog group {verb} {aim.group}{node} --anyway",
+        causes.STOP_ABORTED,
+    )
 
 
 def reached(aim: Aim, now: Entry) -> bool:
@@ -133,6 +142,10 @@ def hopeless(explained: Mapping[str, Any]) -> Optional[End]:
     if explained["state"] != "offline" or any(one["verdict"] in ("chosen", "fits") for one in verdicts):
         return None
     reasons = "; ".join(f"{one['node']}: {one['verdict']}" for one in verdicts)
-    return End(False, f"{explained['group']} stays offline, no node can take it ({reasons})",
-               f"it starts by itself as soon as one can, unless you type 'sundog group offline {explained['group']}'; "
-               f"see 'sundog explain {explained['group']}' and 'sundog log'", causes.NO_NODE)
+    return End(
+        False,
+        f"{explained['group']} stays offline, no node can take it ({reasons})",
+        f"it starts by itself as soon as one can, unless you type 'sundog group offline {explained['group']}'; "
+        f"see 'sundog explain {explained['group']}' and 'sundog log'",
+        causes.NO_NODE,
+    )

@@ -1,4 +1,5 @@
 """Alerts: who is told of incidents, and how. What each type has besides is in sundog/alert/."""
+
 from typing import Iterator, Mapping
 
 from sundog.config.fields import Duration, Name, Word, quoted
@@ -9,20 +10,25 @@ from sundog.kinds import ALERTS
 
 class News(Word):
     """What an incident can come to, and the kinds of problems."""
+
     kind = "something that an alert tells of"
     allowed = ("moved", "down", "well", "host-lost", "no-host", "warning", "degraded", "unknown")
 
 
 class PingInterval(Duration):
     """The time between two pings."""
+
     example = "1m or 5m; from 5s to 1d"
     least_s = 5.0
     most_s = 86400.0
 
 
 #: What every alert has.
-KEYS: Mapping[str, Key] = {"when": Key(ListOf(Scalar(News), least=1)), "groups": Key(ListOf(Scalar(Name), least=1)),
-                           "ping": Key(Scalar(PingInterval))}
+KEYS: Mapping[str, Key] = {
+    "when": Key(ListOf(Scalar(News), least=1)),
+    "groups": Key(ListOf(Scalar(Name), least=1)),
+    "ping": Key(Scalar(PingInterval)),
+}
 
 
 def check(top: Record, report: Report) -> None:
@@ -36,8 +42,11 @@ def check(top: Record, report: Report) -> None:
         for found in params.value("groups", ()):
             if found.value not in groups:
                 near = nearest(found.value, groups)
-                report.say(found.mark, f"alert {alert} is for group {quoted(found.value)}, which there is not",
-                           f"did you mean '{near}'?" if near else f"groups are {', '.join(groups)}")
+                report.say(
+                    found.mark,
+                    f"alert {alert} is for group {quoted(found.value)}, which there is not",
+                    f"did you mean '{near}'?" if near else f"groups are {', '.join(groups)}",
+                )
         if "ping" in params:
             _check_ping(alert, params, report)
 
@@ -45,8 +54,11 @@ def check(top: Record, report: Report) -> None:
 def _check_ping(alert: str, params: Record, report: Report) -> None:
     filters = [key for key in ("when", "groups") if key in params]
     if filters:
-        report.say(params.mark, f"alert {alert} gets only pings, so it takes no {filters[0]}",
-                   "write a second alert, without ping, for incidents and problems")
+        report.say(
+            params.mark,
+            f"alert {alert} gets only pings, so it takes no {filters[0]}",
+            "write a second alert, without ping, for incidents and problems",
+        )
     elif "type" in params and ALERTS.hook(str(params.value("type")), "SHOWS_STATE"):
         report.say(params.mark, f"alert {alert} is a light, which takes no ping", "ping a webhook, a mail or a command")
 
@@ -66,10 +78,18 @@ def build(given: Record) -> dict[str, Alert]:
 def _alert(name: str, params: Record) -> Alert:
     own: dict[str, object] = {
         key: tuple(one.value for one in found.value) if isinstance(found.value, tuple) else found.value
-        for key, found in params.items() if key != "type" and key not in KEYS}
+        for key, found in params.items()
+        if key != "type" and key not in KEYS
+    }
     kind = str(params.value("type"))
-    return Alert(name, kind, ALERTS.module(kind).Params(**own), _words(params, "when"), _words(params, "groups"),
-                 params.value("ping").seconds if "ping" in params else 0.0)
+    return Alert(
+        name,
+        kind,
+        ALERTS.module(kind).Params(**own),
+        _words(params, "when"),
+        _words(params, "groups"),
+        params.value("ping").seconds if "ping" in params else 0.0,
+    )
 
 
 def _words(params: Record, key: str) -> tuple[str, ...]:

@@ -1,4 +1,5 @@
 """`cluster_links`: the events that this cluster sends to others, and what it does about theirs."""
+
 from typing import Any, Iterable
 
 from sundog.config.fields import AbsPath, Address, Command, Name, Word, quoted
@@ -10,18 +11,32 @@ PORT = 3125
 
 class Change(Word):
     """Of a group."""
+
     allowed = ("online", "offline")
 
 
-SECTION = Named(Section({
-    "key_file": Key(Scalar(AbsPath), True, "the key that both clusters share"),
-    "addresses": Key(ListOf(Scalar(Address), least=1), False, "hosts of the other cluster"),
-    "port": Key(Integer(1, 65535), False, "the TCP port on both sides"),
-    "listen": Key(ListOf(Scalar(Address), least=1), False, "where this cluster takes events"),
-    "send": Key(Named(Section({"group": Key(Scalar(Name), True), "when": Key(Scalar(Change))}))),
-    "receive": Key(Named(Section({"groups": Key(ListOf(Scalar(Name), least=1), True), "restart": Key(Scalar(Name)),
-                                  "run": Key(Scalar(Command))}))),
-}))
+SECTION = Named(
+    Section(
+        {
+            "key_file": Key(Scalar(AbsPath), True, "the key that both clusters share"),
+            "addresses": Key(ListOf(Scalar(Address), least=1), False, "hosts of the other cluster"),
+            "port": Key(Integer(1, 65535), False, "the TCP port on both sides"),
+            "listen": Key(ListOf(Scalar(Address), least=1), False, "where this cluster takes events"),
+            "send": Key(Named(Section({"group": Key(Scalar(Name), True), "when": Key(Scalar(Change))}))),
+            "receive": Key(
+                Named(
+                    Section(
+                        {
+                            "groups": Key(ListOf(Scalar(Name), least=1), True),
+                            "restart": Key(Scalar(Name)),
+                            "run": Key(Scalar(Command)),
+                        }
+                    )
+                )
+            ),
+        }
+    )
+)
 
 
 def check(top: Record, report: Report, cluster_key: str) -> None:
@@ -31,8 +46,11 @@ def check(top: Record, report: Report, cluster_key: str) -> None:
         if name == top.value("cluster"):
             report.say(link.mark, f"cluster link {name} has this cluster's own name", "name it as the other cluster")
         if link.value("key_file") == top.value("key_file", cluster_key):
-            report.say(link["key_file"].mark, f"cluster link {name} has the cluster's own key, which would give the "
-                       "other cluster root's rights here", "make a key for the link alone")
+            report.say(
+                link["key_file"].mark,
+                f"cluster link {name} has the cluster's own key, which would give the other cluster root's rights here",
+                "make a key for the link alone",
+            )
         if "addresses" not in link.names and ("send" in link.names or "receive" not in link.names):
             report.say(link.mark, f"cluster link {name} has no addresses to send to", f"list the hosts of {name}")
         for event, trigger in link.record("send").records():
@@ -47,27 +65,45 @@ def _check_reaction(event: str, reaction: Record, groups: Record, report: Report
         report.say(reaction.mark, f"event {event} needs one of restart and run", "name a resource, or a command")
     for group in reaction.value("groups", ()):
         if _exists(group, groups.names, f"event {event}: there is no group", report) and "restart" in reaction:
-            _exists(reaction["restart"], groups.record(group.value).record("resources").names,
-                    f"event {event}: group {group.value} has no resource", report)
+            _exists(
+                reaction["restart"],
+                groups.record(group.value).record("resources").names,
+                f"event {event}: group {group.value} has no resource",
+                report,
+            )
 
 
 def _exists(found: Found, names: Iterable[str], what: str, report: Report) -> bool:
     known = list(names)
     if found.value not in known:
         near = nearest(found.value, known)
-        report.say(found.mark, f"{what} {quoted(found.value)}",
-                   f"did you mean '{near}'?" if near else f"there are: {', '.join(known) or 'none'}")
+        report.say(
+            found.mark,
+            f"{what} {quoted(found.value)}",
+            f"did you mean '{near}'?" if near else f"there are: {', '.join(known) or 'none'}",
+        )
     return found.value in known
 
 
 def build(given: Record) -> dict[str, ClusterLink]:
-    return {name: ClusterLink(
-        name, str(link.value("key_file")), _texts(link.value("addresses", ())), link.value("port", PORT),
-        _texts(link.value("listen", ())),
-        {event: Trigger(str(one.value("group")), str(one.value("when", "online")))
-         for event, one in link.record("send").records()},
-        {event: Reaction(_texts(one.value("groups")), str(one.value("restart", "")), str(one.value("run", "")))
-         for event, one in link.record("receive").records()}) for name, link in given.records()}
+    return {
+        name: ClusterLink(
+            name,
+            str(link.value("key_file")),
+            _texts(link.value("addresses", ())),
+            link.value("port", PORT),
+            _texts(link.value("listen", ())),
+            {
+                event: Trigger(str(one.value("group")), str(one.value("when", "online")))
+                for event, one in link.record("send").records()
+            },
+            {
+                event: Reaction(_texts(one.value("groups")), str(one.value("restart", "")), str(one.value("run", "")))
+                for event, one in link.record("receive").records()
+            },
+        )
+        for name, link in given.records()
+    }
 
 
 def _texts(found: Iterable[Any]) -> tuple[str, ...]:

@@ -2,6 +2,7 @@
 
 Each host numbers its controllers by itself, as it finds them (illumos: devfsadm/disk_link.c).
 """
+
 from typing import Any, Mapping
 
 from sundog.config.fields import RawPartition, quoted
@@ -16,11 +17,17 @@ KEYS: Mapping[str, Key] = {"device": Key(Scalar(RawPartition)), "devices": Key(N
 def check(what: str, spec: Record, nodes: Mapping[str, Any], report: Report, one: str = "device") -> None:
     """Is it one of both, and has every node a path? `one`: the key with what all nodes have."""
     if one in spec.names and "devices" in spec.names:
-        report.say(spec.names["devices"], f"{what} has both {one} and devices",
-                   f"keep {one} if all nodes have the same path, else devices")
+        report.say(
+            spec.names["devices"],
+            f"{what} has both {one} and devices",
+            f"keep {one} if all nodes have the same path, else devices",
+        )
     elif not {one, "devices"} & set(spec.names):
-        report.say(spec.mark, f"{what} has no {quoted(one)}", f"add '{one}: …', or 'devices: {{NODE: …}}' where the "
-                   "nodes have other paths")
+        report.say(
+            spec.mark,
+            f"{what} has no {quoted(one)}",
+            f"add '{one}: …', or 'devices: {{NODE: …}}' where the nodes have other paths",
+        )
     elif "devices" in spec:
         named = spec.record("devices").names
         for node, mark in named.items():
@@ -28,8 +35,11 @@ def check(what: str, spec: Record, nodes: Mapping[str, Any], report: Report, one
                 report.say(mark, f"{what}: there is no node {node}", f"nodes are {', '.join(nodes)}")
         absent = [node for node in nodes if node not in named]
         if absent:
-            report.say(spec["devices"].key, f"{what} has no device on {', '.join(absent)}",
-                       f"add '{absent[0]}: …': 'format' lists the disks there")
+            report.say(
+                spec["devices"].key,
+                f"{what} has no device on {', '.join(absent)}",
+                f"add '{absent[0]}: …': 'format' lists the disks there",
+            )
 
 
 def places(spec: Record, nodes: Mapping[str, Any]) -> dict[Place, Found]:
@@ -41,8 +51,9 @@ def places(spec: Record, nodes: Mapping[str, Any]) -> dict[Place, Found]:
 
 def told(spec: Record) -> str:
     """As messages call it."""
-    return str(spec.value("device", "")) or ", ".join(f"{found.value} of {node}"
-                                                      for node, found in spec.record("devices").items())
+    return str(spec.value("device", "")) or ", ".join(
+        f"{found.value} of {node}" for node, found in spec.record("devices").items()
+    )
 
 
 def of(spec: Record) -> tuple[str, Mapping[str, str]]:

@@ -2,6 +2,7 @@
 
 What all types share: keys, checks, and the way into the model. The types are in sundog/fence/.
 """
+
 from dataclasses import replace
 from typing import Any
 
@@ -20,6 +21,7 @@ HEAD_START_S = 5.0
 
 class Patience(Duration):
     """How long a device may take until it reads back "off"."""
+
     kind = "a timeout"
     example = "5s, 20s or 1m; from 1s to 10m"
     least_s = 1
@@ -38,6 +40,7 @@ class After(Word):
 
 class Fencing(Word):
     """recovery.fencing: does a takeover need the device's word?"""
+
     allowed = ("required", "tried")
 
 
@@ -57,8 +60,11 @@ def check(top: Record, report: Report) -> None:
     for node, mark in top.record("fence").names.items():
         if nodes.names and node not in nodes.names:
             near = nearest(node, nodes.names)
-            report.say(mark, f"fence names node {quoted(node)}, which there is not",
-                       (f"did you mean '{near}'? " if near else "") + f"nodes are {', '.join(nodes.names)}")
+            report.say(
+                mark,
+                f"fence names node {quoted(node)}, which there is not",
+                (f"did you mean '{near}'? " if near else "") + f"nodes are {', '.join(nodes.names)}",
+            )
     for node, found in top.record("fence").items():
         levels = [level.value for level in found.value]
         for position, level in enumerate(levels):
@@ -67,21 +73,34 @@ def check(top: Record, report: Report) -> None:
             if own:
                 own(node, level, report)
             if FENCES.trait(kind, "BY_HAND") and position < len(levels) - 1:
-                report.say(level.mark, f"fence.{node}: {kind} is not the last, and nothing after it is tried",
-                           "write it as the last of the list")
+                report.say(
+                    level.mark,
+                    f"fence.{node}: {kind} is not the last, and nothing after it is tried",
+                    "write it as the last of the list",
+                )
             device = _identity(level)
             other = owners.setdefault(device, node) if device else node
             mark = next((level[key].mark for key in ("address", "agent") if key in level), level.mark)
             if other != node:
-                report.refuse(mark, f"device {device[0]} of node {node} is node {other}'s already",
-                              "give every node its own, or it switches off the wrong host")
+                report.refuse(
+                    mark,
+                    f"device {device[0]} of node {node} is node {other}'s already",
+                    "give every node its own, or it switches off the wrong host",
+                )
             if device and device[0] in hosts:
-                report.refuse(mark, f"fence.{node}: {device[0]} is an address of node {hosts[device[0]]} itself, which "
-                              "does not answer when that is dead", "write the address of its controller: ipmitool lan "
-                              "print, on that host")
+                report.refuse(
+                    mark,
+                    f"fence.{node}: {device[0]} is an address of node {hosts[device[0]]} itself, which "
+                    "does not answer when that is dead",
+                    "write the address of its controller: ipmitool lan print, on that host",
+                )
         if len(levels) == 1 and FENCES.trait(levels[0].value("type"), "BY_HAND"):
-            report.say(levels[0].mark, f"node {node} has no device but an operator: its groups wait for "
-                       f"'sundog fence confirm {node}'", "add a device before it", WARNING)
+            report.say(
+                levels[0].mark,
+                f"node {node} has no device but an operator: its groups wait for 'sundog fence confirm {node}'",
+                "add a device before it",
+                WARNING,
+            )
     scsi.check(top, report)
 
 
@@ -96,8 +115,9 @@ def _identity(level: Record) -> tuple[str, ...]:
 def levels_of(top: Record) -> dict[str, tuple[FenceLevel, ...]]:
     """The model of a section without errors."""
     cluster = str(top.value("cluster"))
-    levels = {node: tuple(_level(item.value, cluster) for item in found.value)
-              for node, found in top.record("fence").items()}
+    levels = {
+        node: tuple(_level(item.value, cluster) for item in found.value) for node, found in top.record("fence").items()
+    }
     delayed = any(level.delay_s for own in levels.values() for level in own)
     if delayed or len(levels) < 2 or not arbiter.is_asked(top.record("quorum")):
         return levels
@@ -111,14 +131,21 @@ def _level(spec: Record, cluster: str) -> FenceLevel:
     takes_s = FENCES.hook(kind, "takes_s")
     params = build(spec, cluster) if build else FENCES.module(kind).Params(**_own(spec))
     timeout_s = max(FenceLevel.timeout_s, takes_s(params) if takes_s else 0)
-    return FenceLevel(kind, params, spec.value("timeout").seconds if "timeout" in spec else timeout_s,
-                      spec.value("delay").seconds if "delay" in spec else FenceLevel.delay_s,
-                      str(spec.value("after", FenceLevel.after)))
+    return FenceLevel(
+        kind,
+        params,
+        spec.value("timeout").seconds if "timeout" in spec else timeout_s,
+        spec.value("delay").seconds if "delay" in spec else FenceLevel.delay_s,
+        str(spec.value("after", FenceLevel.after)),
+    )
 
 
 def _own(spec: Record) -> dict[str, Any]:
-    return {name: found.value if isinstance(found.value, int) else str(found.value)
-            for name, found in spec.items() if name not in COMMON}
+    return {
+        name: found.value if isinstance(found.value, int) else str(found.value)
+        for name, found in spec.items()
+        if name not in COMMON
+    }
 
 
 def name_of(level: FenceLevel) -> str:
@@ -137,8 +164,10 @@ def protection(cluster: Cluster) -> list[str]:
     for node in cluster.nodes:
         levels = cluster.fence.get(node)
         if not levels:
-            told.append(f"node {node}: no fence device; it resets itself at the end of its lease, but a host that is "
-                        "paused with its clock may write when it wakes up")
+            told.append(
+                f"node {node}: no fence device; it resets itself at the end of its lease, but a host that is "
+                "paused with its clock may write when it wakes up"
+            )
             continue
         names = ", then ".join(map(name_of, levels))
         told.append(f"node {node}: {names}; {_how(cluster, levels)}")
@@ -152,5 +181,7 @@ def _how(cluster: Cluster, levels: tuple[FenceLevel, ...]) -> str:
     if barred is None:
         return "its groups start elsewhere only when it is known to be off: a paused or hanging host cannot write"
     others = any(map(cuts_power, levels))
-    return (f"its groups start elsewhere only when its lease is over and its key is off these disks"
-            f"{', or it is known to be off' if others else ''}: {scsi.protection(barred)}")
+    return (
+        f"its groups start elsewhere only when its lease is over and its key is off these disks"
+        f"{', or it is known to be off' if others else ''}: {scsi.protection(barred)}"
+    )

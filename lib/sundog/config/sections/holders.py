@@ -1,4 +1,5 @@
 """Vote holders beyond nodes: the shapes of quorum.holders and of the ensemble, their checks, and their objects."""
+
 import ipaddress
 from typing import Any, Mapping
 
@@ -21,6 +22,7 @@ class LedgerKeeper(Word):
 
 class Server(Field):
     """ADDRESS:PORT of a server; an IPv6 address in brackets."""
+
     kind = "a server"
     example = "10.0.0.5:2181 or [fd00::5]:2181"
 
@@ -46,6 +48,7 @@ class Server(Field):
 
 class ZnodePath(AbsPath):
     """The path of a znode."""
+
     kind = "a znode's path"
     example = "/sundog"
 
@@ -56,21 +59,27 @@ class ZnodePath(AbsPath):
         return super().objection(text) or strangers(text, "/-_.")
 
 
-HOLDER = Typed({
-    "disk": Section({"type": Key(Scalar(Name), required=True), **devices.KEYS}),
-    "witness": Section({
-        "type": Key(Scalar(Name), required=True),
-        "address": Key(Scalar(Address), required=True),
-        "port": Key(Integer(1, 65535)),
-    }),
-})
-ZOOKEEPER = Section({
-    "servers": Key(ListOf(Scalar(Server), least=1), required=True),
-    "path": Key(Scalar(ZnodePath)),
-    "user": Key(Scalar(Name)),
-    "password_file": Key(Scalar(AbsPath)),
-    "tls": Key(Section({"certificate": Key(Scalar(AbsPath), required=True), "client": Key(Scalar(AbsPath))})),
-})
+HOLDER = Typed(
+    {
+        "disk": Section({"type": Key(Scalar(Name), required=True), **devices.KEYS}),
+        "witness": Section(
+            {
+                "type": Key(Scalar(Name), required=True),
+                "address": Key(Scalar(Address), required=True),
+                "port": Key(Integer(1, 65535)),
+            }
+        ),
+    }
+)
+ZOOKEEPER = Section(
+    {
+        "servers": Key(ListOf(Scalar(Server), least=1), required=True),
+        "path": Key(Scalar(ZnodePath)),
+        "user": Key(Scalar(Name)),
+        "password_file": Key(Scalar(AbsPath)),
+        "tls": Key(Section({"certificate": Key(Scalar(AbsPath), required=True), "client": Key(Scalar(AbsPath))})),
+    }
+)
 
 
 def by_ensemble(top: Record) -> bool:
@@ -81,9 +90,15 @@ def by_ensemble(top: Record) -> bool:
 def nodes_of(top: Record) -> dict[str, NodeSpec]:
     """The nodes; beside an ensemble none of them votes."""
     usual = 0 if by_ensemble(top) else 1
-    return {name: NodeSpec(name, tuple(str(found.value) for found in spec.value("addresses")),
-                           min(usual, spec.value("votes", usual)), amounts(spec.record("capacity")))
-            for name, spec in top.record("nodes").records()}
+    return {
+        name: NodeSpec(
+            name,
+            tuple(str(found.value) for found in spec.value("addresses")),
+            min(usual, spec.value("votes", usual)),
+            amounts(spec.record("capacity")),
+        )
+        for name, spec in top.record("nodes").records()
+    }
 
 
 def holders_of(top: Record) -> dict[str, PassiveHolder]:
@@ -102,12 +117,18 @@ def holder_of(name: str, spec: Record) -> PassiveHolder:
 def ensemble_of(spec: Record) -> ZooKeeperHolder:
     tls = spec.record("tls")
     return ZooKeeperHolder(
-        ENSEMBLE, tuple(str(found.value) for found in spec.value("servers")),
-        str(spec.value("path", ZooKeeperHolder.path)), str(spec.value("user", "")),
-        str(spec.value("password_file", "")), str(tls.value("certificate", "")), str(tls.value("client", "")))
+        ENSEMBLE,
+        tuple(str(found.value) for found in spec.value("servers")),
+        str(spec.value("path", ZooKeeperHolder.path)),
+        str(spec.value("user", "")),
+        str(spec.value("password_file", "")),
+        str(tls.value("certificate", "")),
+        str(tls.value("client", "")),
+    )
 
 
 # ---- checks
+
 
 def check_holders(top: Record, report: Report) -> None:
     """Each holder a name and a place of its own, that does not fail together with a node."""
@@ -133,22 +154,47 @@ def check_places(holders: Record, nodes: Mapping[str, Mark], report: Report) -> 
     for name, spec in holders.records():
         if "address" in spec:
             place = (spec.value("address").identity, spec.value("port", WitnessHolder.port))
-            _once(seen, place, name, f"witness {place[0]} port {place[1]}", spec["address"].mark, "two votes of one "
-                  "witness fail together: leave one out, or run another witness elsewhere", report)
+            _once(
+                seen,
+                place,
+                name,
+                f"witness {place[0]} port {place[1]}",
+                spec["address"].mark,
+                "two votes of one witness fail together: leave one out, or run another witness elsewhere",
+                report,
+            )
         taken = {name}
         for (node, device), found in devices.places(spec, nodes).items():
             other = disks.setdefault((node, whole(device)), name) if device.startswith("/dev/rdsk/") else name
-            if _once(seen, (node, device), name, f"device {device}", found.mark, "give every holder its own partition",
-                     report):
-                break                                   # the other nodes have the same to say
+            if _once(
+                seen,
+                (node, device),
+                name,
+                f"device {device}",
+                found.mark,
+                "give every holder its own partition",
+                report,
+            ):
+                break  # the other nodes have the same to say
             if other not in taken:
-                report.say(found.mark, f"holders {other} and {name} are both on disk {whole(device)}: they fail "
-                           "together", "put each vote on a disk of its own", WARNING)
+                report.say(
+                    found.mark,
+                    f"holders {other} and {name} are both on disk {whole(device)}: they fail together",
+                    "put each vote on a disk of its own",
+                    WARNING,
+                )
             taken.add(other)
 
 
-def _once(seen: dict[tuple[Any, ...], tuple[str, Mark]], place: tuple[Any, ...], name: str, said: str, mark: Mark,
-          remedy: str, report: Report) -> bool:
+def _once(
+    seen: dict[tuple[Any, ...], tuple[str, Mark]],
+    place: tuple[Any, ...],
+    name: str,
+    said: str,
+    mark: Mark,
+    remedy: str,
+    report: Report,
+) -> bool:
     """Was the place another holder's already? Then that is said."""
     other, where = seen.setdefault(place, (name, mark))
     if other != name:
@@ -158,40 +204,64 @@ def _once(seen: dict[tuple[Any, ...], tuple[str, Mark]], place: tuple[Any, ...],
 
 def check_witness(top: Record, name: str, address: Address, mark: Mark, report: Report) -> None:
     if ipaddress.ip_address(address).is_loopback:
-        report.say(mark, f"witness {name} is on loopback: every node would ask a witness of its own",
-                   "write the address by which all nodes reach one witness")
+        report.say(
+            mark,
+            f"witness {name} is on loopback: every node would ask a witness of its own",
+            "write the address by which all nodes reach one witness",
+        )
     for node, spec in top.record("nodes").records():
         if any(own.value.identity == address.identity for own in spec.value("addresses", ())):
-            report.say(mark, f"witness {name} is on node {node}: it dies with that node, and its vote adds nothing",
-                       "run it on a third host, best on a site of its own", WARNING)
+            report.say(
+                mark,
+                f"witness {name} is on node {node}: it dies with that node, and its vote adds nothing",
+                "run it on a third host, best on a site of its own",
+                WARNING,
+            )
 
 
 def check_haste(top: Record, name: str, report: Report) -> None:
     """After its leader's death a node writes to a witness and reads it twice, within what is left of its lease."""
     timing = top.record("timing")
     if "timeout" in timing and timing.value("timeout").seconds < _FOR_A_WITNESS_S:
-        report.say(timing["timeout"].mark, f"a timeout of {timing.value('timeout')} leaves a node little time to lead "
-                   f"by witness {name} when the leader has died: with exchanges of 30 ms it is reset instead",
-                   "timeout: 1s, or a witness that answers within some milliseconds", WARNING)
+        report.say(
+            timing["timeout"].mark,
+            f"a timeout of {timing.value('timeout')} leaves a node little time to lead "
+            f"by witness {name} when the leader has died: with exchanges of 30 ms it is reset instead",
+            "timeout: 1s, or a witness that answers within some milliseconds",
+            WARNING,
+        )
 
 
 def check_ensemble(top: Record, report: Report) -> None:
     if not by_ensemble(top):
         if ENSEMBLE in top.names:
-            report.say(top.names[ENSEMBLE], "zookeeper is described, but does not keep the ledger",
-                       "add 'ledger: zookeeper', or leave the section out")
+            report.say(
+                top.names[ENSEMBLE],
+                "zookeeper is described, but does not keep the ledger",
+                "add 'ledger: zookeeper', or leave the section out",
+            )
         return
     mark = top["ledger"].mark
     if ENSEMBLE not in top.names:
-        report.say(mark, "ledger: zookeeper, but there is no section zookeeper",
-                   "add 'zookeeper: {servers: [ADDRESS:PORT, …]}'")
+        report.say(
+            mark,
+            "ledger: zookeeper, but there is no section zookeeper",
+            "add 'zookeeper: {servers: [ADDRESS:PORT, …]}'",
+        )
     if top.record("quorum").record("holders").names:
-        report.say(top.record("quorum")["holders"].key, "quorum.holders has no part beside ledger: zookeeper",
-                   "leave it out: the ensemble votes alone")
+        report.say(
+            top.record("quorum")["holders"].key,
+            "quorum.holders has no part beside ledger: zookeeper",
+            "leave it out: the ensemble votes alone",
+        )
     for node, spec in top.record("nodes").records():
         if spec.value("votes", 0):
-            report.say(spec["votes"].mark, f"node {node} has a vote, which counts for nothing beside ledger: zookeeper",
-                       "leave it out", WARNING)
+            report.say(
+                spec["votes"].mark,
+                f"node {node} has a vote, which counts for nothing beside ledger: zookeeper",
+                "leave it out",
+                WARNING,
+            )
     check_servers(top.record(ENSEMBLE), report)
 
 
@@ -200,20 +270,35 @@ def check_servers(spec: Record, report: Report) -> None:
     if len({found.value for found in servers}) < len(servers):
         report.say(spec["servers"].mark, "zookeeper.servers names a server twice", "name each once")
     if len(servers) == 1:
-        report.say(spec["servers"].mark, "one ZooKeeper server: when it fails, every group stops",
-                   "an ensemble has 3 or 5 servers", WARNING)
+        report.say(
+            spec["servers"].mark,
+            "one ZooKeeper server: when it fails, every group stops",
+            "an ensemble has 3 or 5 servers",
+            WARNING,
+        )
     elif servers and len(servers) % 2 == 0:
-        report.say(spec["servers"].mark, f"{len(servers)} ZooKeeper servers: no more may fail than of "
-                   f"{len(servers) - 1}", "an ensemble has 3 or 5 servers", WARNING)
+        report.say(
+            spec["servers"].mark,
+            f"{len(servers)} ZooKeeper servers: no more may fail than of {len(servers) - 1}",
+            "an ensemble has 3 or 5 servers",
+            WARNING,
+        )
     if ("user" in spec.names) != ("password_file" in spec.names):
         report.say(spec.mark, "zookeeper has only one of user and password_file", "give both, or neither")
     elif "user" not in spec.names:
-        report.say(spec.mark, "zookeeper without user: whoever reaches the ensemble can remove the ledger or "
-                   "put an older one back",
-                   "add user and password_file", RISK)
+        report.say(
+            spec.mark,
+            "zookeeper without user: whoever reaches the ensemble can remove the ledger or put an older one back",
+            "add user and password_file",
+            RISK,
+        )
     elif "tls" not in spec.names:
-        report.say(spec.mark, "zookeeper without tls: its password can be read on the network",
-                   "add 'tls: {certificate: FILE}', and the servers' secureClientPort to their addresses", RISK)
+        report.say(
+            spec.mark,
+            "zookeeper without tls: its password can be read on the network",
+            "add 'tls: {certificate: FILE}', and the servers' secureClientPort to their addresses",
+            RISK,
+        )
 
 
 def votes_of(top: Record) -> int:

@@ -1,4 +1,5 @@
 """Heartbeat paths that are no networks: serial lines and shared partitions; and which two nodes meet on which link."""
+
 import ipaddress
 from typing import Any, ClassVar, Mapping, Optional, Union
 
@@ -13,32 +14,42 @@ Link = Union[LanLink, SerialLink, DiskLink]
 
 class Speed(Integer):
     """Bits a second, as termio(4I) knows them."""
+
     known: ClassVar[tuple[int, ...]] = (9600, 19200, 38400, 57600, 115200, 230400, 460800)
 
     def read(self, node: Any, report: Report, path: str) -> Any:
         value = super().read(node, report, path)
         if value is not None and value not in self.known:
-            report.say(Mark(node.start_mark.line + 1, node.start_mark.column + 1), f"{path} is {value}",
-                       f"write one of {', '.join(map(str, self.known))}")
+            report.say(
+                Mark(node.start_mark.line + 1, node.start_mark.column + 1),
+                f"{path} is {value}",
+                f"write one of {', '.join(map(str, self.known))}",
+            )
             return None
         return value
 
 
-LINK = Typed({
-    "lan": Section({
-        "type": Key(Scalar(Name), required=True),
-        "network": Key(Scalar(Network), required=True),
-        "port": Key(Integer(1, 65535)),
-    }),
-    "serial": Section({
-        "type": Key(Scalar(Name), required=True),
-        "nodes": Key(ListOf(Scalar(Name), least=1), required=True),
-        "device": Key(Scalar(AbsPath)),
-        "devices": Key(Named(Scalar(AbsPath), least=1)),
-        "speed": Key(Speed()),
-    }),
-    "disk": Section({"type": Key(Scalar(Name), required=True), **of_disks.KEYS}),
-})
+LINK = Typed(
+    {
+        "lan": Section(
+            {
+                "type": Key(Scalar(Name), required=True),
+                "network": Key(Scalar(Network), required=True),
+                "port": Key(Integer(1, 65535)),
+            }
+        ),
+        "serial": Section(
+            {
+                "type": Key(Scalar(Name), required=True),
+                "nodes": Key(ListOf(Scalar(Name), least=1), required=True),
+                "device": Key(Scalar(AbsPath)),
+                "devices": Key(Named(Scalar(AbsPath), least=1)),
+                "speed": Key(Speed()),
+            }
+        ),
+        "disk": Section({"type": Key(Scalar(Name), required=True), **of_disks.KEYS}),
+    }
+)
 
 
 def check(top: Record, report: Report) -> None:
@@ -46,8 +57,11 @@ def check(top: Record, report: Report) -> None:
     lines: dict[tuple[str, str], tuple[str, Mark]] = {}
     disks: dict[tuple[str, str], tuple[str, Mark]] = {}
     nodes = top.record("nodes").names
-    holders = {place: name for name, holder in top.record("quorum").record("holders").records()
-               for place in of_disks.places(holder, nodes)}
+    holders = {
+        place: name
+        for name, holder in top.record("quorum").record("holders").records()
+        for place in of_disks.places(holder, nodes)
+    }
     for name, link in top.record("links").records():
         kind = str(link.value("type", ""))
         if kind == "serial":
@@ -56,7 +70,7 @@ def check(top: Record, report: Report) -> None:
             of_disks.check(f"links.{name}", link, nodes, report)
             for place, found in of_disks.places(link, nodes).items():
                 if _once(disks, place, name, found.mark, report):
-                    break                               # the other nodes have the same to say
+                    break  # the other nodes have the same to say
             _check_name(name, link, holders, top, report)
 
 
@@ -66,23 +80,33 @@ def _check_name(name: str, link: Record, holders: dict[of_disks.Place, str], top
     found = {holders.get(place) for place in of_disks.places(link, top.record("nodes").names)}
     holder = next((one for one in found if one not in (None, name)), name if name in found else None)
     if holder not in (None, name):
-        report.say(mark, f"device {of_disks.told(link)} of link {name} is that of holder {holder}",
-                   f"give both one name, or leave the link out: holder {holder} carries the pulse by itself")
+        report.say(
+            mark,
+            f"device {of_disks.told(link)} of link {name} is that of holder {holder}",
+            f"give both one name, or leave the link out: holder {holder} carries the pulse by itself",
+        )
     elif holder and None in found:
-        report.say(mark, f"link {name} and holder {name} are one partition on some nodes, and two on others",
-                   "write the same devices, or leave the link out: the holder carries the pulse by itself")
+        report.say(
+            mark,
+            f"link {name} and holder {name} are one partition on some nodes, and two on others",
+            "write the same devices, or leave the link out: the holder carries the pulse by itself",
+        )
     elif name in top.record("nodes").names or holder is None and name in top.record("quorum").record("holders").names:
         other = "node" if name in top.record("nodes").names else "holder"
         report.say(mark, f"link {name} has the name of a {other}, which is another thing", "choose another name")
 
 
-def _once(known: dict[of_disks.Place, tuple[str, Mark]], at: of_disks.Place, name: str, mark: Mark,
-          report: Report) -> bool:
+def _once(
+    known: dict[of_disks.Place, tuple[str, Mark]], at: of_disks.Place, name: str, mark: Mark, report: Report
+) -> bool:
     """Was the device another link's already? Then that is said."""
     before = known.get(at)
     if before is not None:
-        report.say(mark, f"device {at[1]} of link {name} is link {before[0]}'s already, line {before[1].line}",
-                   "give every link a device of its own")
+        report.say(
+            mark,
+            f"device {at[1]} of link {name} is link {before[0]}'s already, line {before[1].line}",
+            "give every link a device of its own",
+        )
     known[at] = (name, mark)
     return before is not None
 
@@ -91,8 +115,11 @@ def _check_serial(name: str, link: Record, top: Record, lines: dict[Any, tuple[s
     ends = _ends(name, link, top, report)
     devices = link.record("devices")
     if ("device" in link) == ("devices" in link):
-        report.say(link.mark, f"link {name} has {'both device and devices' if 'device' in link else 'no device'}",
-                   "write 'device: /dev/cua/a', or 'devices: {n1: /dev/cua/a, n2: /dev/cua/b}'")
+        report.say(
+            link.mark,
+            f"link {name} has {'both device and devices' if 'device' in link else 'no device'}",
+            "write 'device: /dev/cua/a', or 'devices: {n1: /dev/cua/a, n2: /dev/cua/b}'",
+        )
         return
     for node, mark in devices.names.items():
         if ends and node not in ends:
@@ -113,8 +140,11 @@ def _ends(name: str, link: Record, top: Record, report: Report) -> list[str]:
     ends = [str(node.value) for node in nodes]
     for node in nodes:
         if str(node.value) not in top.record("nodes").names:
-            report.say(node.mark, f"link {name}: there is no node {node.value}",
-                       f"name two of {', '.join(top.record('nodes').names)}")
+            report.say(
+                node.mark,
+                f"link {name}: there is no node {node.value}",
+                f"name two of {', '.join(top.record('nodes').names)}",
+            )
             return []
     if len(ends) != 2 or ends[0] == ends[1]:
         report.say(mark, f"serial link {name} joins {len(set(ends))} nodes", "name the two nodes at its ends")
@@ -128,11 +158,18 @@ def check_enough(top: Record, report: Report, lans: int) -> None:
     holders = top.record("quorum").record("holders").names
     if len(links.names) == 1 and len(top.record("nodes").names) > 1:
         pulse = " (the vote disk tells a cut-off node from a dead one, but carries no lease)" if holders else ""
-        report.say(top["links"].key, f"link {next(iter(links.names))} is the only one: when it fails, nodes reset "
-                   f"themselves{pulse}", "add a second link over other switches, or a serial line", RISK)
+        report.say(
+            top["links"].key,
+            f"link {next(iter(links.names))} is the only one: when it fails, nodes reset themselves{pulse}",
+            "add a second link over other switches, or a serial line",
+            RISK,
+        )
     elif not lans and links.names:
-        report.say(top["links"].key, "no link is a LAN: a serial line is slow, and a disk carries no lease",
-                   "add a link of type lan")
+        report.say(
+            top["links"].key,
+            "no link is a LAN: a serial line is slow, and a disk carries no lease",
+            "add a link of type lan",
+        )
 
 
 def build(links: Record) -> Mapping[str, Link]:
@@ -147,8 +184,11 @@ def _link(name: str, link: Record) -> Link:
     if kind == "serial":
         ends = [str(node.value) for node in link.value("nodes")]
         devices = {node: str(found.value) for node, found in link.record("devices").items()}
-        return SerialLink(name, {node: devices.get(node) or str(link.value("device")) for node in ends},
-                          link.value("speed", SerialLink.speed))
+        return SerialLink(
+            name,
+            {node: devices.get(node) or str(link.value("device")) for node in ends},
+            link.value("speed", SerialLink.speed),
+        )
     return LanLink(name, str(link.value("network")), link.value("port", LanLink.port))
 
 
@@ -171,8 +211,11 @@ def seats(cluster: Cluster, node: str) -> Mapping[str, tuple[str, int]]:
 def shared(cluster: Cluster, one: str, other: str) -> tuple[str, ...]:
     """The links on which frames go between two nodes: networks that both are in, serial lines that join them."""
     lans = seats(cluster, one).keys() & seats(cluster, other).keys()
-    return tuple(name for name, link in cluster.links.items()
-                 if name in lans or (isinstance(link, SerialLink) and link.devices.keys() == {one, other}))
+    return tuple(
+        name
+        for name, link in cluster.links.items()
+        if name in lans or (isinstance(link, SerialLink) and link.devices.keys() == {one, other})
+    )
 
 
 def pulsing(cluster: Cluster) -> tuple[str, ...]:

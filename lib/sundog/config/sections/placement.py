@@ -1,4 +1,5 @@
 """The keys that say where groups run: nodes, capacity, priority, relations between groups, failback, start."""
+
 import re
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
@@ -16,6 +17,7 @@ _RELATIONS = ("together", "apart", "after")
 
 class Amount(Field):
     """A size, or a plain number below a million."""
+
     kind = "an amount"
     example = "8G, 4 or 0.5"
 
@@ -104,15 +106,21 @@ def check(top: Record, report: Report) -> None:
         for key in _RELATIONS:
             _check_names(name, key, spec.value(key, ()), groups, report)
         if spec.value("failback", "manual") != "manual" and spec.value("place", "order") != "order":
-            report.say(spec["failback"].mark, f"group {name} has no preferred node to go back to with place: "
-                       f"{spec.value('place')}", "write 'place: order'; or remove failback, and use 'sundog balance'")
+            report.say(
+                spec["failback"].mark,
+                f"group {name} has no preferred node to go back to with place: {spec.value('place')}",
+                "write 'place: order'; or remove failback, and use 'sundog balance'",
+            )
     _check_units(top, report)
     try:
         TopologicalSorter({name: _named(name, "after", groups) for name in groups}).prepare()
     except CycleError as error:
         cycle = error.args[1][::-1]
-        report.say(groups.record(cycle[0])["after"].mark, f"none of these can start: {' after '.join(cycle)}",
-                   "remove one of these")
+        report.say(
+            groups.record(cycle[0])["after"].mark,
+            f"none of these can start: {' after '.join(cycle)}",
+            "remove one of these",
+        )
     for bundle in dict.fromkeys(_bundles({name: _named(name, "together", groups) for name in groups}).values()):
         _check_bundle(bundle, top, report)
 
@@ -127,8 +135,11 @@ def _check_names(group: str, key: str, named: Iterable[Found], groups: Record, r
             report.say(mark, f"groups.{group}.{key} names the group itself", "remove it")
         elif name not in groups.names:
             near = nearest(name, groups.names)
-            report.say(mark, f"groups.{group}.{key}: there is no group {quoted(name)}",
-                       f"did you mean '{near}'?" if near else "name a group of this file")
+            report.say(
+                mark,
+                f"groups.{group}.{key}: there is no group {quoted(name)}",
+                f"did you mean '{near}'?" if near else "name a group of this file",
+            )
 
 
 def _check_units(top: Record, report: Report) -> None:
@@ -139,15 +150,22 @@ def _check_units(top: Record, report: Report) -> None:
     for record in (*capacities.values(), *uses):
         for unit, (amount, mark, _) in record.items():
             if amount.number and sized.setdefault(unit, amount.is_size) != amount.is_size:
-                report.say(mark, f"{unit} is {'a size' if sized[unit] else 'a plain number'}, and {quoted(amount)} is "
-                           "not", f"write it like {'8G' if sized[unit] else '4'}")
+                report.say(
+                    mark,
+                    f"{unit} is {'a size' if sized[unit] else 'a plain number'}, and {quoted(amount)} is not",
+                    f"write it like {'8G' if sized[unit] else '4'}",
+                )
     known = [unit for record in capacities.values() for unit in record.names]
     for unit, found in {unit: found for record in reversed(uses) for unit, found in record.items()}.items():
         unlimited = [node for node, record in capacities.items() if unit not in record.names]
         if known and unlimited:
             near = "" if unit in known else nearest(unit, known)
-            report.say(found.key, f"{unit} has no limit on {', '.join(unlimited)}",
-                       f"did you mean '{near}'?" if near else f"add {unit} to the capacity there; 0 for none", WARNING)
+            report.say(
+                found.key,
+                f"{unit} has no limit on {', '.join(unlimited)}",
+                f"did you mean '{near}'?" if near else f"add {unit} to the capacity there; 0 for none",
+                WARNING,
+            )
 
 
 def _check_bundle(bundle: Sequence[str], top: Record, report: Report) -> None:
@@ -163,8 +181,14 @@ def _check_bundle(bundle: Sequence[str], top: Record, report: Report) -> None:
     if (len(bundle) == 1 and not uses) or any("nodes" not in spec for spec in specs):
         return
     common = sorted(set.intersection(*({str(one.value) for one in spec.value("nodes")} for spec in specs)))
-    fitting = [node for node in common if all(uses.get(unit, 0.0) <= amount.number for unit, (amount, _, _)
-                                              in top.record("nodes").record(node).record("capacity").items())]
+    fitting = [
+        node
+        for node in common
+        if all(
+            uses.get(unit, 0.0) <= amount.number
+            for unit, (amount, _, _) in top.record("nodes").record(node).record("capacity").items()
+        )
+    ]
     mark = next(spec[key].mark for key in ("together", "uses") for spec in specs if key in spec)
     who = f"group {' together with '.join(bundle)}"
     if not common:
@@ -183,14 +207,22 @@ def build(spec: Record) -> Rules:
     """A group's rules as written; `resolved` completes them."""
     together, apart, after = (tuple(dict.fromkeys(str(one.value) for one in spec.value(key, ()))) for key in _RELATIONS)
     uses = {unit: amount for unit, amount in amounts(spec.record("uses")).items() if amount}
-    return Rules(str(spec.value("place", Rules.place)), uses, spec.value("priority", 0), together, apart, after,
-                 str(spec.value("start", Rules.start)))
+    return Rules(
+        str(spec.value("place", Rules.place)),
+        uses,
+        spec.value("priority", 0),
+        together,
+        apart,
+        after,
+        str(spec.value("start", Rules.start)),
+    )
 
 
 def has_rules(cluster: Cluster) -> bool:
     """Does it use placement keys that the first release cannot read?"""
-    return any(node.capacity for node in cluster.nodes.values()) \
-        or any(group.rules != Rules() or _WINDOW.fullmatch(group.failback) for group in cluster.groups.values())
+    return any(node.capacity for node in cluster.nodes.values()) or any(
+        group.rules != Rules() or _WINDOW.fullmatch(group.failback) for group in cluster.groups.values()
+    )
 
 
 def resolved(groups: Mapping[str, Group]) -> dict[str, Group]:
@@ -207,9 +239,18 @@ def resolved(groups: Mapping[str, Group]) -> dict[str, Group]:
     for name, group in groups.items():
         # Two partners that fail back to different nodes would pull each other to and fro.
         leads = next((one for one in bundles[name] if groups[one].failback != "manual"), name) == name
-        found[name] = replace(group, failback=group.failback if leads else "manual", rules=replace(
-            group.rules, together=tuple(one for one in bundles[name] if one != name), priority=priorities[name],
-            apart=tuple(sorted({*group.rules.apart, *apart[name]})), before=tuple(before[name]), depth=depth[name]))
+        found[name] = replace(
+            group,
+            failback=group.failback if leads else "manual",
+            rules=replace(
+                group.rules,
+                together=tuple(one for one in bundles[name] if one != name),
+                priority=priorities[name],
+                apart=tuple(sorted({*group.rules.apart, *apart[name]})),
+                before=tuple(before[name]),
+                depth=depth[name],
+            ),
+        )
     return found
 
 

@@ -1,4 +1,5 @@
 """The section `protection`: what a node does about itself when it is sick: shapes, checks, model."""
+
 from typing import Optional
 
 from sundog.config.fields import AbsPath, Address, Duration, Name, Size, Word, quoted, strangers
@@ -17,16 +18,19 @@ class Action(Word):
 
 class Interface(Word):
     """How ipmitool reaches the controller: the host's own driver, or the network."""
+
     allowed = ("bmc", "open", "lanplus")
 
 
 class Interrupt(Word):
     """What the controller does a second before (IPMI 2.0, 27.6): an NMI, on which a host may panic, or a message."""
+
     allowed = ("none", "nmi", "message")
 
 
 class Within(Duration):
     """How long a probe may find nothing but trouble."""
+
     kind = "a time for a probe"
     example = "30s or 2m; from 5s to 1h"
     least_s = 5
@@ -35,6 +39,7 @@ class Within(Duration):
 
 class Stop(Duration):
     """How long the groups of a node that is leaving may take."""
+
     kind = "a time for a shutdown"
     example = "5m; from 10s to 23h"
     least_s = 10
@@ -43,6 +48,7 @@ class Stop(Duration):
 
 class Period(Duration):
     """The watchdog's own deadline; IPMI 2.0 (27.6) counts 16 bits of 100 ms."""
+
     kind = "a watchdog's time"
     example = "30s; from 5s to 1h"
     least_s = 5
@@ -58,6 +64,7 @@ class Reserve(Size):
 
 class User(Name):
     """IPMI 2.0 (22.28): at most 16 characters."""
+
     kind = "a user of the controller"
     example = "sundog, at most 16 characters"
 
@@ -67,27 +74,33 @@ class User(Name):
 
 
 _PROBE = {"action": Key(Scalar(Action)), "within": Key(Scalar(Within))}
-WATCHDOG = Typed({
-    "ipmi": Section({
-        "type": Key(Scalar(Name), required=True),
-        "interface": Key(Scalar(Interface)),
-        "interrupt": Key(Scalar(Interrupt)),
-        "timeout": Key(Scalar(Period)),
-        "addresses": Key(Named(Scalar(Address))),
-        "user": Key(Scalar(User)),
-        "password_file": Key(Scalar(AbsPath)),
-        "cipher": Key(Integer(0, 17)),
-    }),
-    "none": Section({"type": Key(Scalar(Name), required=True)}),
-})
-SECTION = Section({
-    "expiry": Key(Scalar(Expiry)),
-    "watchdog": Key(WATCHDOG),
-    "processes": Key(Section(_PROBE)),
-    "memory": Key(Section({**_PROBE, "reserve": Key(Scalar(Reserve))})),
-    "root_disk": Key(Section(_PROBE)),
-    "shutdown": Key(Scalar(Stop)),
-})
+WATCHDOG = Typed(
+    {
+        "ipmi": Section(
+            {
+                "type": Key(Scalar(Name), required=True),
+                "interface": Key(Scalar(Interface)),
+                "interrupt": Key(Scalar(Interrupt)),
+                "timeout": Key(Scalar(Period)),
+                "addresses": Key(Named(Scalar(Address))),
+                "user": Key(Scalar(User)),
+                "password_file": Key(Scalar(AbsPath)),
+                "cipher": Key(Integer(0, 17)),
+            }
+        ),
+        "none": Section({"type": Key(Scalar(Name), required=True)}),
+    }
+)
+SECTION = Section(
+    {
+        "expiry": Key(Scalar(Expiry)),
+        "watchdog": Key(WATCHDOG),
+        "processes": Key(Section(_PROBE)),
+        "memory": Key(Section({**_PROBE, "reserve": Key(Scalar(Reserve))})),
+        "root_disk": Key(Section(_PROBE)),
+        "shutdown": Key(Scalar(Stop)),
+    }
+)
 
 
 def default_period_s(timeout_s: float) -> float:
@@ -105,19 +118,28 @@ def check(top: Record, report: Report) -> None:
     lan = watchdog.value("interface", Watchdog.interface) == "lanplus"
     for key in ("addresses", "user", "password_file"):
         if lan and key not in watchdog.names:
-            report.say(where, f"protection.watchdog has no {quoted(key)}, which interface lanplus needs",
-                       f"add '{key}: …', or use interface bmc")
+            report.say(
+                where,
+                f"protection.watchdog has no {quoted(key)}, which interface lanplus needs",
+                f"add '{key}: …', or use interface bmc",
+            )
         elif not lan and key in watchdog.names:
-            report.say(watchdog.names[key], f"protection.watchdog.{key} is for interface lanplus only",
-                       "leave it out, or write 'interface: lanplus'")
+            report.say(
+                watchdog.names[key],
+                f"protection.watchdog.{key} is for interface lanplus only",
+                "leave it out, or write 'interface: lanplus'",
+            )
     if lan:
         check_addresses(watchdog, top.record("nodes"), report)
     timing = top.record("timing")
     timeout_s = timing.value("timeout").seconds if "timeout" in timing else 2.0
     if "timeout" in watchdog and watchdog.value("timeout").seconds <= timeout_s:
-        report.say(watchdog["timeout"].mark, f"protection.watchdog.timeout {watchdog.value('timeout')} is not longer "
-                   "than timing.timeout: the controller would come before failfast",
-                   f"write {default_period_s(timeout_s):g}s, or leave it out")
+        report.say(
+            watchdog["timeout"].mark,
+            f"protection.watchdog.timeout {watchdog.value('timeout')} is not longer "
+            "than timing.timeout: the controller would come before failfast",
+            f"write {default_period_s(timeout_s):g}s, or leave it out",
+        )
 
 
 def check_addresses(watchdog: Record, nodes: Record, report: Report) -> None:
@@ -125,18 +147,27 @@ def check_addresses(watchdog: Record, nodes: Record, report: Report) -> None:
     for name, mark in addresses.names.items():
         if nodes.names and name not in nodes.names:
             near = nearest(name, nodes.names)
-            report.say(mark, f"protection.watchdog.addresses names node {quoted(name)}, which there is not",
-                       (f"did you mean '{near}'? " if near else "") + f"nodes are {', '.join(nodes.names)}")
+            report.say(
+                mark,
+                f"protection.watchdog.addresses names node {quoted(name)}, which there is not",
+                (f"did you mean '{near}'? " if near else "") + f"nodes are {', '.join(nodes.names)}",
+            )
     controllers: dict[str, str] = {}
     for name, found in addresses.items():
         other = controllers.setdefault(found.value.identity, name)
         if other != name:
-            report.say(found.mark, f"protection.watchdog.addresses: {found.value} of {name} is {other}'s already",
-                       "give every node its own, or one strokes the watchdog of another")
+            report.say(
+                found.mark,
+                f"protection.watchdog.addresses: {found.value} of {name} is {other}'s already",
+                "give every node its own, or one strokes the watchdog of another",
+            )
     missing = [name for name in nodes.names if name not in addresses.names]
     if "addresses" in watchdog and missing:
-        report.say(watchdog["addresses"].key, f"protection.watchdog.addresses has none for {', '.join(missing)}",
-                   f"add '{missing[0]}: …', the address of its controller")
+        report.say(
+            watchdog["addresses"].key,
+            f"protection.watchdog.addresses has none for {', '.join(missing)}",
+            f"add '{missing[0]}: …', the address of its controller",
+        )
 
 
 def build(section: Record, timeout_s: float) -> Protection:
@@ -152,7 +183,8 @@ def build(section: Record, timeout_s: float) -> Protection:
         reserve_bytes=default.reserve_bytes if reserve is None else reserve.bytes,
         root_disk=_probe(section.record("root_disk"), default.root_disk),
         shutdown_s=default.shutdown_s if shutdown is None else shutdown.seconds,
-        is_shutdown_given=shutdown is not None)
+        is_shutdown_given=shutdown is not None,
+    )
 
 
 def _probe(section: Record, default: Probe) -> Probe:
@@ -169,4 +201,7 @@ def _watchdog(section: Record, timeout_s: float) -> Optional[Watchdog]:
         str(section.value("interface", Watchdog.interface)),
         str(section.value("interrupt", Watchdog.interrupt)),
         {name: str(found.value) for name, found in section.record("addresses").items()},
-        str(section.value("user", "")), str(section.value("password_file", "")), section.value("cipher"))
+        str(section.value("user", "")),
+        str(section.value("password_file", "")),
+        section.value("cipher"),
+    )

@@ -2,6 +2,7 @@
 
 What a resource's own `recovery` leaves out is its group's, and then the cluster's.
 """
+
 from dataclasses import replace
 from typing import Mapping
 
@@ -16,6 +17,7 @@ MOST_MOVES = 31
 
 class Every(Duration):
     """From the beginning of one look to the next."""
+
     kind = "a time between two looks"
     example = "10s; from 1s to 1h"
     least_s = 1
@@ -24,6 +26,7 @@ class Every(Duration):
 
 class Within(Duration):
     """How long a look may take."""
+
     kind = "a time for one look"
     example = "30s; from 1s to 10m"
     least_s = 1
@@ -36,6 +39,7 @@ class Final(Word):
 
 class Script(AbsPath):
     """It is run as it stands, by no shell."""
+
     kind = "the path of a program"
     example = "/opt/ha/tell"
 
@@ -45,12 +49,19 @@ class Script(AbsPath):
 
 
 STEPS: Mapping[str, Key] = {
-    "restarts": Key(Integer(0, MOST_RESTARTS)), "restart_window": Key(Scalar(Duration)),
-    "moves": Key(Integer(0, MOST_MOVES)), "final": Key(Scalar(Final)), "script": Key(Scalar(Script))}
+    "restarts": Key(Integer(0, MOST_RESTARTS)),
+    "restart_window": Key(Scalar(Duration)),
+    "moves": Key(Integer(0, MOST_MOVES)),
+    "final": Key(Scalar(Final)),
+    "script": Key(Scalar(Script)),
+}
 RECOVERY = Section(STEPS)
-WATCH: Shape = Switch(Section({"every": Key(Scalar(Every)), "within": Key(Scalar(Within)),
-                               "standby": Key(OnOff())},
-                              {"interval": "every", "period": "every", "timeout": "within"}))
+WATCH: Shape = Switch(
+    Section(
+        {"every": Key(Scalar(Every)), "within": Key(Scalar(Within)), "standby": Key(OnOff())},
+        {"interval": "every", "period": "every", "timeout": "within"},
+    )
+)
 
 
 def check(top: Record, report: Report) -> None:
@@ -73,8 +84,12 @@ def check(top: Record, report: Report) -> None:
 def nowhere(record: Record, where: str, alone: bool, report: Report) -> None:
     """Is a group to move that has one node?"""
     if alone and record.value("moves", 0):
-        report.say(record["moves"].mark, f"{where}: the group has one node, so it never moves",
-                   "name more nodes for it, or leave out moves", WARNING)
+        report.say(
+            record["moves"].mark,
+            f"{where}: the group has one node, so it never moves",
+            "name more nodes for it, or leave out moves",
+            WARNING,
+        )
 
 
 def contradictions(record: Record, where: str, wanted: Steps, looks: Watch, report: Report) -> None:
@@ -83,18 +98,26 @@ def contradictions(record: Record, where: str, wanted: Steps, looks: Watch, repo
         return
     least_s = wanted.restarts * looks.every_s
     if looks.on and wanted.restarts and wanted.restart_window_s < least_s:
-        report.say(record.mark, f"{where}: restarts: {wanted.restarts} within {wanted.restart_window_s:g} s is never "
-                   f"reached by looks {looks.every_s:g} s apart, so it would be restarted for ever",
-                   f"make restart_window longer than {least_s:g}s", WARNING)
+        report.say(
+            record.mark,
+            f"{where}: restarts: {wanted.restarts} within {wanted.restart_window_s:g} s is never "
+            f"reached by looks {looks.every_s:g} s apart, so it would be restarted for ever",
+            f"make restart_window longer than {least_s:g}s",
+            WARNING,
+        )
 
 
 def steps(record: Record, above: Steps) -> Steps:
     """The steps that a `recovery` gives; what it leaves out is as in `above`."""
     window = record.value("restart_window")
     return replace(
-        above, restarts=record.value("restarts", above.restarts), moves=record.value("moves", above.moves),
+        above,
+        restarts=record.value("restarts", above.restarts),
+        moves=record.value("moves", above.moves),
         restart_window_s=above.restart_window_s if window is None else window.seconds,
-        final=str(record.value("final", above.final)), script=str(record.value("script", above.script)))
+        final=str(record.value("final", above.final)),
+        script=str(record.value("script", above.script)),
+    )
 
 
 def watch(resource: Record) -> Watch:
@@ -104,5 +127,9 @@ def watch(resource: Record) -> Watch:
     given = resource.record("watch")
     every = given.value("every")
     within = given.value("within")
-    return Watch(True, Watch.every_s if every is None else every.seconds,
-                 Watch.within_s if within is None else within.seconds, given.value("standby") != OFF)
+    return Watch(
+        True,
+        Watch.every_s if every is None else every.seconds,
+        Watch.within_s if within is None else within.seconds,
+        given.value("standby") != OFF,
+    )

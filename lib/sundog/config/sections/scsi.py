@@ -2,6 +2,7 @@
 
 Shapes, checks, and the keys that nodes register (SPC-4, 5.13, Reservations).
 """
+
 import re
 from binascii import crc32
 from typing import Any, Mapping, NamedTuple, Sequence
@@ -20,15 +21,17 @@ _SLICE = re.compile(r"(?<=\d)[sp]\d+$")
 
 class Method(Word):
     """How a key is taken off a disk: PREEMPT also leaves to the disk what it has of the node's commands already."""
+
     allowed = (PREEMPT_ABORT, PREEMPT)
 
 
 class Scsi(NamedTuple):
     """Disks from which a node is kept by taking its key off them, through sg_persist(8)."""
-    disks: tuple[str, ...]              # on every node that `devices` does not name
-    cluster: str                        # its name is half of every key
+
+    disks: tuple[str, ...]  # on every node that `devices` does not name
+    cluster: str  # its name is half of every key
     method: str = PREEMPT_ABORT
-    devices: tuple[tuple[str, tuple[str, ...]], ...] = ()       # of each node, where the paths differ
+    devices: tuple[tuple[str, tuple[str, ...]], ...] = ()  # of each node, where the paths differ
 
     def on(self, node: str) -> tuple[str, ...]:
         """Their paths there."""
@@ -39,7 +42,8 @@ _DISKS = ListOf(Scalar(AbsPath), least=1)
 KEYS: Mapping[str, Key] = {
     "disks": Key(_DISKS, False, "raw devices, with the same paths on every node", "`devices` must be there"),
     "devices": Key(Named(_DISKS, least=1), False, "the raw devices of each node", "`disks` must be there"),
-    "method": Key(Scalar(Method), False, "`preempt` is for disks that do not know the other", "`preempt-abort`")}
+    "method": Key(Scalar(Method), False, "`preempt` is for disks that do not know the other", "`preempt-abort`"),
+}
 
 
 def key(cluster: str, node: str) -> int:
@@ -63,14 +67,22 @@ def _bars(level: FenceLevel) -> bool:
 
 def disks_of(cluster: Cluster, node: str) -> tuple[str, ...]:
     """Those on which the node's own key must be before anything starts there."""
-    return tuple(dict.fromkeys(disk for level in cluster.fence.get(node, ()) if _bars(level)
-                               for disk in level.params.on(node)))
+    return tuple(
+        dict.fromkeys(disk for level in cluster.fence.get(node, ()) if _bars(level) for disk in level.params.on(node))
+    )
 
 
 def all_disks(cluster: Cluster, me: str) -> tuple[str, ...]:
     """Those of all nodes, as `me` has them: whoever leads must have its key there to take another's away."""
-    return tuple(dict.fromkeys(disk for levels in cluster.fence.values() for level in levels if _bars(level)
-                               for disk in level.params.on(me)))
+    return tuple(
+        dict.fromkeys(
+            disk
+            for levels in cluster.fence.values()
+            for level in levels
+            if _bars(level)
+            for disk in level.params.on(me)
+        )
+    )
 
 
 def unnamed(cluster: Cluster, node: str, disks: Sequence[str]) -> list[str]:
@@ -78,23 +90,29 @@ def unnamed(cluster: Cluster, node: str, disks: Sequence[str]) -> list[str]:
 
     Each level is a proof by itself, so each must name them all; without a level of type scsi there is none to name.
     """
-    named = [{whole(disk) for disk in level.params.on(node)} for level in cluster.fence.get(node, ())
-             if _bars(level)]
+    named = [{whole(disk) for disk in level.params.on(node)} for level in cluster.fence.get(node, ()) if _bars(level)]
     return [disk for disk in disks if any(whole(disk) not in one for one in named)]
 
 
 def check(top: Record, report: Report) -> None:
     """Is every disk named once, is none of them needed by who has no key yet, and is no key shared?"""
-    levels = [(node, item.value) for node, found in top.record("fence").items() for item in found.value
-              if FENCES.trait(item.value.value("type"), "BARS")]
+    levels = [
+        (node, item.value)
+        for node, found in top.record("fence").items()
+        for item in found.value
+        if FENCES.trait(item.value.value("type"), "BARS")
+    ]
     nodes = top.record("nodes").names
     votes = _without_a_key(top)
     for node, level in levels:
         devices.check(f"fence.{node}", level, nodes, report, "disks")
         own = level.record("devices")
         if len({len(found.value) for found in own.values()}) > 1:
-            report.say(own.mark, f"fence.{node} names more disks on one node than on another",
-                       "name the same disks on each, by the paths that it has")
+            report.say(
+                own.mark,
+                f"fence.{node} names more disks on one node than on another",
+                "name the same disks on each, by the paths that it has",
+            )
         if "disks" in level:
             _check_disks(node, "", level["disks"], votes, report)
         for where, found in own.items():
@@ -113,9 +131,12 @@ def _check_disks(node: str, where: str, disks: Found, votes: dict[devices.Place,
         seen.add(disk)
         vote = next((name for (at, one), name in votes.items() if one == disk and where in ("", at)), "")
         if vote:
-            report.say(found.mark, f"fence.{node}: {found.value} is on the disk of {vote}, which every node "
-                       "must be able to write to before it has a key there",
-                       "keep it on a disk that no fence device of type scsi names")
+            report.say(
+                found.mark,
+                f"fence.{node}: {found.value} is on the disk of {vote}, which every node "
+                "must be able to write to before it has a key there",
+                "keep it on a disk that no fence device of type scsi names",
+            )
 
 
 def _without_a_key(top: Record) -> dict[devices.Place, str]:
@@ -136,8 +157,11 @@ def _check_keys(top: Record, report: Report) -> None:
     for node, mark in top.record("nodes").names.items():
         other = owners.setdefault(key("", node), node)
         if other != node:
-            report.say(mark, f"nodes {other} and {node} would have the same reservation key", "call one of them "
-                       f"otherwise than {quoted(node)}")
+            report.say(
+                mark,
+                f"nodes {other} and {node} would have the same reservation key",
+                f"call one of them otherwise than {quoted(node)}",
+            )
 
 
 def level_of(spec: Record, cluster: str) -> Scsi:

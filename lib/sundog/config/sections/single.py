@@ -1,4 +1,5 @@
 """`mode: single`: one host without links, vote holders or fence devices. Its node is named after the cluster."""
+
 from dataclasses import replace
 
 from yaml.nodes import MappingNode, Node
@@ -25,8 +26,10 @@ def shape_for(tree: Node, top: Section) -> Section:
 
 
 def _relaxed(section: Section) -> Section:
-    return replace(section, keys={name: replace(key, required=False) if name in OF_CLUSTERS else key
-                                  for name, key in section.keys.items()})
+    return replace(
+        section,
+        keys={name: replace(key, required=False) if name in OF_CLUSTERS else key for name, key in section.keys.items()},
+    )
 
 
 def is_on(top: Record) -> bool:
@@ -40,14 +43,21 @@ def complete(top: Record, report: Report) -> None:
     groups = [group for _, group in top.record("groups").records()]
     for record, key in [*((top, key) for key in OF_CLUSTERS), *((group, "nodes") for group in groups)]:
         if key in record.names:
-            report.say(record.names.pop(key), f"'{key}' has no meaning in single mode, which has one host",
-                       "leave it out, or remove 'mode: single'")
+            report.say(
+                record.names.pop(key),
+                f"'{key}' has no meaning in single mode, which has one host",
+                "leave it out, or remove 'mode: single'",
+            )
             record.pop(key, None)
     name = top.value("cluster", SINGLE)
     mark = top["mode"].mark
     node = Record(mark)
     nodes = Record(mark)
-    for record, key, value in ((node, "addresses", ()), (nodes, str(name), node), (top, "nodes", nodes),
-                               *((group, "nodes", (Found(name, mark, mark),)) for group in groups)):
+    for record, key, value in (
+        (node, "addresses", ()),
+        (nodes, str(name), node),
+        (top, "nodes", nodes),
+        *((group, "nodes", (Found(name, mark, mark),)) for group in groups),
+    ):
         record[key] = Found(value, mark, mark)
         record.names[key] = mark

@@ -1,4 +1,5 @@
 """A draft as a file to take away, and back: a tar archive, or a single text. Nothing touches the disk."""
+
 import codecs
 import io
 import tarfile
@@ -33,16 +34,22 @@ def unpacked(name: str, raw: bytes) -> dict[str, str]:
         return {FILE if name.lower().endswith((".yaml", ".yml")) else name: _text(name, raw)}
     try:
         with tarfile.open(fileobj=io.BytesIO(raw), mode="r:") as archive:
-            members = {PurePosixPath(one.name): raw[one.offset_data:one.offset_data + one.size]
-                       for one in archive if one.isfile()}
+            members = {
+                PurePosixPath(one.name): raw[one.offset_data : one.offset_data + one.size]
+                for one in archive
+                if one.isfile()
+            }
     except tarfile.TarError as error:
         raise ConfigProblem(f"{quoted(name)} is no tar archive", "make it with 'tar cf', uncompressed") from error
     tops = sorted((path.parent for path in members if path.name == FILE), key=lambda path: len(path.parts))
     if not tops:
         raise ConfigProblem(f"{quoted(name)} has no {FILE}", "is it the right file?")
     # macOS adds a ._NAME with the attributes of each file.
-    return {str(path.relative_to(tops[0])): _text(str(path), content) for path, content in members.items()
-            if tops[0] in path.parents and not path.name.startswith("._")}
+    return {
+        str(path.relative_to(tops[0])): _text(str(path), content)
+        for path, content in members.items()
+        if tops[0] in path.parents and not path.name.startswith("._")
+    }
 
 
 def _text(name: str, raw: bytes) -> str:

@@ -1,4 +1,5 @@
 """A draft of a configuration: its problems, its difference to another, and two drafts merged."""
+
 from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.fields import BadValue, quoted
@@ -15,6 +16,7 @@ Draft = Mapping[str, str]
 
 class Change(NamedTuple):
     """Lines that stand in place of those from `begin` to before `end`."""
+
     begin: int
     end: int
     lines: Sequence[str]
@@ -36,9 +38,15 @@ def checked(draft: Draft, in_force: bool = False) -> dict[str, Any]:
         root = edit.root_of(draft[FILE])
     except ConfigError:
         root = None
-    return {"usable": reading.cluster is not None, "values": edit.value_of(root) if root else None, "missing": missing,
-            "problems": [{**one.plain(), "path": edit.path_at(root, *one.mark) if root and one.file == FILE else []}
-                         for one in reading.problems]}
+    return {
+        "usable": reading.cluster is not None,
+        "values": edit.value_of(root) if root else None,
+        "missing": missing,
+        "problems": [
+            {**one.plain(), "path": edit.path_at(root, *one.mark) if root and one.file == FILE else []}
+            for one in reading.problems
+        ],
+    }
 
 
 def tolerated_error(draft: Draft) -> Optional[dict[str, Any]]:
@@ -54,10 +62,13 @@ def difference(old: Draft, new: Draft) -> list[str]:
 
 def merged(base: Draft, mine: Draft, theirs: Draft) -> tuple[Draft, int]:
     """Both people's changes to `base`, and the number of conflicts, which are marked as git marks them."""
-    texts = {name: _merged(*(one.get(name, "").splitlines() for one in (base, mine, theirs)))
-             for name in {**mine, **theirs}}
-    return ({name: "\n".join([*lines, ""]) for name, (lines, _) in texts.items() if lines or name == FILE},
-            sum(conflicts for _, conflicts in texts.values()))
+    texts = {
+        name: _merged(*(one.get(name, "").splitlines() for one in (base, mine, theirs))) for name in {**mine, **theirs}
+    }
+    return (
+        {name: "\n".join([*lines, ""]) for name, (lines, _) in texts.items() if lines or name == FILE},
+        sum(conflicts for _, conflicts in texts.values()),
+    )
 
 
 def _merged(base: list[str], mine: list[str], theirs: list[str]) -> tuple[list[str], int]:
@@ -82,13 +93,16 @@ def _merged(base: list[str], mine: list[str], theirs: list[str]) -> tuple[list[s
 
 
 def _changes(base: list[str], edited: list[str], mine: bool) -> list[Change]:
-    return [Change(begin, end, edited[first:last], mine) for kind, begin, end, first, last
-            in LineMatcher(base, edited).get_opcodes() if kind != "equal"]
+    return [
+        Change(begin, end, edited[first:last], mine)
+        for kind, begin, end, first, last in LineMatcher(base, edited).get_opcodes()
+        if kind != "equal"
+    ]
 
 
 def _applied(base: list[str], begin: int, end: int, changes: Sequence[Change]) -> Optional[list[str]]:
     """That part of `base` after the changes; None if there are none."""
     lines = base[begin:end]
     for change in reversed(changes):
-        lines[change.begin - begin:change.end - begin] = change.lines
+        lines[change.begin - begin : change.end - begin] = change.lines
     return lines if changes else None

@@ -3,6 +3,7 @@
 A path is keys and list indexes from the top. A value is a text, a list or a mapping of values. Each result is read
 again, and refused unless it means exactly what was asked for.
 """
+
 import json
 import re
 from typing import Any, Optional, Sequence, Union
@@ -37,7 +38,7 @@ def with_value(text: str, path: Sequence[Step], value: Any) -> str:
     entry = _entry(parent, path[depth])
     if value is None and (entry is None or depth + 1 < len(path)):
         return text
-    for missing in reversed(path[depth + 1:]):
+    for missing in reversed(path[depth + 1 :]):
         value = [value] if isinstance(missing, int) else {missing: value}
     if entry is None:
         edited = _appended(text, parent, step, value)
@@ -72,7 +73,7 @@ def renamed(text: str, path: Sequence[Step], name: str) -> str:
     wanted = value_of(root)
     holder = _at(wanted, path[:-1])
     holder[name] = holder.pop(path[-1])
-    return _verified(text[:entry[0].start_mark.index] + _flow(name) + text[entry[0].end_mark.index:], wanted, path)
+    return _verified(text[: entry[0].start_mark.index] + _flow(name) + text[entry[0].end_mark.index :], wanted, path)
 
 
 def line_of(root: Node, path: Sequence[Step]) -> int:
@@ -90,6 +91,7 @@ def line_of(root: Node, path: Sequence[Step]) -> int:
 
 def path_at(node: Node, line: int, column: int) -> list[Step]:
     """The path of the entry that begins last before or at this place; both from 1."""
+
     def entry(index: int) -> tuple[Node, Node]:
         return tuple(node.value[index]) if isinstance(node, MappingNode) else (node.value[index],) * 2
 
@@ -115,12 +117,19 @@ def _entries(node: Node) -> list[tuple[Node, Node]]:
 
 def _entry(node: Node, step: Step) -> Optional[tuple[Node, Node]]:
     """Of a key that is written twice the last one, as in `value_of`."""
-    return next((entry for index, entry in reversed(list(enumerate(_entries(node))))
-                 if step == (entry[0].value if isinstance(node, MappingNode) else index)), None)
+    return next(
+        (
+            entry
+            for index, entry in reversed(list(enumerate(_entries(node))))
+            if step == (entry[0].value if isinstance(node, MappingNode) else index)
+        ),
+        None,
+    )
 
 
 def _deepest(root: Node, path: Sequence[Step]) -> tuple[CollectionNode, int]:
     """The last filled mapping or list on the path, and the index of the step into it."""
+
     def takes(node: Node, step: Step) -> bool:
         return isinstance(node, SequenceNode if isinstance(step, int) else MappingNode) and bool(node.value)
 
@@ -144,7 +153,7 @@ def _appended(text: str, parent: CollectionNode, step: Step, value: Any) -> str:
         return f"{text[:end]}, {'' if isinstance(step, int) else _flow(step) + ': '}{_flow(value)}{text[end:]}"
     first = _entries(parent)[0][0].start_mark
     if isinstance(step, int):
-        lines = f"\n{text[first.index - first.column:first.index]}{_flow(value)}"
+        lines = f"\n{text[first.index - first.column : first.index]}{_flow(value)}"
     else:
         lines = _block({step: value}, first.column)
     at = _line_end(text, end)
@@ -176,18 +185,19 @@ def _removed(text: str, parent: CollectionNode, entry: tuple[Node, Node]) -> str
     line = begin - entry[0].start_mark.column
     after_dash = isinstance(parent, MappingNode) and text[line:begin].strip()
     if not parent.flow_style and not after_dash:
-        return text[:line] + text[_line_end(text, end) + 1:]
+        return text[:line] + text[_line_end(text, end) + 1 :]
     if index + 1 < len(entries):
-        gap = text[end:entries[index + 1][0].start_mark.index]
-        return text[:begin] + gap.lstrip(", \n") + text[end + len(gap):]
+        gap = text[end : entries[index + 1][0].start_mark.index]
+        return text[:begin] + gap.lstrip(", \n") + text[end + len(gap) :]
     before = _end(text, entries[index - 1][1])
-    return text[:begin if "#" in text[before:begin] else before] + text[end:]
+    return text[: begin if "#" in text[before:begin] else before] + text[end:]
 
 
 def _is_small(value: Any) -> bool:
     """Does it read well on one line?"""
     return not isinstance(value, dict) or (
-        len(_flow(value)) <= _LONGEST_FLOW and not any(isinstance(child, dict) for child in value.values()))
+        len(_flow(value)) <= _LONGEST_FLOW and not any(isinstance(child, dict) for child in value.values())
+    )
 
 
 def _flow(value: Any) -> str:
@@ -199,15 +209,17 @@ def _flow(value: Any) -> str:
 
 
 def _block(mapping: Any, column: int) -> str:
-    return "".join(f"\n{' ' * column}{_flow(key)}:" + (f" {_flow(child)}" if _is_small(child) else
-                                                       _block(child, column + 2)) for key, child in mapping.items())
+    return "".join(
+        f"\n{' ' * column}{_flow(key)}:" + (f" {_flow(child)}" if _is_small(child) else _block(child, column + 2))
+        for key, child in mapping.items()
+    )
 
 
 def _end(text: str, node: Node) -> int:
     """After the last character of a value; the mark of a block lies behind the comments that follow it."""
     if isinstance(node, CollectionNode) and not node.flow_style:
         return _end(text, _entries(node)[-1][1])
-    return len(text[:node.end_mark.index].rstrip())
+    return len(text[: node.end_mark.index].rstrip())
 
 
 def _line_end(text: str, at: int) -> int:
@@ -230,5 +242,6 @@ def _verified(text: str, wanted: Any, path: Sequence[Step]) -> str:
 
 
 def _refusal(path: Sequence[Step]) -> CannotEdit:
-    return CannotEdit(f"{'.'.join(map(str, path))} is written in a way that the form cannot change",
-                      "change it in the text")
+    return CannotEdit(
+        f"{'.'.join(map(str, path))} is written in a way that the form cannot change", "change it in the text"
+    )

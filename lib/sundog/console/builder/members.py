@@ -1,4 +1,5 @@
 """Adds a host or a vote holder to a draft, or takes one out, as `sundog node` and `sundog quorum` do."""
+
 from typing import Any
 
 from sundog.config.edit import CannotEdit, without_holder, without_node

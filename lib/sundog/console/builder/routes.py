@@ -1,4 +1,5 @@
 """The builder's part of the web API. The browser holds the draft and sends it along; no cluster is asked."""
+
 import base64
 from typing import Any, Callable, Mapping
 
@@ -21,9 +22,18 @@ Answer = dict[str, Any]
 
 
 def routes() -> list[BaseRoute]:
-    return [_route(name, work) for name, work in (("schema", _schema), ("check", _check), ("edit", _edit),
-                                                  ("merge", _merge), ("import", _import), ("export", _export),
-                                                  ("member", _member))]
+    return [
+        _route(name, work)
+        for name, work in (
+            ("schema", _schema),
+            ("check", _check),
+            ("edit", _edit),
+            ("merge", _merge),
+            ("import", _import),
+            ("export", _export),
+            ("member", _member),
+        )
+    ]
 
 
 def _route(name: str, work: Callable[[Words], Answer]) -> Route:

@@ -1,4 +1,5 @@
 """Maps the claims of an OpenID Connect provider to an account on the clusters' hosts."""
+
 from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.console.settings import Provider
@@ -11,6 +12,7 @@ _LONGEST_PERSON = 100
 
 class Login(NamedTuple):
     """`person` is the provider's name for the user. The journal needs it, as people may share an account."""
+
     account: str
     person: str
 
@@ -64,14 +66,19 @@ def _memberships(provider: Provider, claims: Claims) -> Optional[list[Any]]:
 def _refusal(provider: Provider, claims: Claims) -> SundogError:
     name = claims.get(provider.claim)
     if provider.groups and _memberships(provider, claims) is None:
-        return SundogError(f"the provider sends no claim '{provider.groups_claim}' for {name or claims['sub']}",
-                           "have the provider send the groups, and check oidc.groups_claim and oidc.scopes")
+        return SundogError(
+            f"the provider sends no claim '{provider.groups_claim}' for {name or claims['sub']}",
+            "have the provider send the groups, and check oidc.groups_claim and oidc.scopes",
+        )
     if provider.groups:
-        return SundogError(f"{name or claims['sub']} has no account here, and is in none of oidc.groups",
-                           "join such a group at the provider, or have root add an entry to console.yaml")
+        return SundogError(
+            f"{name or claims['sub']} has no account here, and is in none of oidc.groups",
+            "join such a group at the provider, or have root add an entry to console.yaml",
+        )
     if not isinstance(name, str):
         return SundogError(f"the provider tells no '{provider.claim}'", "set oidc.claim in console.yaml")
     if not _trusted_name(provider, claims):
-        return SundogError(f"the provider has not verified {name}",
-                           "verify it there, or use 'claim: sub'; with Entra ID, 'claim: oid'")
+        return SundogError(
+            f"the provider has not verified {name}", "verify it there, or use 'claim: sub'; with Entra ID, 'claim: oid'"
+        )
     return SundogError(f"{name} has no account here", "root adds it to oidc.users in console.yaml")

@@ -1,4 +1,5 @@
 """Limits on failed logins. An attempt counts from its beginning, so that many at once gain nothing."""
+
 import ipaddress
 import time
 from typing import Callable, NamedTuple
@@ -27,8 +28,12 @@ class Attempts:
         new = Attempt(self._clock(), user.lower(), _network(address))
         self._failed = [one for one in self._failed if one.at > new.at - WINDOW_S]
         there = [one for one in self._failed if one.network == new.network]
-        counts = (([one for one in there if one.user == new.user], OF_USER_AT_ADDRESS), (there, OF_ADDRESS),
-                  ([one for one in self._failed if one.user == new.user], OF_USER), (self._failed, IN_ALL))
+        counts = (
+            ([one for one in there if one.user == new.user], OF_USER_AT_ADDRESS),
+            (there, OF_ADDRESS),
+            ([one for one in self._failed if one.user == new.user], OF_USER),
+            (self._failed, IN_ALL),
+        )
         wait_s = max((some[-most].at + WINDOW_S - new.at for some, most in counts if len(some) >= most), default=0.0)
         if not wait_s:
             self._failed.append(new)

@@ -2,6 +2,7 @@
 
 It listens in a folder that only the console's account may enter, and answers each of its connections in a child.
 """
+
 import asyncio
 import json
 import os
@@ -61,8 +62,10 @@ class Checker:
                 writer.write(json.dumps([user, password, address]).encode() + b"\n")
                 return str(json.loads(await asyncio.wait_for(reader.readline(), WITHIN_S)))
         except (OSError, ValueError, asyncio.TimeoutError):
-            raise SundogError("PAM has given no answer", "check the host's name service and the console's log, then: "
-                              "svcadm restart sundog/console") from None
+            raise SundogError(
+                "PAM has given no answer",
+                "check the host's name service and the console's log, then: svcadm restart sundog/console",
+            ) from None
         finally:
             self._busy -= 1
 

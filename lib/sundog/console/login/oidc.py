@@ -3,6 +3,7 @@
 The ID token comes straight from the provider over verified TLS, which OpenID Connect Core 3.1.3.7 accepts in place of
 its signature. So no compiled cryptography is needed. A token from the browser is never taken.
 """
+
 import base64
 import hashlib
 import http.client
@@ -49,11 +50,22 @@ class Client:
     def login_url(self, seed: str) -> str:
         url = self._endpoint("authorization")
         scopes = dict.fromkeys(("openid", "email", "profile", *self._provider.scopes))
-        return url + ("&" if "?" in url else "?") + urlencode({
-            "response_type": "code", "client_id": self._provider.client_id, "scope": " ".join(scopes),
-            "redirect_uri": self._provider.console_url + CALLBACK, "state": state_of(seed),
-            "nonce": _digest(f"nonce {seed}"), "code_challenge": _digest(_digest(f"verifier {seed}")),
-            "code_challenge_method": "S256"})
+        return (
+            url
+            + ("&" if "?" in url else "?")
+            + urlencode(
+                {
+                    "response_type": "code",
+                    "client_id": self._provider.client_id,
+                    "scope": " ".join(scopes),
+                    "redirect_uri": self._provider.console_url + CALLBACK,
+                    "state": state_of(seed),
+                    "nonce": _digest(f"nonce {seed}"),
+                    "code_challenge": _digest(_digest(f"verifier {seed}")),
+                    "code_challenge_method": "S256",
+                }
+            )
+        )
 
     def user(self, seed: str, code: str) -> Login:
         """Redeem the code, and map the person who has logged in at the provider to an account."""
@@ -79,8 +91,12 @@ class Client:
     def _redeem(self, seed: str, code: str) -> dict[str, Any]:
         provider = self._provider
         url = self._endpoint("token")
-        form = {"grant_type": "authorization_code", "code": code, "redirect_uri": provider.console_url + CALLBACK,
-                "code_verifier": _digest(f"verifier {seed}")}
+        form = {
+            "grant_type": "authorization_code",
+            "code": code,
+            "redirect_uri": provider.console_url + CALLBACK,
+            "code_verifier": _digest(f"verifier {seed}"),
+        }
         headers = {"Content-Type": "application/x-www-form-urlencoded"}
         methods = self._discovered.get("token_endpoint_auth_methods_supported")
         if not methods or "client_secret_basic" in methods:
@@ -97,13 +113,15 @@ class Client:
             header, claims = (dict(json.loads(base64.urlsafe_b64decode(part + "=="))) for part in parts)
             audience = claims["aud"] if isinstance(claims["aud"], list) else [claims["aud"]]
             party = claims.get("azp", client if len(audience) == 1 else None)
-            faults = {"is not signed": header["alg"] == "none" or not signature,
-                      "is of another issuer": claims["iss"] != self._discovered["issuer"],
-                      "is for another client": client not in audience or party != client,
-                      "has expired, by the clock of this host": not time.time() < claims["exp"] + _SKEW_S,
-                      "is not valid yet, by the clock of this host": time.time() + _SKEW_S < claims.get("nbf", 0),
-                      "is of another login": claims.get("nonce") != _digest(f"nonce {seed}"),
-                      "names nobody": not claims["sub"]}
+            faults = {
+                "is not signed": header["alg"] == "none" or not signature,
+                "is of another issuer": claims["iss"] != self._discovered["issuer"],
+                "is for another client": client not in audience or party != client,
+                "has expired, by the clock of this host": not time.time() < claims["exp"] + _SKEW_S,
+                "is not valid yet, by the clock of this host": time.time() + _SKEW_S < claims.get("nbf", 0),
+                "is of another login": claims.get("nonce") != _digest(f"nonce {seed}"),
+                "names nobody": not claims["sub"],
+            }
         except (ValueError, KeyError, TypeError):
             raise SundogError("the provider's ID token is missing, encrypted or incomplete") from None
         for fault, found in faults.items():
@@ -130,8 +148,12 @@ class Client:
             parts = urlsplit(url)
             connection = http.client.HTTPSConnection(parts.netloc, timeout=_WITHIN_S, context=self._provider.trust)
             try:
-                connection.request("POST" if form else "GET", parts._replace(scheme="", netloc="").geturl(), form,
-                                   {"Accept": "application/json", **headers})
+                connection.request(
+                    "POST" if form else "GET",
+                    parts._replace(scheme="", netloc="").geturl(),
+                    form,
+                    {"Accept": "application/json", **headers},
+                )
                 response = connection.getresponse()
                 text = response.read(_LONGEST)
             finally:
@@ -143,6 +165,8 @@ class Client:
         except (ValueError, TypeError):
             answer = {"error": "no JSON object"}
         if response.status != 200 or "error" in answer:
-            raise SundogError(f"{url} answers {response.status}: {error_text(answer) or response.reason}",
-                              "check oidc in console.yaml")
+            raise SundogError(
+                f"{url} answers {response.status}: {error_text(answer) or response.reason}",
+                "check oidc in console.yaml",
+            )
         return answer

@@ -1,4 +1,5 @@
 """A password checked by pam(3PAM). The bindings on PyPI know Linux's layout of messages only."""
+
 import ctypes
 import sys
 from ctypes import POINTER, byref, c_char_p, c_int, c_size_t, c_void_p
@@ -60,9 +61,12 @@ def objection(user: str, password: str, address: str) -> str:
     conversation = _Conversation(_Converse(converse), None)
     if pam.pam_start(SERVICE, user.encode(), byref(conversation), byref(handle)) != _SUCCESS:
         return "PAM cannot be started"
-    status = (pam.pam_set_item(handle, _RHOST, address.encode()) or pam.pam_set_item(handle, _TTY, SERVICE)
-              or pam.pam_authenticate(handle, _DISALLOW_NULL_AUTHTOK)
-              or pam.pam_acct_mgmt(handle, _DISALLOW_NULL_AUTHTOK))
+    status = (
+        pam.pam_set_item(handle, _RHOST, address.encode())
+        or pam.pam_set_item(handle, _TTY, SERVICE)
+        or pam.pam_authenticate(handle, _DISALLOW_NULL_AUTHTOK)
+        or pam.pam_acct_mgmt(handle, _DISALLOW_NULL_AUTHTOK)
+    )
     said = (pam.pam_strerror(handle, status) or b"refused").decode(errors="replace") if status else ""
     pam.pam_end(handle, status)
     return said

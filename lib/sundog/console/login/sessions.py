@@ -1,4 +1,5 @@
 """Sessions, in memory: a restart of the console ends them."""
+
 import re
 import secrets
 import time
@@ -21,6 +22,7 @@ def cookie_name(host: str) -> str:
 @dataclass
 class Session:
     """One made for a bearer token has no `key`, and lasts for its request."""
+
     user: str
     key: str = ""
     csrf: str = ""
@@ -42,8 +44,9 @@ class Sessions:
         own = [one for one in self.open.values() if (one.user, one.person) == (user, person)]
         if len(own) >= MOST_OF_A_USER:
             self.end(min(own, key=lambda one: one.used_at))
-        session = Session(user, secrets.token_urlsafe(32), secrets.token_urlsafe(32), self._clock(), self._clock(),
-                          person)
+        session = Session(
+            user, secrets.token_urlsafe(32), secrets.token_urlsafe(32), self._clock(), self._clock(), person
+        )
         self.open[session.key] = session
         return session
 
@@ -55,8 +58,11 @@ class Sessions:
         session.used_at = self._clock()
 
     def lasts(self, session: Session) -> bool:
-        return not session.key or session.key in self.open and self._clock() < min(
-            session.used_at + self._idle_s, session.began_at + self._longest_s)
+        return (
+            not session.key
+            or session.key in self.open
+            and self._clock() < min(session.used_at + self._idle_s, session.began_at + self._longest_s)
+        )
 
     def end(self, session: Session) -> None:
         self.open.pop(session.key, None)

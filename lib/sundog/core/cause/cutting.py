@@ -3,6 +3,7 @@
 A ledger has to fit into a datagram and a slot of a disk even when all groups have failed on all nodes. The journal of
 the node where something happened has the whole text.
 """
+
 from dataclasses import replace
 from typing import Sequence
 

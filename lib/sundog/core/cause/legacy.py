@@ -6,6 +6,7 @@ wording. So these templates are a wire format and must never change. To reword w
 Parsing is anchored at the start of the text, where no operator or command can write. When we encode, phrases that an
 earlier version searches for anywhere in a reason are defused in the detail.
 """
+
 import re
 from dataclasses import replace
 from functools import lru_cache
@@ -78,8 +79,13 @@ _UNHEALTHY = re.compile(rf"ill on ([^\s:;,]+): (.*?){_STAYS}(.*)", re.DOTALL)
 _DIVERTED = "; it cannot start on "
 #: Phrases that change the meaning of a reason wherever they stand in it.
 _PHRASES = (_STAYS, _DIVERTED, f"; it is stopped, {_FINAL}", f"; the host is reset, {_FINAL}")
-_FIELDS = {"node": r"(?P<node>[^\s:;,]+)", "group": r"(?P<group>[^\s:;,]+)", "detail": "(?P<detail>.*?)",
-           "finding": "(?P<finding>.*?)", "note": "(?:: (?P<detail>.*?))?"}
+_FIELDS = {
+    "node": r"(?P<node>[^\s:;,]+)",
+    "group": r"(?P<group>[^\s:;,]+)",
+    "detail": "(?P<detail>.*?)",
+    "finding": "(?P<finding>.*?)",
+    "note": "(?:: (?P<detail>.*?))?",
+}
 _MOST_CAUSES = 4
 
 
@@ -91,8 +97,13 @@ def text_of(causes: Causes) -> str:
 def _encoded(cause: Cause) -> str:
     detail = cause.detail if cause.code == codes.OTHER else _defused(cause.detail)
     template = ENCODING.get(cause.code, "{detail}")
-    return template.format(node=cause.node, group=cause.group, detail=detail, note=f": {detail}" if detail else "",
-                           finding=_finding_text(cause.resource, cause.monitor, detail))
+    return template.format(
+        node=cause.node,
+        group=cause.group,
+        detail=detail,
+        note=f": {detail}" if detail else "",
+        finding=_finding_text(cause.resource, cause.monitor, detail),
+    )
 
 
 def _defused(detail: str) -> str:
@@ -105,7 +116,7 @@ def _finding_text(resource: str, monitor: str, detail: str) -> str:
     if monitor:
         detail = f"monitor {monitor}: {detail}"
     elif _MONITOR.match(detail) or (not resource and _RESOURCE.match(detail)):
-        detail = detail.replace(": ", " - ", 1)         # it would be read as the name of a monitor or a resource
+        detail = detail.replace(": ", " - ", 1)  # it would be read as the name of a monitor or a resource
     return f"{resource}: {detail}" if resource else detail
 
 
@@ -118,8 +129,10 @@ def causes_of(text: str, online_on: Optional[str] = None) -> Causes:
     """
     unhealthy = _UNHEALTHY.fullmatch(text)
     if unhealthy is not None and online_on in (None, unhealthy[1]):
-        return (finding_of(unhealthy[2]).recoded(codes.UNHEALTHY, unhealthy[1]),
-                Cause(codes.NO_FAILOVER, detail=unhealthy[3]))
+        return (
+            finding_of(unhealthy[2]).recoded(codes.UNHEALTHY, unhealthy[1]),
+            Cause(codes.NO_FAILOVER, detail=unhealthy[3]),
+        )
     causes: list[Cause] = []
     while not causes or (text and len(causes) < _MOST_CAUSES):
         cause, text = _first_cause(text)
@@ -165,10 +178,10 @@ def finding_of(text: str) -> Cause:
     finding = Cause(codes.RESOURCE_FAILED, detail=text)
     resource = _RESOURCE.match(text)
     if resource is not None:
-        finding = replace(finding, resource=resource[1], detail=text[resource.end():])
+        finding = replace(finding, resource=resource[1], detail=text[resource.end() :])
     monitor = _MONITOR.match(finding.detail)
     if monitor is not None:
-        finding = replace(finding, monitor=monitor[1], detail=finding.detail[monitor.end():])
+        finding = replace(finding, monitor=monitor[1], detail=finding.detail[monitor.end() :])
     return finding
 
 
@@ -210,8 +223,12 @@ def finding_of_entry(code: str, text: str) -> Cause:
     check = _CHECK_ENTRY.fullmatch(text)
     found = reason_of_entry(text)
     monitor = _MONITOR.match(found)
-    return Cause(codes.RESOURCE_FAILED, resource=check["resource"] if check else "",
-                 monitor=monitor[1] if monitor else "", detail=found[monitor.end():] if monitor else found)
+    return Cause(
+        codes.RESOURCE_FAILED,
+        resource=check["resource"] if check else "",
+        monitor=monitor[1] if monitor else "",
+        detail=found[monitor.end() :] if monitor else found,
+    )
 
 
 def silence_of_entry(text: str) -> float:

@@ -1,4 +1,5 @@
 """Renders causes as sentences for people. Nothing reads these sentences back, so their wording is free to change."""
+
 from typing import Mapping
 
 from sundog.core.cause import legacy

@@ -3,6 +3,7 @@
 A record is kept for every group that is, or may be, active here, and for one that has stopped until the ledger knows.
 What of an online group is ill is restarted here, and told to the leader where that does not help (ills.py).
 """
+
 from dataclasses import dataclass, field, replace
 from typing import Mapping, Optional
 
@@ -38,20 +39,21 @@ KEPT = "kept"
 _UP = ("starting", "online", PARTIAL, KEPT)
 _ADOPTED = ("online", PARTIAL, "stop-failed")
 _FOUND = Cause(codes.ADOPTED, detail="found so when the daemon started")
-_OTHERWISE = Cause(codes.RESOURCE_FAILED,
-                   detail="the configuration of this node gives it other pools, zones, addresses or services")
+_OTHERWISE = Cause(
+    codes.RESOURCE_FAILED, detail="the configuration of this node gives it other pools, zones, addresses or services"
+)
 
 
 @dataclass(frozen=True)
 class Local:
     epoch: int
-    state: str                          # as in GroupReport, or PARTIAL
-    finding: Cause = NO_CAUSE           # as in GroupReport
-    blocked: bool = False               # stop-failed, and the ledger knows
-    cure: str = ""                      # as in GroupReport
-    gentle: bool = False                # stopping: what has stopped may start again
-    known: Mapping[str, str] = field(default_factory=dict)      # what tells the things that it has here from others
-    cause: str = ""                     # as in GroupReport
+    state: str  # as in GroupReport, or PARTIAL
+    finding: Cause = NO_CAUSE  # as in GroupReport
+    blocked: bool = False  # stop-failed, and the ledger knows
+    cure: str = ""  # as in GroupReport
+    gentle: bool = False  # stopping: what has stopped may start again
+    known: Mapping[str, str] = field(default_factory=dict)  # what tells the things that it has here from others
+    cause: str = ""  # as in GroupReport
 
     def report(self, group: str) -> GroupReport:
         state = "starting" if self.state == PARTIAL else self.state
@@ -76,14 +78,14 @@ class Agent:
         self.boot_id = boot_id
         self._cluster = cluster
         self.local: dict[str, Local] = {}
-        self.active = False                             # something is, or may be, active here
-        self.reports: tuple[GroupReport, ...] = ()      # what a heartbeat says of it
-        self.known = False                              # whether the daemon has said what runs here
-        self.unsure = not sure                          # a newer ledger may have more with this boot than ours
+        self.active = False  # something is, or may be, active here
+        self.reports: tuple[GroupReport, ...] = ()  # what a heartbeat says of it
+        self.known = False  # whether the daemon has said what runs here
+        self.unsure = not sure  # a newer ledger may have more with this boot than ours
         self._reconciled: Optional[tuple[Ledger, tuple[GroupReport, ...], bool, bool]] = None
-        self.fenced = False                             # rule 10: this host is to reset itself
+        self.fenced = False  # rule 10: this host is to reset itself
         self._ills = Ills(cluster.timing.timeout_s)
-        self._explained: set[str] = set()               # ill groups: this host has a fault, or a group that they need
+        self._explained: set[str] = set()  # ill groups: this host has a fault, or a group that they need
         self._devices = mirrors.Observations()
 
     def _set(self, group: str, one: Optional[Local]) -> None:
@@ -94,16 +96,19 @@ class Agent:
             self.local[group] = one
         self.active = any(one.state != "stopped" for one in self.local.values())
         kept = {report.group: report for report in self.reports if report.group != group}
-        self.reports = tuple(kept.get(name) or self._devices.attach(one.report(name))
-                             for name, one in sorted(self.local.items()))
+        self.reports = tuple(
+            kept.get(name) or self._devices.attach(one.report(name)) for name, one in sorted(self.local.items())
+        )
 
     def said(self, ledger: Ledger) -> tuple[GroupReport, ...]:
         """The reports as they travel: what the leader can read, and without what the ledger has already."""
         reports = tuple(mirrors.without_recorded(one, ledger) for one in self.reports)
         if ledger.format < formats.NEWEST:
             reports = tuple(one.reduced(ledger.format) for one in reports)
-        return tuple(one if not one.known or _lacks(ledger.groups.get(one.group), one.known)
-                     else replace(one, known={}) for one in reports)
+        return tuple(
+            one if not one.known or _lacks(ledger.groups.get(one.group), one.known) else replace(one, known={})
+            for one in reports
+        )
 
     def configured(self, cluster: Cluster) -> None:
         """Another configuration is in force on this node. A group that it restarts in part is judged afresh."""
@@ -113,6 +118,7 @@ class Agent:
 
         def replaced(name: str) -> list[str]:
             return affected(old, cluster, name) if name in old.groups and name in cluster.groups else []
+
         self._ills.forget_restarts(lambda name, resource: resource in replaced(name))
         for name, one in list(self.local.items()):
             if one.state == "online" and replaced(name):
@@ -130,7 +136,7 @@ class Agent:
         if self.fenced:
             return now if standing is None else min(now, standing)
         if self._cluster.single and self.active:
-            return float("inf")                         # no other host waits for the end of a lease
+            return float("inf")  # no other host waits for the end of a lease
         return lease.deadline(self.active, lease_until, standing)
 
     # ---- what happened here
@@ -140,8 +146,10 @@ class Agent:
 
         SMF stops nothing whose start has failed: it may be disabled and be there, and the daemon that knew is dead.
         """
-        return {group: "stop-failed" if entry.state == STOP_FAILED else PARTIAL
-                for group, entry in ledger.held(self.name, self.boot_id).items()}
+        return {
+            group: "stop-failed" if entry.state == STOP_FAILED else PARTIAL
+            for group, entry in ledger.held(self.name, self.boot_id).items()
+        }
 
     def adopt(self, groups: Mapping[str, str], ledger: Ledger) -> None:
         self.known = True
@@ -166,8 +174,11 @@ class Agent:
             return []
         if event.ok:
             self._set(event.group, replace(one, state="online"))
-            return [Journal("GROUP-ONLINE", "notice", f"group {event.group} is online on {self.name}", event.group,
-                            self.name)]
+            return [
+                Journal(
+                    "GROUP-ONLINE", "notice", f"group {event.group} is online on {self.name}", event.group, self.name
+                )
+            ]
         return self._failed(event.group, one, legacy.start_failure_of(event.resource, event.reason))
 
     def failed(self, now: float, event: GroupFailed, ledger: Ledger) -> list[Effect]:
@@ -186,10 +197,18 @@ class Agent:
         if one is None or one.state not in _UP or event.known.items() <= one.known.items():
             return []
         self._set(event.group, replace(one, known={**one.known, **event.known}))
-        return [Journal("POOL-REGUID", "notice", f"{thing} of group {event.group} has another GUID now, {guid} and not "
-                        f"{one.known[thing]} (zpool reguid): it is known by that", event.group, self.name)
-                for thing, guid in event.known.items()
-                if thing.startswith("pool ") and one.known.get(thing, guid) != guid]
+        return [
+            Journal(
+                "POOL-REGUID",
+                "notice",
+                f"{thing} of group {event.group} has another GUID now, {guid} and not "
+                f"{one.known[thing]} (zpool reguid): it is known by that",
+                event.group,
+                self.name,
+            )
+            for thing, guid in event.known.items()
+            if thing.startswith("pool ") and one.known.get(thing, guid) != guid
+        ]
 
     def devices_checked(self, event: DevicesChecked) -> None:
         one = self.local.get(event.group)
@@ -200,7 +219,8 @@ class Agent:
 
     def _has(self, group: str, resource: str) -> bool:
         return group in self._cluster.groups and any(
-            one.name == resource for one in self._cluster.groups[group].resources)
+            one.name == resource for one in self._cluster.groups[group].resources
+        )
 
     def _ill(self, group: str, finding: Cause) -> Journal:
         said = f"{finding.resource} of group {group} is ill on {self.name}: {sentences.check_result(finding)}"
@@ -222,8 +242,16 @@ class Agent:
         if not self._ills.restarted(now, event, self._cluster.groups.get(event.group)) or event.ok:
             return []
         finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, detail=event.reason)
-        return [Journal("RESTART-FAILED", "error", f"{event.resource} of group {event.group} could not be restarted on "
-                        f"{self.name}: {event.reason}", event.group, self.name, finding)]
+        return [
+            Journal(
+                "RESTART-FAILED",
+                "error",
+                f"{event.resource} of group {event.group} could not be restarted on {self.name}: {event.reason}",
+                event.group,
+                self.name,
+                finding,
+            )
+        ]
 
     def restart_asked(self, now: float, event: RestartAsked, ledger: Ledger) -> AnswerRestart:
         """SMF's own restarts follow the rules of ours. In a group that stops the permit is refused anyhow."""
@@ -232,8 +260,11 @@ class Agent:
         refusal = ""
         if suspended(ledger.upkeep, group) is not None or resource in parts(ledger.upkeep, group):
             refusal = SUSPENDED
-        elif self._has(group, resource) and not self.stopping(group) \
-                and not self._ills.take_restart(now, self._cluster.groups[group], resource):
+        elif (
+            self._has(group, resource)
+            and not self.stopping(group)
+            and not self._ills.take_restart(now, self._cluster.groups[group], resource)
+        ):
             refusal = USED_UP
         return AnswerRestart(group, resource, refusal)
 
@@ -251,7 +282,7 @@ class Agent:
         one = self.local.get(group)
         entry = ledger.groups.get(group, NEW)
         if one is not None and one.state == KEPT:
-            return []                                   # what is heard of it now counts when it is online again
+            return []  # what is heard of it now counts when it is online again
         if one is None or one.state != "online" or group not in self._cluster.groups:
             self._note_explanation(now, group, False)
             self._ills.forget(group)
@@ -260,24 +291,30 @@ class Agent:
         host_faults = self._ills.host_faults(group)
         needed = dependencies.first_failing(configured, ledger)
         self._note_explanation(now, group, bool(host_faults or needed))
-        right = may_start and entry.state == ONLINE and entry.is_with(self.name, self.boot_id) \
-            and suspended(ledger.upkeep, group) is None and not entry.probation \
+        right = (
+            may_start
+            and entry.state == ONLINE
+            and entry.is_with(self.name, self.boot_id)
+            and suspended(ledger.upkeep, group) is None
+            and not entry.probation
             and dependencies.first_down(configured, ledger) is None
+        )
         care = self._ills.care(now, configured, right, entry.is_unhealthy, parts(ledger.upkeep, group))
         # Earlier versions would take it for something that a stop can end.
         silent = care.cure == RESET and ledger.format < formats.SECOND
         subject = care.finding.resource
         cause = causes.HOST_FAULT if subject in host_faults else causes.DEPENDENCY if subject and needed else ""
-        told = replace(one, finding=NO_CAUSE if silent else care.finding, cure="" if silent else care.cure,
-                       cause=cause)
+        told = replace(one, finding=NO_CAUSE if silent else care.finding, cure="" if silent else care.cure, cause=cause)
         if told != one:
             self._set(group, told)
         if not care.restart:
             return []
         why = sentences.check_result(care.restart_cause)
         said = f"{care.restart} of group {group} is restarted on {self.name}: {why}"
-        return [Journal("RESTARTING", "notice", said, group, self.name, care.restart_cause),
-                Restart(group, one.epoch, care.restart, why, care.restart_cause.monitor)]
+        return [
+            Journal("RESTARTING", "notice", said, group, self.name, care.restart_cause),
+            Restart(group, one.epoch, care.restart, why, care.restart_cause.monitor),
+        ]
 
     def _note_explanation(self, now: float, group: str, explained: bool) -> None:
         """When a fault outside the group ends, or the group leaves it behind, its restart budget begins anew."""
@@ -292,28 +329,55 @@ class Agent:
         """Stop what is left of it at once; the leader learns of the failure, then of the stop."""
         self._set(group, Local(one.epoch, "failed", finding))
         reason = sentences.sentence(finding)
-        return [Journal("GROUP-FAILED", "error", f"group {group} failed on {self.name}: {reason}", group, self.name,
-                        finding.recoded(codes.FAILED, self.name)),
-                Deactivate(group, one.epoch, f"it failed: {reason}")]
+        return [
+            Journal(
+                "GROUP-FAILED",
+                "error",
+                f"group {group} failed on {self.name}: {reason}",
+                group,
+                self.name,
+                finding.recoded(codes.FAILED, self.name),
+            ),
+            Deactivate(group, one.epoch, f"it failed: {reason}"),
+        ]
 
     def deactivated(self, event: Deactivated) -> list[Effect]:
         one = self.local.get(event.group)
         if one is None or one.epoch != event.epoch or one.state not in ("stopping", "failed"):
             return []
         if event.kept and not one.gentle:
-            return []                                   # of the order before this one, which nobody may give up
+            return []  # of the order before this one, which nobody may give up
         finding = Cause(codes.OTHER, detail=event.reason)
         if event.kept:
             self._set(event.group, replace(one, state=KEPT, finding=finding, gentle=False))
-            return [Journal("GROUP-KEPT", "warning", f"group {event.group} goes on on {self.name}: {event.reason}",
-                            event.group, self.name, finding.recoded(codes.STOP_ABORTED))]
+            return [
+                Journal(
+                    "GROUP-KEPT",
+                    "warning",
+                    f"group {event.group} goes on on {self.name}: {event.reason}",
+                    event.group,
+                    self.name,
+                    finding.recoded(codes.STOP_ABORTED),
+                )
+            ]
         if event.ok:
             self._set(event.group, replace(one, state="stopped", gentle=False))
-            return [Journal("GROUP-STOPPED", "notice", f"group {event.group} has stopped on {self.name}", event.group,
-                            self.name)]
+            return [
+                Journal(
+                    "GROUP-STOPPED", "notice", f"group {event.group} has stopped on {self.name}", event.group, self.name
+                )
+            ]
         self._set(event.group, Local(one.epoch, "stop-failed", finding))
-        return [Journal("STOP-FAILED", "error", f"group {event.group} does not stop on {self.name}: {event.reason}",
-                        event.group, self.name, finding.recoded(codes.STOP_FAILED, self.name))]
+        return [
+            Journal(
+                "STOP-FAILED",
+                "error",
+                f"group {event.group} does not stop on {self.name}: {event.reason}",
+                event.group,
+                self.name,
+                finding.recoded(codes.STOP_FAILED, self.name),
+            )
+        ]
 
     # ---- what the ledger wants
 
@@ -328,8 +392,12 @@ class Agent:
         """The cluster does not admit this node: it must not run anything. `doubtful`: it may have been paused."""
         if doubtful and self.active:
             return self.depose(f"it was paused, and the cluster does not admit it: {why}")
-        return [effect for group, one in list(self.local.items()) if one.state in (*_UP, "stop-failed")
-                for effect in self._stop(group, one.epoch, why)]
+        return [
+            effect
+            for group, one in list(self.local.items())
+            if one.state in (*_UP, "stop-failed")
+            for effect in self._stop(group, one.epoch, why)
+        ]
 
     def reconcile(self, ledger: Ledger, may_start: bool, lags: bool = False) -> list[Effect]:
         """Bring what is here to what the ledger says. `may_start`: a lease is in hand and the ledger is up to date.
@@ -398,16 +466,26 @@ class Agent:
             return self._failed(group, one, _OTHERWISE) if one is not None and one.state == PARTIAL else []
         self._set(group, Local(entry.epoch, "starting", known=entry.known))
         force = " by force" if entry.force else ""
-        return [Journal("GROUP-STARTING", "notice", f"group {group} starts{force} on {self.name}: {entry.why}", group,
-                        self.name, entry.cause),
-                Activate(group, permits.permit(group, self.name, entry))]
+        return [
+            Journal(
+                "GROUP-STARTING",
+                "notice",
+                f"group {group} starts{force} on {self.name}: {entry.why}",
+                group,
+                self.name,
+                entry.cause,
+            ),
+            Activate(group, permits.permit(group, self.name, entry)),
+        ]
 
     def _stop(self, group: str, epoch: int, why: str, gentle: bool = False, cause: Cause = NO_CAUSE) -> list[Effect]:
         known = self.local[group].known if gentle else {}
         self._set(group, Local(epoch, "stopping", gentle=gentle, known=known))
         said = f"group {group} stops on {self.name}: {why}"
-        return [Journal("GROUP-STOPPING", "notice", said, group, self.name, cause),
-                Deactivate(group, epoch, why, gentle, cause)]
+        return [
+            Journal("GROUP-STOPPING", "notice", said, group, self.name, cause),
+            Deactivate(group, epoch, why, gentle, cause),
+        ]
 
     def _stop_failed(self, group: str, entry: GroupEntry, one: Local) -> list[Effect]:
         if entry.state != STOP_FAILED or one.state != "stop-failed" or one.blocked:
@@ -420,5 +498,8 @@ class Agent:
         if not moves.fences(self._cluster.recovery.on_stop_failed):
             return []
         self.fenced = True
-        return [Journal("SELF-FENCING", "error", f"group {group} does not stop: {self.name} resets itself", group,
-                        self.name)]
+        return [
+            Journal(
+                "SELF-FENCING", "error", f"group {group} does not stop: {self.name} resets itself", group, self.name
+            )
+        ]

@@ -1,4 +1,5 @@
 """Which of the possible nodes a group gets, and which groups make room for it. Pure."""
+
 from dataclasses import dataclass, replace
 from typing import Optional, Sequence
 
@@ -10,16 +11,19 @@ from sundog.core.group.objections import Nodes
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, Ledger
 from sundog.core.ledger.upkeep import suspended
 
-_BY_POLICY = {"order": "the first of its nodes that can take it", "spread": "the node with the least load",
-              "ready": "the node with the fewest faults and starts"}
+_BY_POLICY = {
+    "order": "the first of its nodes that can take it",
+    "spread": "the node with the least load",
+    "ready": "the node with the fewest faults and starts",
+}
 
 
 @dataclass(frozen=True)
 class Choice:
     node: str
     reason: str
-    partners: tuple[str, ...] = ()      # go there too
-    victims: tuple[str, ...] = ()       # leave it first
+    partners: tuple[str, ...] = ()  # go there too
+    victims: tuple[str, ...] = ()  # leave it first
 
 
 def ranked(group: Group, nodes: Nodes, ledger: Ledger) -> Sequence[str]:
@@ -45,13 +49,26 @@ def choose(group: Group, nodes: Nodes, ledger: Ledger) -> Optional[Choice]:
     if entry.state == OFFLINE and nodes.load is not None and not group.rules.independent:
         found = _among_others(group, order, nodes, nodes.load.follow(ledger.groups), ledger)
     else:
-        found = next((Choice(node, _BY_POLICY[group.rules.place]) for node in order
-                      if objections.objection(group, node, nodes, ledger) is None), None)
+        found = next(
+            (
+                Choice(node, _BY_POLICY[group.rules.place])
+                for node in order
+                if objections.objection(group, node, nodes, ledger) is None
+            ),
+            None,
+        )
     if found is None and entry.state == OFFLINE and group.name not in nodes.held:
         # What it lacks there it may have lacked before: a start tells.
-        return next((Choice(node, "the last node where it ran") for node in recovery.last_resort(group, entry)
-                     if node not in nodes.down and objections.active_outside(entry, node) is None
-                     and objections.by_others(group, node, nodes, ledger) is None), None)
+        return next(
+            (
+                Choice(node, "the last node where it ran")
+                for node in recovery.last_resort(group, entry)
+                if node not in nodes.down
+                and objections.active_outside(entry, node) is None
+                and objections.by_others(group, node, nodes, ledger) is None
+            ),
+            None,
+        )
     return found
 
 
@@ -59,7 +76,7 @@ def is_early(group: Group, found: Optional[Choice], nodes: Nodes, ledger: Ledger
     """Should its first start wait, because a better node may still join a new cluster?"""
     if not nodes.awaited or ledger.groups.get(group.name, NEW).epoch:
         return False
-    better = group.nodes[:group.nodes.index(found.node)] if found and group.rules.place == "order" else group.nodes
+    better = group.nodes[: group.nodes.index(found.node)] if found and group.rules.place == "order" else group.nodes
     return any(node in nodes.down for node in better)
 
 
@@ -74,11 +91,15 @@ def _among_others(group: Group, order: Sequence[str], nodes: Nodes, load: Load, 
         hosts = {load.entries[one.name].owner for one in placed}
         if load.entries[group.name].cause.code == codes.DRAINED:
             # A drain must not force the stop of a partner that is in use: the group returns to it.
-            used = {load.entries[one.name].owner for one in placed
-                    if load.entries[one.name].cause.code == codes.STOP_ABORTED}
+            used = {
+                load.entries[one.name].owner
+                for one in placed
+                if load.entries[one.name].cause.code == codes.STOP_ABORTED
+            }
             nodes = replace(nodes, down={node: why for node, why in nodes.down.items() if node not in used})
-        beside = _fit([group], [node for node in order if node in hosts], f"together with {placed[0].name}", nodes,
-                      load, ledger)
+        beside = _fit(
+            [group], [node for node in order if node in hosts], f"together with {placed[0].name}", nodes, load, ledger
+        )
         if beside is not None or not _may_disturb(group, load):
             return beside
         return _fit([group, *placed], [node for node in order if node not in hosts], reason, nodes, load, ledger)
@@ -93,15 +114,19 @@ def _may_disturb(group: Group, load: Load) -> bool:
     return not entry.reconfigured and len(recovery.blamed(entry)) < 2
 
 
-def _fit(party: list[Group], order: Sequence[str], reason: str, nodes: Nodes, load: Load,
-         ledger: Ledger) -> Optional[Choice]:
+def _fit(
+    party: list[Group], order: Sequence[str], reason: str, nodes: Nodes, load: Load, ledger: Ledger
+) -> Optional[Choice]:
     """The first node with room for all of the party; else the one where making room costs least."""
     group = party[0]
     partners = tuple(one.name for one in party[1:])
     full = []
     for node in order:
-        if node in nodes.down or objections.unable(group, node, nodes, ledger) \
-                or (partners and objections.cannot_follow(party[1:], node, nodes, ledger)):
+        if (
+            node in nodes.down
+            or objections.unable(group, node, nodes, ledger)
+            or (partners and objections.cannot_follow(party[1:], node, nodes, ledger))
+        ):
             continue
         if load.objection(party, node) is None:
             return Choice(node, reason, partners)
@@ -125,5 +150,7 @@ def _fit(party: list[Group], order: Sequence[str], reason: str, nodes: Nodes, lo
 
 def _cost(option: Choice, load: Load) -> list[int]:
     """Compared as lists: the highest priority that suffers decides, then the next."""
-    return sorted((load.groups[name].rules.priority for name in option.victims if not load.leaves(name, option.node)),
-                  reverse=True)
+    return sorted(
+        (load.groups[name].rules.priority for name in option.victims if not load.leaves(name, option.node)),
+        reverse=True,
+    )

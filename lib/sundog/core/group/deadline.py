@@ -1,4 +1,5 @@
 """The deadline that failfast holds for this host (rule 4). Instants: this node's clock, seconds."""
+
 from typing import Optional
 
 from sundog.core.group.agent import Agent
@@ -7,7 +8,7 @@ from sundog.core.ledger.effects import Effect, SetDeadline
 
 class Standing:
     def __init__(self) -> None:
-        self.at: Optional[float] = None                 # what failfast was told last; None: nothing is armed
+        self.at: Optional[float] = None  # what failfast was told last; None: nothing is armed
         self._told = False
 
     def follow(self, now: float, agent: Agent, lease_until: Optional[float], detached: bool = False) -> list[Effect]:

@@ -1,4 +1,5 @@
 """The groups that a group needs (`after`): while one of them does not serve, that explains its failures. Pure."""
+
 from typing import Optional
 
 from sundog.config.model import Group
@@ -17,5 +18,6 @@ def first_down(group: Group, ledger: Ledger) -> Optional[str]:
 
 def first_failing(group: Group, ledger: Ledger) -> Optional[str]:
     """A group that it needs and that is down, or stays online with a failed health check."""
-    return first_down(group, ledger) \
-        or next((name for name in group.rules.after if ledger.groups[name].is_unhealthy), None)
+    return first_down(group, ledger) or next(
+        (name for name in group.rules.after if ledger.groups[name].is_unhealthy), None
+    )

@@ -5,6 +5,7 @@ A leader may not have got the configuration yet that is in force: it starts noth
 A running group whose resources change holds both the old and the new things, until its owner has shown that it runs
 the new configuration. An owner takes a configuration only after it has stopped what that changes or removes.
 """
+
 from dataclasses import replace
 from typing import Iterable, Mapping, Optional
 
@@ -15,8 +16,10 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.member.membership import Beat
 
-_DIFFERS = "what it is made of differs between the configuration in force and the leader's: the first is on its way, " \
+_DIFFERS = (
+    "what it is made of differs between the configuration in force and the leader's: the first is on its way, "
     "or cluster.yaml was changed by hand and has to be applied"
+)
 
 
 def changes(groups: Iterable[str], ledger: Ledger) -> Ledger:
@@ -28,8 +31,11 @@ def changes(groups: Iterable[str], ledger: Ledger) -> Ledger:
 
 def live(change: Diff, new: Cluster, ledger: Ledger) -> dict[str, tuple[str, ...]]:
     """The groups that stay online during the change, each with all that it holds afterwards: Ask.extends."""
-    partial = [name for name in change.partial if ledger.format >= formats.THIRD
-               and ledger.groups.get(name, NEW).owner in new.groups[name].nodes]
+    partial = [
+        name
+        for name in change.partial
+        if ledger.format >= formats.THIRD and ledger.groups.get(name, NEW).owner in new.groups[name].nodes
+    ]
     return extensible({name: new.groups[name].holds for name in (*change.extended, *partial)}, ledger)
 
 
@@ -43,8 +49,11 @@ def extensible(wanted: Mapping[str, tuple[str, ...]], ledger: Ledger) -> dict[st
     held = {thing for entry in ledger.groups.values() for thing in entry.holds}
     online = {name: set(entry.holds) for name, entry in ledger.groups.items() if entry.state == ONLINE}
     may_release = ledger.format >= formats.THIRD
-    return {name: holds for name, holds in wanted.items() if name in online and held & set(holds) <= online[name]
-            and (may_release or online[name] <= set(holds))}
+    return {
+        name: holds
+        for name, holds in wanted.items()
+        if name in online and held & set(holds) <= online[name] and (may_release or online[name] <= set(holds))
+    }
 
 
 def extended(groups: Mapping[str, tuple[str, ...]], ledger: Ledger) -> Ledger:
@@ -83,8 +92,11 @@ def _configured(cluster: Cluster) -> set[str]:
 
 
 def _without_records(entry: GroupEntry, things: set[str]) -> GroupEntry:
-    return replace(entry, known={thing: told for thing, told in entry.known.items() if thing not in things},
-                   devices={thing: record for thing, record in entry.devices.items() if thing not in things})
+    return replace(
+        entry,
+        known={thing: told for thing, told in entry.known.items() if thing not in things},
+        devices={thing: record for thing, record in entry.devices.items() if thing not in things},
+    )
 
 
 def covers(ledger: Ledger, group: Group) -> bool:
@@ -121,8 +133,13 @@ def followed(cluster: Cluster, ledger: Ledger, agreed: bool) -> Ledger:
         entry = groups.get(name, NEW)
         force = bool(died.intersection(holds)) or (entry.force and not entry.holds)
         if entry.state == OFFLINE and (entry.changed or entry.epoch or force):
-            entry = replace(entry, holds=holds, force=force, known={one: known[one] for one in holds if one in known},
-                            devices={one: devices[one] for one in holds if one in devices})
+            entry = replace(
+                entry,
+                holds=holds,
+                force=force,
+                known={one: known[one] for one in holds if one in known},
+                devices={one: devices[one] for one in holds if one in devices},
+            )
         elif entry.known or entry.devices:
             passed_on = {*entry.known, *entry.devices}.intersection(configured).difference(entry.holds)
             entry = _without_records(entry, passed_on) if passed_on else entry

@@ -4,6 +4,7 @@ A resource is restarted, with what needs it, as often as its `steps` allow withi
 itself. What that does not help, or not any more, the leader is told (GroupReport.finding), which may move the group.
 While it stays the restarts go on as they age. Instants: this node's clock, seconds; each run of the daemon begins anew.
 """
+
 from dataclasses import dataclass, replace
 from typing import AbstractSet, Callable, NamedTuple, Optional
 
@@ -21,13 +22,13 @@ _NEVER = float("-inf")
 class Ill:
     reason: str
     cure: str
-    told: bool = False                  # to the leader
-    restart_at: float = _NEVER          # not before: the leader may have a better place for the group
-    well_at: Optional[float] = None     # it was restarted: well from then on, unless somebody says that it is not
+    told: bool = False  # to the leader
+    restart_at: float = _NEVER  # not before: the leader may have a better place for the group
+    well_at: Optional[float] = None  # it was restarted: well from then on, unless somebody says that it is not
     #: What may explain it is over. Its health checks get until then, and its restarts come before a move.
     excused_until: Optional[float] = None
-    monitor: str = ""                   # that has found it; empty: the resource's own health check
-    restart_error: str = ""             # of its last restart
+    monitor: str = ""  # that has found it; empty: the resource's own health check
+    restart_error: str = ""  # of its last restart
 
     def finding(self, resource: str) -> Cause:
         detail = f"{self.reason}; its restart failed: {self.restart_error}" if self.restart_error else self.reason
@@ -36,6 +37,7 @@ class Ill:
 
 class Care(NamedTuple):
     """What is to be done now: a resource to restart, or none; what the leader is to know, as in GroupReport."""
+
     restart: str = ""
     restart_cause: Cause = NO_CAUSE
     finding: Cause = NO_CAUSE
@@ -47,11 +49,11 @@ class Ills:
 
     def __init__(self, patience_s: float) -> None:
         self._patience_s = patience_s
-        self._ills: dict[str, dict[str, Ill]] = {}              # group -> resource
+        self._ills: dict[str, dict[str, Ill]] = {}  # group -> resource
         self._restarts: dict[tuple[str, str], list[float]] = {}
-        self._uncured: dict[tuple[str, str], int] = {}          # found ill and not yet well: its restarts since
-        self._busy: dict[str, str] = {}                         # group -> the resource that is being restarted
-        self._told: set[str] = set()                            # groups of which the leader knows something ill
+        self._uncured: dict[tuple[str, str], int] = {}  # found ill and not yet well: its restarts since
+        self._busy: dict[str, str] = {}  # group -> the resource that is being restarted
+        self._told: set[str] = set()  # groups of which the leader knows something ill
 
     @property
     def any(self) -> bool:
@@ -72,8 +74,9 @@ class Ills:
             new = replace(new, excused_until=old.excused_until)
         self._uncured.setdefault((event.group, event.resource), 0)
         # What SMF has given up the monitor finds ill as well: that is one failure, and another host still comes first.
-        self._put(event.group, event.resource,
-                  new if old is None else replace(new, told=old.told, restart_at=old.restart_at))
+        self._put(
+            event.group, event.resource, new if old is None else replace(new, told=old.told, restart_at=old.restart_at)
+        )
         return old is None
 
     def gave_up(self, now: float, event: GroupFailed) -> None:
@@ -89,7 +92,8 @@ class Ills:
         return True
 
     def restarted(self, now: float, event: Restarted, group: Optional[Group]) -> bool:
-        """What was restarted is on trial, and so is all that needs it; or it has become worse. False: it was not ours.
+        """What was restarted is on trial, and so is all that needs it; or it has become worse. False: it was
+        not ours.
         """
         if self._busy.get(event.group) != event.resource:
             return False
@@ -154,16 +158,21 @@ class Ills:
 
     # ---- what is done
 
-    def care(self, now: float, group: Group, may_restart: bool, stays: bool,
-             suspended: AbstractSet[str] = frozenset()) -> Care:
+    def care(
+        self, now: float, group: Group, may_restart: bool, stays: bool, suspended: AbstractSet[str] = frozenset()
+    ) -> Care:
         """`stays`: the leader leaves the group here. `suspended`: resources and monitors that lead to nothing."""
         ills = self._ills.get(group.name, {})
         for name in [name for name, ill in ills.items() if ill.well_at is not None and now >= ill.well_at]:
             self._drop(group.name, name)
         if suspended:
             ills = {name: ill for name, ill in ills.items() if ill.monitor not in suspended}
-        first = [one for one in group.resources if one.name not in suspended
-                 if one.name in ills and not needed(group, one).intersection(ills)]
+        first = [
+            one
+            for one in group.resources
+            if one.name not in suspended
+            if one.name in ills and not needed(group, one).intersection(ills)
+        ]
         cares = {one.name: self._of(now, group, one, ills[one.name], stays) for one in first}
         order = next((one for one in cares.values() if one.restart), None)
         if order is not None and may_restart and group.name not in self._busy:
@@ -174,8 +183,11 @@ class Ills:
             after = self.care(now, group, False, stays, suspended)
             return Care(order.restart, order.restart_cause, after.finding, after.cure)
         # A fault of the host may explain the other failures, so the leader hears of it first.
-        subject = max((name for name, one in cares.items() if one.finding.resource), default="",
-                      key=lambda name: (_WEIGHT[cares[name].cure], ills[name].cure != RESTART))
+        subject = max(
+            (name for name, one in cares.items() if one.finding.resource),
+            default="",
+            key=lambda name: (_WEIGHT[cares[name].cure], ills[name].cure != RESTART),
+        )
         told = cares.get(subject, Care())
         (self._told.add if subject else self._told.discard)(group.name)
         return Care("", NO_CAUSE, told.finding, told.cure)
@@ -196,8 +208,12 @@ class Ills:
         on_trial = waits or ill.excused_until is not None
         cure = WAIT if on_trial else RESTART if may else MOVE if ill.cure == RESTART else ill.cure
         finding = ill.finding(resource.name)
-        return Care(resource.name if may and not waits and (stays or now >= ill.restart_at) else "", finding,
-                    finding if ill.told else NO_CAUSE, cure)
+        return Care(
+            resource.name if may and not waits and (stays or now >= ill.restart_at) else "",
+            finding,
+            finding if ill.told else NO_CAUSE,
+            cure,
+        )
 
 
 _WEIGHT = {WAIT: 0, RESTART: 1, MOVE: 2, RESET: 3}

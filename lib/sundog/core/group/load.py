@@ -2,13 +2,14 @@
 
 A group counts on its owner until its stop is confirmed. It also counts on the node that it is on its way to.
 """
+
 from typing import Collection, Iterable, Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry
 
-_DIGITS = 3                             # amounts have no more, so rounding keeps sums exact
+_DIGITS = 3  # amounts have no more, so rounding keeps sums exact
 _SLACK = 1e-4
 
 
@@ -149,8 +150,12 @@ class Load:
         """The groups there that leave anyway, or have a lower priority and can be stopped."""
         known = self._yielding.setdefault(node, {})
         if priority not in known:
-            known[priority] = [name for name in self.on[node] if self.leaves(name, node) or (
-                self.groups[name].rules.priority < priority and self.entries[name].state != STOP_FAILED)]
+            known[priority] = [
+                name
+                for name in self.on[node]
+                if self.leaves(name, node)
+                or (self.groups[name].rules.priority < priority and self.entries[name].state != STOP_FAILED)
+            ]
         return known[priority]
 
     def _worth(self, name: str, node: str) -> tuple[bool, int, str]:

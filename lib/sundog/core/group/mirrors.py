@@ -1,4 +1,5 @@
 """How the current devices of a pool get from its owner into the ledger (rule 15; staleness.py works them out)."""
+
 from dataclasses import replace
 from typing import Mapping
 
@@ -43,8 +44,11 @@ def without_recorded(report: GroupReport, ledger: Ledger) -> GroupReport:
 
     Other reports always carry it: the last one of an epoch must overrule an earlier one that is still on its way.
     """
-    if report.devices and report.state == "online" \
-            and report.devices.items() <= ledger.groups.get(report.group, NEW).devices.items():
+    if (
+        report.devices
+        and report.state == "online"
+        and report.devices.items() <= ledger.groups.get(report.group, NEW).devices.items()
+    ):
         return replace(report, devices={})
     return report
 
@@ -64,9 +68,13 @@ def recorded(entry: GroupEntry, report: GroupReport, ledger: Ledger) -> GroupEnt
     """Rule 15: the entry with the devices that its owner reports. An existing record is always kept up to date."""
     if report.epoch != entry.epoch:
         return entry
-    changes = {thing: record for thing, record in report.devices.items()
-               if thing in entry.holds and record != entry.devices.get(thing)
-               and (thing in entry.devices or has_room(ledger, record))}
+    changes = {
+        thing: record
+        for thing, record in report.devices.items()
+        if thing in entry.holds
+        and record != entry.devices.get(thing)
+        and (thing in entry.devices or has_room(ledger, record))
+    }
     return replace(entry, devices={**entry.devices, **changes}) if changes else entry
 
 

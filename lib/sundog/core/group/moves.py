@@ -1,4 +1,5 @@
 """A group's way through the ledger: stop, confirmed by the owner, then start (rules 6 and 10). Pure."""
+
 from dataclasses import replace
 from typing import Mapping, Optional
 
@@ -33,8 +34,9 @@ def stop(entry: GroupEntry, cause: Cause, target: Optional[str] = None, gentle: 
 
 def start(entry: GroupEntry, node: str, boot_id: str, causes: Causes, holds: tuple[str, ...]) -> GroupEntry:
     """Assign an offline group to a node, under a new epoch."""
-    return replace(entry, state=STARTING, owner=node, epoch=entry.epoch + 1, boot_id=boot_id, target=None,
-                   holds=holds).because(*causes)
+    return replace(
+        entry, state=STARTING, owner=node, epoch=entry.epoch + 1, boot_id=boot_id, target=None, holds=holds
+    ).because(*causes)
 
 
 def taken(group: Group, ledger: Ledger) -> Optional[str]:
@@ -61,9 +63,13 @@ def news(entry: GroupEntry, known: Mapping[str, str]) -> dict[str, str]:
     program where it is, which changes when somebody moves it; of a pool its GUID, which `zpool reguid` changes where it
     is online, and nothing else does: a start takes no pool of another."""
     changes = ("zone ", "program ", "pool ") if entry.state == ONLINE else ("zone ", "program ")
-    return {thing: told for thing, told in known.items()
-            if (thing in entry.holds or thing.startswith("program ")) and entry.known.get(thing) != told
-            and (thing not in entry.known or thing.startswith(changes))}
+    return {
+        thing: told
+        for thing, told in known.items()
+        if (thing in entry.holds or thing.startswith("program "))
+        and entry.known.get(thing) != told
+        and (thing not in entry.known or thing.startswith(changes))
+    }
 
 
 def after_report(entry: GroupEntry, report: GroupReport, current: bool, resets: bool = False) -> GroupEntry:

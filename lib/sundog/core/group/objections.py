@@ -2,6 +2,7 @@
 
 Order of tests: may it run there, has it failed there, is the node up and fit, do other groups allow it, is there room.
 """
+
 from dataclasses import dataclass, field
 from typing import Mapping, Optional, Sequence
 
@@ -19,11 +20,12 @@ _NONE: Mapping[str, str] = {}
 @dataclass(frozen=True)
 class Nodes:
     """What placement knows of the nodes. `awaited`: a new cluster still waits for them to join."""
-    down: Mapping[str, str] = field(default_factory=dict)                   # node -> why it cannot take a group now
-    unfit: Mapping[str, Mapping[str, str]] = field(default_factory=dict)    # node -> group -> why
+
+    down: Mapping[str, str] = field(default_factory=dict)  # node -> why it cannot take a group now
+    unfit: Mapping[str, Mapping[str, str]] = field(default_factory=dict)  # node -> group -> why
     awaited: bool = False
-    held: Mapping[str, str] = field(default_factory=dict)                   # group -> why no node at all takes it now
-    load: Optional[Load] = None                                             # None: each group is judged alone
+    held: Mapping[str, str] = field(default_factory=dict)  # group -> why no node at all takes it now
+    load: Optional[Load] = None  # None: each group is judged alone
 
 
 def objection(group: Group, node: str, nodes: Nodes, ledger: Ledger) -> Optional[str]:
@@ -36,9 +38,13 @@ def unable(group: Group, node: str, nodes: Nodes, ledger: Ledger) -> Optional[st
     if node not in group.nodes:
         return f"not among the nodes of {group.name}: {', '.join(group.nodes)}"
     entry = ledger.groups.get(group.name, NEW)
-    return (recovery.objection(group.name, node, entry) if entry.failures else None) \
-        or nodes.down.get(node) or nodes.held.get(group.name) or active_outside(entry, node) \
+    return (
+        (recovery.objection(group.name, node, entry) if entry.failures else None)
+        or nodes.down.get(node)
+        or nodes.held.get(group.name)
+        or active_outside(entry, node)
         or nodes.unfit.get(node, _NONE).get(group.name)
+    )
 
 
 def active_outside(entry: GroupEntry, node: str) -> Optional[str]:
@@ -73,15 +79,21 @@ def by_others(group: Group, node: str, nodes: Nodes, ledger: Ledger) -> Optional
 
 def placed_partners(group: Group, load: Load, ledger: Ledger) -> list[Group]:
     """The groups of its `together` that are on a node and not about to leave it."""
-    return [load.groups[name] for name in group.rules.together
-            if load.entries[name].state != OFFLINE and not _departs(load.entries[name], ledger)]
+    return [
+        load.groups[name]
+        for name in group.rules.together
+        if load.entries[name].state != OFFLINE and not _departs(load.entries[name], ledger)
+    ]
 
 
 def cannot_follow(partners: Sequence[Group], node: str, nodes: Nodes, ledger: Ledger) -> Optional[str]:
     for one in partners:
-        why = unable(one, node, nodes, ledger) or lacking(one, ledger, one.rules.together) \
-            or ("it is suspended" if suspended(ledger.upkeep, one.name) else None) \
+        why = (
+            unable(one, node, nodes, ledger)
+            or lacking(one, ledger, one.rules.together)
+            or ("it is suspended" if suspended(ledger.upkeep, one.name) else None)
             or ("it does not stop" if ledger.groups.get(one.name, NEW).state == STOP_FAILED else None)
+        )
         if why:
             return f"it runs together with {one.name}: {why}"
     return None
@@ -91,8 +103,7 @@ def lacking(group: Group, ledger: Ledger, placed_with: Sequence[str] = ()) -> Op
     """Why it starts nowhere: a group of its `after` is down and not on its way."""
     for name in group.rules.after:
         entry = ledger.groups.get(name, NEW)
-        homeless = entry.state == OFFLINE and name not in placed_with \
-            and entry.cause.code in codes.WITHOUT_NODE
+        homeless = entry.state == OFFLINE and name not in placed_with and entry.cause.code in codes.WITHOUT_NODE
         if homeless or entry.wanted != ONLINE or entry.state == STOP_FAILED:
             return f"it starts after {name}, which is down"
     return None
@@ -103,17 +114,23 @@ def awaited(group: Group, ledger: Ledger) -> list[str]:
     if not (group.rules.after or group.rules.together):
         return []
     entries = ledger.groups
-    first = [name for name in group.rules.after
-             if entries.get(name, NEW).state != ONLINE or is_lost(entries[name], ledger)]
-    return first + [name for name in group.rules.together
-                    if name not in first and _departs(entries.get(name, NEW), ledger)]
+    first = [
+        name for name in group.rules.after if entries.get(name, NEW).state != ONLINE or is_lost(entries[name], ledger)
+    ]
+    return first + [
+        name for name in group.rules.together if name not in first and _departs(entries.get(name, NEW), ledger)
+    ]
 
 
 def is_lost(entry: GroupEntry, ledger: Ledger) -> bool:
     """Is its owner out of the cluster? The group stays assigned until that node is fenced."""
     member = ledger.members.get(entry.owner or "")
-    return entry.state != OFFLINE and member is not None and not member.joined \
+    return (
+        entry.state != OFFLINE
+        and member is not None
+        and not member.joined
         and not ledger.is_detached(entry.owner or "", entry.boot_id)
+    )
 
 
 def _departs(entry: GroupEntry, ledger: Ledger) -> bool:

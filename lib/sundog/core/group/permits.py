@@ -1,4 +1,5 @@
 """The right to start a group here, now (rule 7)."""
+
 from typing import Callable, Optional
 
 from sundog.core.group import mirrors
@@ -7,8 +8,9 @@ from sundog.core.ledger.events import PermitAsked
 from sundog.core.ledger.ledger import ONLINE, STARTING, STOPPING, GroupEntry, Ledger
 
 
-def objection(now: float, node: str, boot_id: str, entry: GroupEntry, lease_until: Optional[float],
-              stopping: bool) -> Optional[str]:
+def objection(
+    now: float, node: str, boot_id: str, entry: GroupEntry, lease_until: Optional[float], stopping: bool
+) -> Optional[str]:
     """Rule 7: why no start method of the group may do anything on this node; None when it may."""
     # Where a gentle stop is given up what has stopped starts again, before the ledger knows.
     if entry.owner != node or entry.state not in (STARTING, ONLINE) and not (entry.state == STOPPING and entry.gentle):
@@ -43,8 +45,9 @@ class Applicants:
     def ask(self, now: float, event: PermitAsked) -> None:
         self._asked.append((now + self._patience_s, event))
 
-    def answers(self, now: float, ledger: Ledger, lease_until: Optional[float],
-                stopping: Callable[[str], bool]) -> list[Effect]:
+    def answers(
+        self, now: float, ledger: Ledger, lease_until: Optional[float], stopping: Callable[[str], bool]
+    ) -> list[Effect]:
         """What can be said now. `lease_until`: None, when there has been no lease yet for this ledger."""
         asked = self._asked
         self._asked = []
@@ -55,11 +58,16 @@ class Applicants:
             refusal = objection(now, self._node, self._boot_id, entry, lease_until, stops)
             if refusal is None:
                 effects.append(AnswerPermit(event.ask, permit(event.group, self._node, entry)))
-            elif lease_until is None and now < patient_until and \
-                    objection(now, self._node, self._boot_id, entry, float("inf"), stops) is None:
+            elif (
+                lease_until is None
+                and now < patient_until
+                and objection(now, self._node, self._boot_id, entry, float("inf"), stops) is None
+            ):
                 self._asked.append((patient_until, event))
             else:
                 text = f"{event.group}.{event.resource} may not start on {self._node}: {refusal}"
-                effects += [AnswerPermit(event.ask, None, refusal),
-                            Journal("PERMIT-REFUSED", "warning", text, event.group, self._node)]
+                effects += [
+                    AnswerPermit(event.ask, None, refusal),
+                    Journal("PERMIT-REFUSED", "warning", text, event.group, self._node),
+                ]
         return effects

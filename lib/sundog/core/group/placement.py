@@ -2,6 +2,7 @@
 
 This is the answer for one group, node by node. objections.py has the tests, choice.py the preference.
 """
+
 from dataclasses import dataclass, replace
 from typing import Iterable, Mapping, Optional
 
@@ -24,12 +25,12 @@ FITTING = (CHOSEN, FITS, FITS_LATER)
 @dataclass(frozen=True)
 class Candidate:
     node: str
-    verdict: str                        # one of FITTING, or why it was passed over, ready to print
+    verdict: str  # one of FITTING, or why it was passed over, ready to print
 
 
 @dataclass(frozen=True)
 class Placement:
-    node: Optional[str]                 # None: nowhere, and every candidate says why
+    node: Optional[str]  # None: nowhere, and every candidate says why
     candidates: tuple[Candidate, ...]
 
     @property
@@ -50,15 +51,22 @@ def as_it_is(candidates: Iterable[Candidate], entry: GroupEntry) -> list[Candida
     stays = entry.state in (STARTING, ONLINE)
     if not stays and entry.wanted == ONLINE:
         return list(candidates)
-    return [replace(one, verdict=CHOSEN if stays and one.node == entry.owner else FITS)
-            if one.verdict in (CHOSEN, FITS) else one for one in candidates]
+    return [
+        replace(one, verdict=CHOSEN if stays and one.node == entry.owner else FITS)
+        if one.verdict in (CHOSEN, FITS)
+        else one
+        for one in candidates
+    ]
 
 
 def nodes_by_ledger(cluster: Cluster, ledger: Ledger, unfit: Mapping[str, Mapping[str, str]]) -> Nodes:
     """As a node sees it that does not lead: it knows who is in the cluster, and what it could not run itself."""
     joined = {name for name, member in ledger.members.items() if member.joined}
-    return Nodes({name: "it is not in the cluster now" for name in cluster.nodes if name not in joined}, unfit,
-                 load=Load(cluster))
+    return Nodes(
+        {name: "it is not in the cluster now" for name in cluster.nodes if name not in joined},
+        unfit,
+        load=Load(cluster),
+    )
 
 
 def place(group: Group, nodes: Nodes, ledger: Ledger) -> Placement:
@@ -70,9 +78,13 @@ def place(group: Group, nodes: Nodes, ledger: Ledger) -> Placement:
 
 
 def judged(group: Group, home: Optional[str], nodes: Nodes, ledger: Ledger, fits: str = FITS) -> Placement:
-    return Placement(home, tuple(
-        Candidate(node, CHOSEN if node == home else objection(group, node, nodes, ledger) or fits)
-        for node in group.nodes))
+    return Placement(
+        home,
+        tuple(
+            Candidate(node, CHOSEN if node == home else objection(group, node, nodes, ledger) or fits)
+            for node in group.nodes
+        ),
+    )
 
 
 def others(group: Group, nodes: Nodes, ledger: Ledger) -> list[str]:
@@ -86,9 +98,10 @@ def alone(groups: Iterable[Group], nodes: Nodes, ledger: Ledger) -> dict[str, st
     for group in groups:
         entry = ledger.groups.get(group.name, NEW)
         if ledger.upkeep and held(ledger.upkeep, group.name) is not None:
-            continue                    # an operator's wish, which the status tells once
-        if entry.state not in (STARTING, ONLINE) \
-                or not all(node == entry.owner or objection(group, node, nodes, ledger) for node in group.nodes):
+            continue  # an operator's wish, which the status tells once
+        if entry.state not in (STARTING, ONLINE) or not all(
+            node == entry.owner or objection(group, node, nodes, ledger) for node in group.nodes
+        ):
             continue
         standbys = [node for node in group.nodes if node != entry.owner]
         if standbys and not (group.rules.priority and _would_displace(group, nodes, ledger)):
@@ -100,9 +113,13 @@ def alone(groups: Iterable[Group], nodes: Nodes, ledger: Ledger) -> dict[str, st
 def _would_displace(group: Group, nodes: Nodes, ledger: Ledger) -> bool:
     """Would other groups make room for it if its node died?"""
     dead = replace(nodes, down={**nodes.down, ledger.groups[group.name].owner or "": "dead"})
-    found = choice.choose(group, dead, ledger.with_groups({
-        name: replace(ledger.groups.get(name, NEW), state=OFFLINE)
-        for name in (group.name, *group.rules.together)}))
+    found = choice.choose(
+        group,
+        dead,
+        ledger.with_groups(
+            {name: replace(ledger.groups.get(name, NEW), state=OFFLINE) for name in (group.name, *group.rules.together)}
+        ),
+    )
     return found is not None and bool(found.victims)
 
 
@@ -122,4 +139,5 @@ def smallest_first(groups: Iterable[Group], node: str, cluster: Cluster) -> list
     def size(group: Group) -> tuple[float, int, str]:
         party = [group, *(cluster.groups[name] for name in group.rules.together)]
         return load.share(node, load.using(node, party)), sum(len(one.resources) for one in party), group.name
+
     return sorted(groups, key=size)

@@ -1,4 +1,5 @@
 """Which failures a node has to check itself for, and which resources such a check covers. Pure."""
+
 from typing import Mapping
 
 from sundog.config.model import Group, Resource
@@ -12,16 +13,22 @@ def due(ledger: Ledger, node: str) -> dict[str, Failure]:
     """By group, the failures on `node` that a check could explain or end. The group must have left the node."""
     if ledger.format < formats.THIRD:
         return {}
-    return {name: failure for name, entry in ledger.groups.items() for failure in entry.failures
-            if failure.node == node and failure.cause in causes.RECHECKED
-            and (entry.owner != node or entry.state == OFFLINE)}
+    return {
+        name: failure
+        for name, entry in ledger.groups.items()
+        for failure in entry.failures
+        if failure.node == node
+        and failure.cause in causes.RECHECKED
+        and (entry.owner != node or entry.state == OFFLINE)
+    }
 
 
 def still_due(results: Mapping[str, Recheck], ledger: Ledger, node: str) -> dict[str, Recheck]:
     """The results that are about failures which the ledger still has."""
     failures = due(ledger, node) if results else {}
-    return {name: result for name, result in results.items()
-            if name in failures and failures[name].epoch == result.epoch}
+    return {
+        name: result for name, result in results.items() if name in failures and failures[name].epoch == result.epoch
+    }
 
 
 def covered(group: Group, resource: str) -> tuple[Resource, ...]:

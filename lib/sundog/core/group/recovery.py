@@ -1,4 +1,5 @@
 """A group that failed on a node is not placed there again for a while (rule 13). Seconds of the leader's clock."""
+
 from dataclasses import replace
 from typing import Optional
 
@@ -13,8 +14,8 @@ _KEPT_REASONS = 2
 _LONGEST_REASON = 100
 #: Characters of the details of all failures in a ledger. With more, 500 groups would not fit into a slot of a disk.
 _ROOM_FOR_DETAILS = 20_000
-_LOOKS = 2                              # of the longest kind, within which a restarted resource is found ill again
-Learned = dict[tuple[str, str, int], float]     # (group, node, count) -> when this leader learned of the failure
+_LOOKS = 2  # of the longest kind, within which a restarted resource is found ill again
+Learned = dict[tuple[str, str, int], float]  # (group, node, count) -> when this leader learned of the failure
 
 
 def objection(group: str, node: str, entry: GroupEntry) -> Optional[str]:
@@ -40,8 +41,11 @@ def steps(group: Group, resource: str, monitor: str) -> Steps:
 
 def shown_within_s(group: Group, resource: Resource) -> float:
     """So long after a restart of it everybody who looks at it has found out whether it is well."""
-    looks = [one.start_wait_s + one.tries * (one.watch.every_s + one.watch.within_s)
-             for one in group.monitors if one.resource == resource.name]
+    looks = [
+        one.start_wait_s + one.tries * (one.watch.every_s + one.watch.within_s)
+        for one in group.monitors
+        if one.resource == resource.name
+    ]
     if resource.watch.on:
         looks.append(_LOOKS * (resource.watch.every_s + resource.watch.within_s) + resource.settles_s)
     return max(looks, default=0.0)
@@ -54,8 +58,9 @@ def rechecked_within_s(group: Group, resource: Resource) -> float:
     return max(pauses, default=0.0)
 
 
-def failed(entry: GroupEntry, node: str, finding: Cause, ran: bool = False,
-           cause: str = causes.UNCHECKED) -> GroupEntry:
+def failed(
+    entry: GroupEntry, node: str, finding: Cause, ran: bool = False, cause: str = causes.UNCHECKED
+) -> GroupEntry:
     """The same entry with one more failure on `node`. `ran`: it was online there."""
     before = next((one.count for one in entry.failures if one.node == node), 0)
     others = [one for one in entry.failures if one.node != node]
@@ -90,15 +95,19 @@ def last_resort(group: Group, entry: GroupEntry) -> list[str]:
 
 def cleared(entry: GroupEntry, node: str = "") -> GroupEntry:
     """The same entry with the failures and repairs on `node` forgotten, or all of them."""
-    return replace(entry, failures=tuple(one for one in entry.failures if node and one.node != node),
-                   repairs={name: count for name, count in entry.repairs.items() if node and name != node})
+    return replace(
+        entry,
+        failures=tuple(one for one in entry.failures if node and one.node != node),
+        repairs={name: count for name, count in entry.repairs.items() if node and name != node},
+    )
 
 
 def forget(now: float, group: str, entry: GroupEntry, learned: Learned, window_s: float) -> GroupEntry:
     """Drop failures older than the window; note in `learned` those seen for the first time."""
     held = {(group, one.node, one.count) for one in entry.failures}
     for gone in [key for key in learned if key[0] == group and key not in held]:
-        del learned[gone]               # forgotten or cleared: the next one of this count is another failure
-    kept = tuple(one for one in entry.failures
-                 if now < learned.setdefault((group, one.node, one.count), now) + window_s)
+        del learned[gone]  # forgotten or cleared: the next one of this count is another failure
+    kept = tuple(
+        one for one in entry.failures if now < learned.setdefault((group, one.node, one.count), now) + window_s
+    )
     return entry if len(kept) == len(entry.failures) else replace(entry, failures=kept)

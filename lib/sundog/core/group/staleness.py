@@ -7,6 +7,7 @@ complaint, because only the other half knows of them. So the owner works out whi
 Both work on one top-level vdev at a time. A set of devices covers a vdev if ZFS could read all data from it: one
 device of a mirror, or all but `parity` devices of a raidz.
 """
+
 from typing import Callable, Collection, Iterable, NamedTuple, Sequence, TypeVar
 
 from sundog.core.ledger.devices import Tags, join_tags, tag, tags_of
@@ -18,6 +19,7 @@ Uberblock = tuple[int, int]
 
 class Vdev(NamedTuple):
     """A device, or a mirror, raidz, spare or replacing vdev. `parity` is 0 for all but raidz."""
+
     guid: int
     children: tuple["Vdev", ...] = ()
     parity: int = 0
@@ -25,14 +27,15 @@ class Vdev(NamedTuple):
 
 class Label(NamedTuple):
     """What a device says about itself. `tree` is its top-level vdev, as of the last time that it was written."""
+
     path: str
     pool: str
     pool_guid: str
     guid: int
-    vdev: int                           # the id of the top-level vdev
+    vdev: int  # the id of the top-level vdev
     tree: Vdev
     uberblocks: frozenset[Uberblock]
-    written_at: int                     # seconds since 1970
+    written_at: int  # seconds since 1970
 
     @property
     def head(self) -> Uberblock:
@@ -41,17 +44,19 @@ class Label(NamedTuple):
 
 class DeviceState(NamedTuple):
     """A device of an imported pool that ZFS writes to and does not resilver."""
+
     label: Label
-    has_errors: bool = False            # a write has failed since the last `zpool clear`
-    is_failing: bool = False            # a write has failed since the previous check
-    is_settled: bool = True             # it has been healthy for so long that no resilver can be pending
+    has_errors: bool = False  # a write has failed since the last `zpool clear`
+    is_failing: bool = False  # a write has failed since the previous check
+    is_settled: bool = True  # it has been healthy for so long that no resilver can be pending
 
 
 class Verdict(NamedTuple):
     """The pool may be imported from `usable` unless something is `stale` or `diverged`."""
+
     usable: tuple[Label, ...]
-    stale: tuple[Label, ...]            # all that is visible of vdevs which the current devices do not cover
-    diverged: tuple[Label, ...]         # not current, but ZFS would prefer them to the current devices
+    stale: tuple[Label, ...]  # all that is visible of vdevs which the current devices do not cover
+    diverged: tuple[Label, ...]  # not current, but ZFS would prefer them to the current devices
 
 
 def leaves(vdev: Vdev) -> list[int]:
@@ -96,13 +101,16 @@ def current_devices(previous: Tags, devices: Sequence[DeviceState]) -> Tags:
 
 def _current_of_vdev(previous: Collection[str], states: Sequence[DeviceState]) -> list[int]:
     """Choose the most trustworthy set that covers the vdev: the pool goes on, so its writes are somewhere."""
+
     def was_current(state: DeviceState) -> bool:
         return not previous or tag(state.label.guid) in previous
 
     taking_writes = [state for state in states if not state.is_failing]
-    choices = ([state for state in states if not state.has_errors and (was_current(state) or state.is_settled)],
-               [state for state in taking_writes if was_current(state)],
-               taking_writes)
+    choices = (
+        [state for state in states if not state.has_errors and (was_current(state) or state.is_settled)],
+        [state for state in taking_writes if was_current(state)],
+        taking_writes,
+    )
     tree = newest(state.label for state in states).tree
     candidates = ([state.label.guid for state in choice] for choice in choices)
     return next((guids for guids in candidates if covers(tree, guids)), [])
@@ -141,10 +149,14 @@ def judge(current: Tags, labels: Sequence[Label]) -> Verdict:
 
 def is_covered(current: Tags, labels: Sequence[Label]) -> bool:
     """Do the current devices among these cover every recorded vdev, whatever other devices the pool uses?"""
-    good = _by_vdev((label for label in labels if is_current(label, tags_of(current, label.vdev))),
-                    lambda label: label.vdev)
-    return all(vdev in good and covers(newest(good[vdev]).tree, [label.guid for label in good[vdev]])
-               for vdev, tags in enumerate(current) if tags)
+    good = _by_vdev(
+        (label for label in labels if is_current(label, tags_of(current, label.vdev))), lambda label: label.vdev
+    )
+    return all(
+        vdev in good and covers(newest(good[vdev]).tree, [label.guid for label in good[vdev]])
+        for vdev, tags in enumerate(current)
+        if tags
+    )
 
 
 def has_diverged(label: Label, current: Label) -> bool:

@@ -3,6 +3,7 @@
 The consent names the devices, and holds for one start: Ledger.with_groups drops it when that start ends, however it
 ends, or when the group is taken offline.
 """
+
 from dataclasses import replace
 from typing import Optional
 
@@ -23,15 +24,23 @@ def carry_out(ask: Ask, ledger: Ledger, group: Optional[Group], nodes: placement
         return Outcome(ledger, False, f"there is no group {ask.group}", "sundog status lists the groups")
     entry = ledger.groups.get(ask.group, NEW)
     if entry.state != OFFLINE or ask.digest != str(entry.epoch) or not ask.extends.keys() <= entry.devices.keys():
-        return Outcome(ledger, False, f"group {ask.group} was started again while its devices were checked, so no "
-                       "loss was accepted", f"see 'sundog explain {ask.group}', and repeat the command if need be")
+        return Outcome(
+            ledger,
+            False,
+            f"group {ask.group} was started again while its devices were checked, so no loss was accepted",
+            f"see 'sundog explain {ask.group}', and repeat the command if need be",
+        )
     records = {thing: replace(record, accepted=ask.extends.get(thing, ())) for thing, record in entry.devices.items()}
     wanted = replace(recovery.cleared(entry, ask.node), devices=records, wanted=ONLINE, target=ask.node)
     accepted = ledger.with_group(ask.group, wanted.because(Cause(codes.ONLINE_REQUESTED)))
     objection = placement.objection(group, ask.node, without_preflight(nodes, accepted), accepted)
     if objection is not None:
-        return Outcome(ledger, False, f"group {ask.group} cannot start on {ask.node}, so no loss was accepted: "
-                       f"{objection}", f"sundog explain {ask.group}")
+        return Outcome(
+            ledger,
+            False,
+            f"group {ask.group} cannot start on {ask.node}, so no loss was accepted: {objection}",
+            f"sundog explain {ask.group}",
+        )
     return Outcome(accepted, True, f"group {ask.group} starts on {ask.node}")
 
 
@@ -40,9 +49,17 @@ def without_preflight(nodes: placement.Nodes, ledger: Ledger) -> placement.Nodes
 
     The start finds whatever else is wrong there, and so no consent is left waiting for a later situation.
     """
-    accepted = {(entry.target, name) for name, entry in ledger.groups.items()
-                if entry.target and any(record.accepted for record in entry.devices.values())}
+    accepted = {
+        (entry.target, name)
+        for name, entry in ledger.groups.items()
+        if entry.target and any(record.accepted for record in entry.devices.values())
+    }
     if not accepted:
         return nodes
-    return replace(nodes, unfit={node: {name: why for name, why in unfit.items() if (node, name) not in accepted}
-                                 for node, unfit in nodes.unfit.items()})
+    return replace(
+        nodes,
+        unfit={
+            node: {name: why for name, why in unfit.items() if (node, name) not in accepted}
+            for node, unfit in nodes.unfit.items()
+        },
+    )

@@ -7,6 +7,7 @@ node's groups, waits until they are online elsewhere, and takes the node's vote 
 The leader keeps a departure in memory only, and only while the request is repeated. If the removal is refused or its
 coordinator dies, the node takes groups and votes again, because the configuration still says so.
 """
+
 from dataclasses import replace
 from typing import Optional, Sequence
 
@@ -31,8 +32,11 @@ _LEAVES = "it leaves the cluster"
 
 def current(view: View, ledger: Ledger) -> dict[str, Departure]:
     """Return the departures that are still being asked for, by node."""
-    return {node: one for node, one in view.departures.items()
-            if one.config_version == ledger.config_version and view.now < one.asked_at + _EXPIRES_AFTER_S}
+    return {
+        node: one
+        for node, one in view.departures.items()
+        if one.config_version == ledger.config_version and view.now < one.asked_at + _EXPIRES_AFTER_S
+    }
 
 
 def away(view: View, ledger: Ledger) -> dict[str, str]:
@@ -46,8 +50,9 @@ def wanted_voters(view: View, ledger: Ledger) -> tuple[str, ...]:
     return tuple(name for name in voters.wanted(view.cluster) if name not in empty)
 
 
-def carry_out(ask: Ask, view: View, draft: Draft, nodes: placement.Nodes, present: electorate.Present,
-              refused: Optional[Outcome]) -> Outcome:
+def carry_out(
+    ask: Ask, view: View, draft: Draft, nodes: placement.Nodes, present: electorate.Present, refused: Optional[Outcome]
+) -> Outcome:
     """Take the next step. The answer's text says what the nodes still have; an empty text lets them go.
 
     `refused`: what the caller has found against the configuration without these nodes.
@@ -65,11 +70,15 @@ def carry_out(ask: Ask, view: View, draft: Draft, nodes: placement.Nodes, presen
     held = [name for name, entry in ledger.groups.items() if entry.owner in going and entry.state != OFFLINE]
     stopped = set(ask.group.split(","))
     groups = tuple(name for name in dict.fromkeys((*(before.groups if before else ()), *held)) if name not in stopped)
-    moving = [name for name in groups if name in held
-              or ledger.groups[name].wanted == ONLINE and ledger.groups[name].state != ONLINE]
+    moving = [
+        name
+        for name in groups
+        if name in held or ledger.groups[name].wanted == ONLINE and ledger.groups[name].state != ONLINE
+    ]
     staying = replace(nodes, down={**nodes.down, **dict.fromkeys(going, _LEAVES)})
-    obstacle = refused or _vote_obstacle(ask, going, view, ledger, present) \
-        or _group_obstacle(moving, view, staying, ledger)
+    obstacle = (
+        refused or _vote_obstacle(ask, going, view, ledger, present) or _group_obstacle(moving, view, staying, ledger)
+    )
     departure = Departure(ledger.config_version, view.now, groups)
     if obstacle is not None:
         # A node that was silent for a moment, or a new leader that has not heard everybody, is no reason to refuse.
@@ -98,23 +107,36 @@ def unfenced(going: Sequence[str], ledger: Ledger) -> Optional[Outcome]:
             continue
         names = shortened(", ".join(groups))
         if ledger.is_detached(node, member.boot_id):
-            return Outcome(ledger, False, f"group {names} may still run on {node}, whose coordinator is stopped",
-                           f"start that coordinator; or switch {node} off and run 'sundog fence confirm {node}'")
+            return Outcome(
+                ledger,
+                False,
+                f"group {names} may still run on {node}, whose coordinator is stopped",
+                f"start that coordinator; or switch {node} off and run 'sundog fence confirm {node}'",
+            )
         if not member.joined and any(ledger.groups[name].cause.code == codes.WAITS_FOR_FENCE for name in groups):
-            return Outcome(ledger, False, f"{node} is down but not fenced, and group {names} waits for that",
-                           f"let its fence device finish, or switch {node} off and run 'sundog fence confirm {node}'; "
-                           "then repeat this command")
+            return Outcome(
+                ledger,
+                False,
+                f"{node} is down but not fenced, and group {names} waits for that",
+                f"let its fence device finish, or switch {node} off and run 'sundog fence confirm {node}'; "
+                "then repeat this command",
+            )
     return None
 
 
-def _vote_obstacle(ask: Ask, going: Sequence[str], view: View, ledger: Ledger,
-                   present: electorate.Present) -> Optional[Outcome]:
+def _vote_obstacle(
+    ask: Ask, going: Sequence[str], view: View, ledger: Ledger, present: electorate.Present
+) -> Optional[Outcome]:
     """Check the voters that are left, and the final request as it will be judged when the nodes are empty."""
     left = tuple(name for name in voters.wanted(view.cluster) if name not in going)
     why = electorate.refusal(ledger, left, present.answering)
     if why is not None:
-        return Outcome(ledger, False, f"without {', '.join(going)} the cluster would have no quorum: {why}",
-                       "see 'sundog quorum status'; bring the silent voters back, or add others first")
+        return Outcome(
+            ledger,
+            False,
+            f"without {', '.join(going)} the cluster would have no quorum: {why}",
+            "see 'sundog quorum status'; bring the silent voters back, or add others first",
+        )
     emptied = replace(ledger, groups={}, voters=electorate.without(ledger.voters, going), next_voters={})
     final = requests.carry_out(replace(ask, op=requests.MEMBERS, group=""), emptied, None, placement.Nodes(), present)
     return None if final.ok else final
@@ -125,15 +147,27 @@ def _group_obstacle(moving: list[str], view: View, staying: placement.Nodes, led
         entry = ledger.groups[name]
         group = view.cluster.groups.get(name)
         if entry.state == STOP_FAILED:
-            return Outcome(ledger, False, f"group {name} failed to stop on {entry.owner}: {entry.why}",
-                           f"remove the cause, and run 'sundog group clear {name}'")
+            return Outcome(
+                ledger,
+                False,
+                f"group {name} failed to stop on {entry.owner}: {entry.why}",
+                f"remove the cause, and run 'sundog group clear {name}'",
+            )
         if suspended(ledger.upkeep, name) is not None:
-            return Outcome(ledger, False, f"group {name} is suspended on {entry.owner}, and cannot move",
-                           f"resume it, or run 'sundog group offline {name}'")
+            return Outcome(
+                ledger,
+                False,
+                f"group {name} is suspended on {entry.owner}, and cannot move",
+                f"resume it, or run 'sundog group offline {name}'",
+            )
         if group is None or entry.wanted != ONLINE or entry.state != OFFLINE and entry.owner not in staying.down:
             continue
         found = placement.place(group, staying, ledger)
         if found.node is None:
-            return Outcome(ledger, False, shortened(f"no other node can run group {name}: {found.reasons}"),
-                           f"see 'sundog explain {name}', or run 'sundog group offline {name}'")
+            return Outcome(
+                ledger,
+                False,
+                shortened(f"no other node can run group {name}: {found.reasons}"),
+                f"see 'sundog explain {name}', or run 'sundog group offline {name}'",
+            )
     return None

@@ -3,6 +3,7 @@
 The ledger says so before failfast is disarmed, and until a later run has armed it again. In between no silence and no
 clock frees those groups (fencing.py); docs/safety.md has the argument.
 """
+
 from dataclasses import replace
 
 from sundog.core.lead.requests import Outcome
@@ -25,8 +26,9 @@ def words(incarnation: int) -> tuple[str, ...]:
 def may_detach(node: str, boot_id: str, ledger: Ledger) -> bool:
     """Is all that this boot has online, and suspended without fail-over?"""
     groups = ledger.held(node, boot_id)
-    return bool(groups) and all(entry.state == ONLINE and held(ledger.upkeep, name) is not None
-                                for name, entry in groups.items())
+    return bool(groups) and all(
+        entry.state == ONLINE and held(ledger.upkeep, name) is not None for name, entry in groups.items()
+    )
 
 
 def carry_out(ask: Ask, ledger: Ledger) -> Outcome:
@@ -34,7 +36,7 @@ def carry_out(ask: Ask, ledger: Ledger) -> Outcome:
         return Outcome(ledger, False, f"only the coordinator of a member can {ask.op} its host")
     run = int(ask.voters[0])
     if ledger.is_detached(ask.node, ask.digest) and run <= ledger.detached[ask.node].incarnation:
-        return Outcome(ledger, True, f"{ask.node} is detached")         # the request was overtaken
+        return Outcome(ledger, True, f"{ask.node} is detached")  # the request was overtaken
     others = {node: one for node, one in ledger.detached.items() if node != ask.node}
     if ask.op == ATTACH:
         return Outcome(replace(ledger, detached=others), True, f"{ask.node} is attached")

@@ -2,6 +2,7 @@
 
 The core has no wall clock. While a window is open, the leader's daemon sends the request WINDOW (daemon/windows.py).
 """
+
 from dataclasses import replace
 from typing import Optional
 
@@ -14,20 +15,25 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger, Membe
 
 #: Its `group` names the groups whose window is open, with commas.
 WINDOW = "failback-window"
-_HOME_AFTER = 10                        # L for which a preferred node is up before a group goes home to it
+_HOME_AFTER = 10  # L for which a preferred node is up before a group goes home to it
 
 
 def preferred(group: Group, owner: Optional[str]) -> tuple[str, ...]:
     """The nodes that the group would go back to from `owner`."""
-    return group.nodes[:group.nodes.index(owner)] if group.failback != "manual" and owner in group.nodes else ()
+    return group.nodes[: group.nodes.index(owner)] if group.failback != "manual" and owner in group.nodes else ()
 
 
 def reconfigured(old: Cluster, ledger: Ledger) -> Ledger:
     """Mark every group when a configuration is accepted, so that only failbacks that were due before it happen."""
-    return ledger.with_groups({
-        name: replace(entry, reconfigured=True, homes=preferred(old.groups[name], entry.owner))
-        for name, entry in ledger.groups.items() if name in old.groups and not entry.reconfigured
-        and (entry.state != OFFLINE or entry.cause.code in codes.UNPLACED)})
+    return ledger.with_groups(
+        {
+            name: replace(entry, reconfigured=True, homes=preferred(old.groups[name], entry.owner))
+            for name, entry in ledger.groups.items()
+            if name in old.groups
+            and not entry.reconfigured
+            and (entry.state != OFFLINE or entry.cause.code in codes.UNPLACED)
+        }
+    )
 
 
 def send_home(view: View, draft: Draft, group: Group, nodes: placement.Nodes) -> None:
@@ -45,9 +51,12 @@ def send_home(view: View, draft: Draft, group: Group, nodes: placement.Nodes) ->
         return
     for node in homes:
         member = draft.ledger.members.get(node)
-        if member is not None and not _is_freshly_repaired(view, group, entry, node) \
-                and _left_at(view, group, entry, node) < _up_since(view, node, member) \
-                <= view.now - _home_after(view, node) and placement.objection(group, node, nodes, draft.ledger) is None:
+        if (
+            member is not None
+            and not _is_freshly_repaired(view, group, entry, node)
+            and _left_at(view, group, entry, node) < _up_since(view, node, member) <= view.now - _home_after(view, node)
+            and placement.objection(group, node, nodes, draft.ledger) is None
+        ):
             draft.put(group.name, moves.stop(entry, Cause(codes.FAILBACK, node), node, True))
             return
 
@@ -59,8 +68,11 @@ def _is_chosen(entry: GroupEntry) -> bool:
 
 def _is_freshly_repaired(view: View, group: Group, entry: GroupEntry, node: str) -> bool:
     """A node whose failure was cleared has to stay well for as long as one that has come back."""
-    return node in entry.repairs and all(one.node != node for one in entry.failures) \
+    return (
+        node in entry.repairs
+        and all(one.node != node for one in entry.failures)
         and view.repaired.age_s(view.now, (group.name, node)) < _home_after(view, node)
+    )
 
 
 def _left_at(view: View, group: Group, entry: GroupEntry, node: str) -> float:

@@ -1,4 +1,5 @@
 """What operators ask and say of fencing, as a part of the leader's plan, or a refusal that says why. Pure."""
+
 from typing import Optional
 
 from sundog.core.lead import fencing, proofs
@@ -50,11 +51,17 @@ def _fence(ask: Ask, view: View, draft: Draft) -> Outcome:
     if node not in view.cluster.fence:
         return _no(draft, f"{node} has no fence device", f"name one under fence.{node} of the configuration")
     if node == view.me:
-        return _no(draft, f"{node} leads the cluster and cannot see itself go off",
-                   "svcadm disable sundog/coordinator there: another node leads then")
+        return _no(
+            draft,
+            f"{node} leads the cluster and cannot see itself go off",
+            "svcadm disable sundog/coordinator there: another node leads then",
+        )
     if ask.op != FORCED and costs_majority(view, draft.ledger, node):
-        return _no(draft, f"without {node} no majority of votes is left: every other node would lose its groups",
-                   f"sundog fence {node} --yes --force does it all the same")
+        return _no(
+            draft,
+            f"without {node} no majority of votes is left: every other node would lose its groups",
+            f"sundog fence {node} --yes --force does it all the same",
+        )
     draft.ordered.add(proofs.key(node, member.boot_id))
     return Outcome(draft.ledger, True, f"{node} is being fenced")
 
@@ -77,7 +84,7 @@ def hears(view: View, node: str) -> bool:
 def costs_majority(view: View, ledger: Ledger, node: str) -> bool:
     """Would the votes that are left without this node be no majority? Passive holders are taken to be there."""
     if view.cluster.single:
-        return False                    # there is no other host that could lose its majority
+        return False  # there is no other host that could lose its majority
     sets = voters.in_force(ledger, voters.configured(view.cluster))
     silent = {name for name in view.cluster.nodes if name != view.me and not hears(view, name)}
     return any(node in one for one in sets) and not voters.possible(sets, {node, *silent})

@@ -2,6 +2,7 @@
 
 A deposed node keeps its groups in the ledger until its boot is over, where the fence is required.
 """
+
 from typing import Optional
 
 from sundog.config.model import Cluster
@@ -65,27 +66,39 @@ def runs_detached(node: str, boot_id: str, ledger: Ledger, proofs: Proofs) -> bo
 
 def stop_failed(node: str, ledger: Ledger, cluster: Cluster) -> bool:
     """Rule 10: is something there that does not stop, and a device that can end it?"""
-    return node in cluster.fence and moves.fences(cluster.recovery.on_stop_failed) \
+    return (
+        node in cluster.fence
+        and moves.fences(cluster.recovery.on_stop_failed)
         and any(entry.owner == node and entry.state == STOP_FAILED for entry in ledger.groups.values())
+    )
 
 
 def verdict(view: View, ledger: Ledger, node: str, beat: Beat) -> join.Verdict:
     """As join.verdict: a refusal of a boot that is taken to be over; WAIT while one before it may not be over."""
     if view.proofs.over(node, beat.boot_id):
-        return Refused(f"this boot of {node} is taken to be over: {view.proofs.course(node, beat.boot_id).said}",
-                       "reboot it: it joins with its next boot", False, beat.boot_id)
+        return Refused(
+            f"this boot of {node} is taken to be over: {view.proofs.course(node, beat.boot_id).said}",
+            "reboot it: it joins with its next boot",
+            False,
+            beat.boot_id,
+        )
     member = ledger.members.get(node)
-    unfenced = member is not None and not member.joined and not _follows(node, member, beat, ledger) \
-        and (objection(node, member.boot_id, view.cluster, view.proofs) is not None
-             or runs_detached(node, member.boot_id, ledger, view.proofs)) \
+    unfenced = (
+        member is not None
+        and not member.joined
+        and not _follows(node, member, beat, ledger)
+        and (
+            objection(node, member.boot_id, view.cluster, view.proofs) is not None
+            or runs_detached(node, member.boot_id, ledger, view.proofs)
+        )
         and ledger.held(node, member.boot_id)
+    )
     return join.WAIT if unfenced else None
 
 
 def _follows(node: str, member: Member, beat: Beat, ledger: Ledger) -> bool:
     """Is it of the same host, in the member's boot or a later one? A later one is proof that the member's is over."""
-    return member.hostid == beat.hostid \
-        and not join.is_restored(node, beat.boot_id, beat.incarnation, ledger)
+    return member.hostid == beat.hostid and not join.is_restored(node, beat.boot_id, beat.incarnation, ledger)
 
 
 def follow(view: View, draft: Draft) -> None:
@@ -135,29 +148,34 @@ def _of_deposed(view: View, draft: Draft, node: str, member: Member, said: Optio
     course = view.proofs.course(node, member.boot_id)
     timing = view.cluster.timing
     if join.has_yet_to_say(view.now, node, draft.ledger, view.peers, timing):
-        return                              # what a later boot has been stopping was told to another leader
-    if said is None and course.over and not course.barred \
-            and view.now < view.peers.spoke_at(node, member.boot_id) + timing.timeout_s / 2:
-        return                              # it was deposed since it does not hear; if it is off it falls silent now
+        return  # what a later boot has been stopping was told to another leader
+    if (
+        said is None
+        and course.over
+        and not course.barred
+        and view.now < view.peers.spoke_at(node, member.boot_id) + timing.timeout_s / 2
+    ):
+        return  # it was deposed since it does not hear; if it is off it falls silent now
     has = draft.ledger.held(node, member.boot_id)
     stops = join.stops(view.now, node, draft.ledger, view.peers, timing)
     if said is None and runs_detached(node, member.boot_id, draft.ledger, view.proofs):
-        has = {}                            # its silence frees nothing, and is no reason to fence it
+        has = {}  # its silence frees nothing, and is no reason to fence it
     waits, over = _end_of(view, draft.ledger, node, member, said, bool(stops))
     for group, entry in has.items():
         if group in stops:
-            continue                        # a later boot says that it is active there
+            continue  # a later boot says that it is active there
         if waits is not None:
             draft.put(group, entry.because(waits))
-        elif view.earlier_leases_over(draft.ledger):    # before that a later boot may have said so to another leader
+        elif view.earlier_leases_over(draft.ledger):  # before that a later boot may have said so to another leader
             draft.put(group, moves.free(entry, over))
     ordered = by_boot.key(node, member.boot_id) in view.proofs.ordered
     if not stops and (ordered or (has and node in view.cluster.fence and said is None and not course.over)):
         _want(view, draft, node, member, sentences.sentence(_silent(view, draft.ledger, node)))
 
 
-def _end_of(view: View, ledger: Ledger, node: str, member: Member, said: Optional[str],
-            stops: bool) -> tuple[Optional[Cause], Cause]:
+def _end_of(
+    view: View, ledger: Ledger, node: str, member: Member, said: Optional[str], stops: bool
+) -> tuple[Optional[Cause], Cause]:
     """What keeps a deposed boot from being over, or None, and why it is. `stops`: a later one says what it stops."""
     course = view.proofs.course(node, member.boot_id)
     beat = view.peers.peers[node].beat if stops else None
@@ -176,7 +194,7 @@ def _silent(view: View, ledger: Ledger, node: str) -> Cause:
 def _want(view: View, draft: Draft, node: str, member: Member, why: str) -> None:
     course = view.proofs.course(node, member.boot_id)
     if node == view.me:
-        return                          # its device would end this boot, not that one: an operator has to say so
+        return  # its device would end this boot, not that one: an operator has to say so
     if course.running or course.over or any(one.node == node for one in draft.fences):
         return
     if view.now < course.retry_at:

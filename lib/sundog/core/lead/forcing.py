@@ -5,6 +5,7 @@ generation (ledger/generations.py), in which only survivors vote. The ordinary r
 leader, it frees the groups of the lost nodes when their leases must be over, and it gives a vote back to every holder
 that answers again.
 """
+
 from dataclasses import dataclass, replace
 from typing import Mapping, Optional, Sequence
 
@@ -33,30 +34,32 @@ HOLDS_LEASE = "holds-lease"
 @dataclass(frozen=True)
 class Survivor:
     """What a node that answers knows."""
+
     node: str
     boot_id: str
     incarnation: int
     life: str
-    config: str                         # digest of its configuration
+    config: str  # digest of its configuration
     timeout_s: float
-    generation: int                     # the latest that it has heard of
-    ledger: Ledger                      # the newest that it knows to be chosen
-    block: Optional[Block]              # the newest that it has accepted, or has read at a passive holder
-    leader: str                         # empty: it knows of none
-    leaderless_s: float                 # for so long it has run without one
-    lease_s: float                      # what is left of its lease
-    heard: Mapping[str, str]            # node -> a link that has brought a sign of life within the timeout
-    answering: Mapping[str, str]        # holder -> life: its own vote, passive holders that it reads, the arbiter
+    generation: int  # the latest that it has heard of
+    ledger: Ledger  # the newest that it knows to be chosen
+    block: Optional[Block]  # the newest that it has accepted, or has read at a passive holder
+    leader: str  # empty: it knows of none
+    leaderless_s: float  # for so long it has run without one
+    lease_s: float  # what is left of its lease
+    heard: Mapping[str, str]  # node -> a link that has brought a sign of life within the timeout
+    answering: Mapping[str, str]  # holder -> life: its own vote, passive holders that it reads, the arbiter
 
 
 @dataclass(frozen=True)
 class Objection:
     """Why quorum is not forced. `node` is the one that the cause is about; `seen_by` hears it on `link`."""
+
     cause: str
     node: str = ""
     seen_by: str = ""
     link: str = ""
-    seconds: float = 0.0                # until the cause is over, where that is known
+    seconds: float = 0.0  # until the cause is over, where that is known
 
 
 def newest(survivors: Sequence[Survivor]) -> tuple[Ledger, str]:
@@ -112,18 +115,34 @@ def first_ledger(cluster: Cluster, survivors: Sequence[Survivor], now_us: int, b
     old, _ = newest(survivors)
     by_name = {one.node: one for one in survivors}
     ledger = _with_forced_imports(cluster, _with_known_configuration(old, survivors), by_name)
-    ended = {node: _ended(member, node in by_name) for node, member in old.members.items()
-             if node not in by_name or by_name[node].boot_id != member.boot_id}
+    ended = {
+        node: _ended(member, node in by_name)
+        for node, member in old.members.items()
+        if node not in by_name or by_name[node].boot_id != member.boot_id
+    }
     generation = generations.following(max(old.generation, *(one.generation for one in survivors)), now_us)
-    forced = Forced(generation, old.version + 1, now_us // 1_000_000, by,
-                    {one.node: one.incarnation for one in survivors}, tuple(sorted(ended)))
+    forced = Forced(
+        generation,
+        old.version + 1,
+        now_us // 1_000_000,
+        by,
+        {one.node: one.incarnation for one in survivors},
+        tuple(sorted(ended)),
+    )
     # With the timeouts in the ledger a node is heard on its return even if the lost side has changed timing.timeout.
     timeout_s = max(one.timeout_s for one in survivors)
     return replace(
-        ledger, version=forced.version, format=max(old.format, formats.THIRD), forced=forced,
-        members={**old.members, **ended}, voters=_voters(cluster, ledger, survivors), next_voters={}, alone="",
+        ledger,
+        version=forced.version,
+        format=max(old.format, formats.THIRD),
+        forced=forced,
+        members={**old.members, **ended},
+        voters=_voters(cluster, ledger, survivors),
+        next_voters={},
+        alone="",
         distrusted={holder: life for holder, life in old.distrusted.items() if holder not in by_name},
-        timeouts=old.timeouts or Timeouts(timeout_s, timeout_s, timeout_s))
+        timeouts=old.timeouts or Timeouts(timeout_s, timeout_s, timeout_s),
+    )
 
 
 def _ended(member: Member, survives: bool) -> Member:
@@ -136,8 +155,9 @@ def _with_known_configuration(ledger: Ledger, survivors: Sequence[Survivor]) -> 
     if any(one.config == ledger.config_digest for one in survivors):
         return ledger
     digest = max(survivors, key=lambda one: _age(one.ledger)).config
-    return replace(holdings.changes(ledger.groups, ledger), config_version=ledger.config_version + 1,
-                   config_digest=digest)
+    return replace(
+        holdings.changes(ledger.groups, ledger), config_version=ledger.config_version + 1, config_digest=digest
+    )
 
 
 def _with_forced_imports(cluster: Cluster, ledger: Ledger, survivors: Mapping[str, Survivor]) -> Ledger:
@@ -146,8 +166,11 @@ def _with_forced_imports(cluster: Cluster, ledger: Ledger, survivors: Mapping[st
     for name in sorted({*cluster.groups, *(name for name, entry in ledger.groups.items() if entry.holds)}):
         entry = ledger.groups.get(name, GroupEntry(wanted=whole.wanted(ledger)))
         owner = survivors.get(entry.owner or "")
-        runs_on = owner is not None and entry.is_with(owner.node, owner.boot_id) \
+        runs_on = (
+            owner is not None
+            and entry.is_with(owner.node, owner.boot_id)
             and ledger.is_detached(owner.node, owner.boot_id)
+        )
         entries[name] = entry if runs_on else replace(entry, force=True)
     return ledger.with_groups(entries)
 

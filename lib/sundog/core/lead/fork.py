@@ -2,6 +2,7 @@
 
 And, while one node is alone: which groups wait, since the other may still have them.
 """
+
 from dataclasses import dataclass, field, replace
 from typing import Iterable, Mapping, Sequence
 
@@ -46,7 +47,8 @@ def owners(on_double_owner: str, here: Iterable[GroupReport], there: Iterable[Gr
 @dataclass(frozen=True)
 class View:
     """What planning takes from here. `answering`: group -> its address that answers on the LAN."""
-    absent: bool = False                # the other node has been silent, and has acknowledged nothing since
+
+    absent: bool = False  # the other node has been silent, and has acknowledged nothing since
     doubled: frozenset[str] = frozenset()
     answering: Mapping[str, str] = field(default_factory=dict)
 
@@ -62,10 +64,10 @@ class Fork:
         self.doubled: frozenset[str] = frozenset()
         self.answering: dict[str, str] = {}
         self.gives_way = ""
-        self.is_known = False                           # the other knows it, and all that we found on both
-        self.succeeds = 0                               # the run of the other that has given way to us
+        self.is_known = False  # the other knows it, and all that we found on both
+        self.succeeds = 0  # the run of the other that has given way to us
         self.forgotten = self._told = False
-        self.found: tuple[str, ...] = ()                # on both, by us or the other: what heartbeats say
+        self.found: tuple[str, ...] = ()  # on both, by us or the other: what heartbeats say
         self.configured(cluster)
 
     def configured(self, cluster: Cluster) -> None:
@@ -83,16 +85,31 @@ class Fork:
         # The other may have heard us long before we hear it, and have stopped what it found.
         both = owners(self._policy, here, beat.groups) | (frozenset(beat.doubled) & {one.group for one in here})
         for group in sorted(both - self.doubled):
-            said.append(Journal("DOUBLE-OWNER", "error", f"group {group} is active on {self._me} and on {other}: both "
-                                f"stop it; look at its data, then: sundog group online {group}", group, self._me))
+            said.append(
+                Journal(
+                    "DOUBLE-OWNER",
+                    "error",
+                    f"group {group} is active on {self._me} and on {other}: both "
+                    f"stop it; look at its data, then: sundog group online {group}",
+                    group,
+                    self._me,
+                )
+            )
         self.doubled |= both
         self.found = tuple(sorted({*self.found, *both, *beat.doubled}))
         if gives_way(self._me, self._order, led, beat.vote):
             self.gives_way = f"{other} and {self._me} have each carried on alone, and {other} goes on"
         if not self._told:
             self._told = True
-            said.append(Journal("FORK", "error", self.gives_way or f"{other} and {self._me} have each carried on "
-                                f"alone: {other} gives way", "", self._me))
+            said.append(
+                Journal(
+                    "FORK",
+                    "error",
+                    self.gives_way or f"{other} and {self._me} have each carried on alone: {other} gives way",
+                    "",
+                    self._me,
+                )
+            )
         return said
 
     def answered(self, other: str, run: int, beat: Heartbeat) -> list[Effect]:
@@ -105,13 +122,15 @@ class Fork:
         if self.is_known or beat.vote in (ALONE, LED_ALONE):
             return []
         self.gives_way = ""
-        return [Journal("FORK", "warning", f"{other} does not go on with what it did alone: {self._me} does", "",
-                        self._me)]
+        return [
+            Journal("FORK", "warning", f"{other} does not go on with what it did alone: {self._me} does", "", self._me)
+        ]
 
     def learned(self, ledger: Ledger) -> None:
         """A newer ledger is chosen: what it says an operator must begin again needs no word of ours any more."""
-        self.doubled = frozenset(name for name in self.doubled
-                                 if ledger.groups.get(name, GroupEntry()).wanted != OFFLINE)
+        self.doubled = frozenset(
+            name for name in self.doubled if ledger.groups.get(name, GroupEntry()).wanted != OFFLINE
+        )
         if not ledger.alone:
             self._told = False
             self.found = ()
@@ -134,5 +153,7 @@ def settled(ledger: Ledger, me: str, view: View) -> Ledger:
 def held(cluster: Cluster, me: str, view: View) -> dict[str, str]:
     """Rule 9: group -> why no node takes it for now, since the other may still have it."""
     other = next((node for node in cluster.nodes if node != me), "")
-    return {name: f"{address} of {name} still answers on the LAN: {other} may be alive"
-            for name, address in view.answering.items()}
+    return {
+        name: f"{address} of {name} still answers on the LAN: {other} may be alive"
+        for name, address in view.answering.items()
+    }

@@ -1,6 +1,7 @@
 """What the leader has tried with a group in vain it does not try again at once: a move away from who uses it, or to a
 node where it is as ill. Its seconds.
 """
+
 from typing import Iterable
 
 _FIRST_S = 600.0
@@ -11,7 +12,7 @@ class Holdups:
     """What one leader knows of it; its successor tries once more."""
 
     def __init__(self) -> None:
-        self._pauses: dict[str, tuple[float, float]] = {}       # group -> until when, and how long
+        self._pauses: dict[str, tuple[float, float]] = {}  # group -> until when, and how long
 
     def note(self, now: float, groups: Iterable[str], first_s: float = _FIRST_S) -> None:
         """It is tried with these now. Each time in a row the pause is twice as long."""

@@ -1,4 +1,5 @@
 """What a node keeps and says while it leads, and no longer: since when, what was asked, which change is on its way."""
+
 from dataclasses import replace
 from typing import Iterable, Mapping, Optional
 
@@ -27,7 +28,7 @@ Waiting = tuple[float, str, str, Heartbeat]
 
 _REMEMBERED = 200
 _MISSED_BEATS = 3
-_RETRY_S = 60.0                         # a group that has failed on all its nodes; then after twice as long each time
+_RETRY_S = 60.0  # a group that has failed on all its nodes; then after twice as long each time
 
 
 class Leadership:
@@ -37,23 +38,31 @@ class Leadership:
     once (rule 3), so that no owner has to wait for another probe.
     """
 
-    def __init__(self, now: float, me: str, ballot: Ballot, led_at: float, asking: Asking,
-                 early: list[Waiting], out: list[Effect]) -> None:
+    def __init__(
+        self,
+        now: float,
+        me: str,
+        ballot: Ballot,
+        led_at: float,
+        asking: Asking,
+        early: list[Waiting],
+        out: list[Effect],
+    ) -> None:
         self.me = me
         self.ballot = ballot
         self.elected_at = now
         self.led_at = led_at
-        self.dirty = True                               # something has happened that may change the plan
+        self.dirty = True  # something has happened that may change the plan
         self.plan_at = now
         self._asking = asking
         self._out = out
         self._asks: dict[str, tuple[str, Ask]] = {}
-        self.questions: list[tuple[str, Ask]] = []      # those that need no plan, each with its node
+        self.questions: list[tuple[str, Ask]] = []  # those that need no plan, each with its node
         self._load: Optional[tuple[Cluster, Load]] = None
         self._told: dict[str, Told] = {}
         self._pending: Optional[Draft] = None
-        self._awaited: dict[str, float] = {}            # node -> when it last beat to us, or was told to
-        self._unanswered = early                        # heartbeats that have yet to get their leases
+        self._awaited: dict[str, float] = {}  # node -> when it last beat to us, or was told to
+        self._unanswered = early  # heartbeats that have yet to get their leases
         self._learned: recovery.Learned = {}
         self.proofs = Proofs()
         self._holdups = Holdups()
@@ -66,9 +75,9 @@ class Leadership:
         self._cold_start = ColdStart()
         self._departures: dict[str, Departure] = {}
         self._in_vain: list[object] = []
-        self.waits = ""                                 # why a change of the voters that is due waits
-        self._behind = ""                               # who has been named as keeping the ledger's format back
-        self._leaving: dict[str, float] = {}            # node -> since when it has said that it is about to end
+        self.waits = ""  # why a change of the voters that is due waits
+        self._behind = ""  # who has been named as keeping the ledger's format back
+        self._leaving: dict[str, float] = {}  # node -> since when it has said that it is about to end
 
     @property
     def leaving(self) -> Mapping[str, float]:
@@ -77,11 +86,28 @@ class Leadership:
     def view(self, now: float, cluster: Cluster, peers: Membership, fork: ForkView) -> View:
         if self._load is None or self._load[0] is not cluster:
             self._load = (cluster, Load(cluster))
-        return View(now, self.me, cluster, peers, self.elected_at, self.led_at, self.proofs, fork, self._leaving,
-                    self._holdups, self._tours, self._retries, self._chosen, retimed_at=self._retimed_at,
-                    cold_start=self._cold_start, in_vain=self._in_vain, load=self._load[1],
-                    departures=self._departures,
-                    evidence=self._evidence, repaired=self._repaired)
+        return View(
+            now,
+            self.me,
+            cluster,
+            peers,
+            self.elected_at,
+            self.led_at,
+            self.proofs,
+            fork,
+            self._leaving,
+            self._holdups,
+            self._tours,
+            self._retries,
+            self._chosen,
+            retimed_at=self._retimed_at,
+            cold_start=self._cold_start,
+            in_vain=self._in_vain,
+            load=self._load[1],
+            departures=self._departures,
+            evidence=self._evidence,
+            repaired=self._repaired,
+        )
 
     def fence_done(self, now: float, event: FenceDone, timeout_s: float) -> None:
         # A device that stays dead is asked for ever: the same answer is said once.
@@ -130,8 +156,16 @@ class Leadership:
 
     # ---- the ledger
 
-    def plan(self, now: float, cluster: Cluster, peers: Membership, ledger: Ledger,
-             present: Present, fork: ForkView, configured_s: float) -> Optional[Ledger]:
+    def plan(
+        self,
+        now: float,
+        cluster: Cluster,
+        peers: Membership,
+        ledger: Ledger,
+        present: Present,
+        fork: ForkView,
+        configured_s: float,
+    ) -> Optional[Ledger]:
         """The ledger to propose now; None when the chosen one is as it should be."""
         self.dirty = False
         self._leaving = parting.since(now, peers, self._leaving)
@@ -155,16 +189,23 @@ class Leadership:
 
     def _say_waits(self, why: str) -> None:
         if why and why != self.waits:
-            self._out.append(Journal("VOTERS-WAIT", "warning", f"the change of the vote holders waits: {why}",
-                                     "", self.me))
+            self._out.append(
+                Journal("VOTERS-WAIT", "warning", f"the change of the vote holders waits: {why}", "", self.me)
+            )
         self.waits = why
 
     def _say_behind(self, nodes: str) -> None:
         if nodes and not self._behind:
-            self._out.append(Journal(
-                "FORMAT-WAITS", "notice", f"{nodes}: not heard yet, or of an earlier version of Sundog. Until all have "
-                "this one no pool is known by its GUID, and no stop is given up for somebody who uses a group", "",
-                self.me))
+            self._out.append(
+                Journal(
+                    "FORMAT-WAITS",
+                    "notice",
+                    f"{nodes}: not heard yet, or of an earlier version of Sundog. Until all have "
+                    "this one no pool is known by its GUID, and no stop is given up for somebody who uses a group",
+                    "",
+                    self.me,
+                )
+            )
         self._behind = self._behind or nodes
 
     def chosen(self, now: float, before: Ledger, after: Ledger, others: Iterable[str]) -> None:
@@ -196,7 +237,7 @@ class Leadership:
         """The heartbeats that are to be answered with leases now, by what a majority has acknowledged."""
         due = [one for one in self._unanswered if lease.is_due(one[0], acknowledged_at)]
         if due:
-            self._unanswered = self._unanswered[len(due):]
+            self._unanswered = self._unanswered[len(due) :]
         return due
 
     def grant(self, node: str, beat: Heartbeat, version: int, lease_s: float) -> None:

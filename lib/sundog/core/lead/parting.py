@@ -4,6 +4,7 @@ Such a node says so in its heartbeats. While others serve it goes when a majorit
 be, the voters first change to those that answer and stay (electorate.py). So disabling one coordinator after the other
 takes the lease of nobody who serves, and the last one has the majority that an orderly end needs.
 """
+
 from typing import Iterable, Mapping
 
 from sundog.core.lead.draft import View
@@ -27,8 +28,11 @@ _PATIENCE_S = 60.0
 
 def since(now: float, peers: Membership, before: Mapping[str, float]) -> dict[str, float]:
     """The nodes that say that they leave, and since when they have been heard to."""
-    return {node: before.get(node, now) for node, peer in peers.peers.items()
-            if peer.beat is not None and LEAVING in peer.beat.unfit.values()}
+    return {
+        node: before.get(node, now)
+        for node, peer in peers.peers.items()
+        if peer.beat is not None and LEAVING in peer.beat.unfit.values()
+    }
 
 
 def _owners(view: View, ledger: Ledger) -> set[str]:
@@ -41,21 +45,30 @@ def _has_disarmed(view: View, node: str, ledger: Ledger) -> bool:
     """A detached node needs its lease until it has learned that it is detached."""
     beat = view.peers.peers[node].beat
     one = ledger.detached[node]
-    return beat is None or not ledger.members[node].joined \
+    return (
+        beat is None
+        or not ledger.members[node].joined
         or (beat.incarnation == one.incarnation and beat.version >= one.version)
+    )
 
 
 def _serving(view: View, ledger: Ledger) -> set[str]:
     """Those that need a majority for longer than their own end takes."""
-    return {owner for owner in _owners(view, ledger) if view.now >= view.leaving.get(owner, view.now) + _PATIENCE_S
-            or owner not in view.leaving}
+    return {
+        owner
+        for owner in _owners(view, ledger)
+        if view.now >= view.leaving.get(owner, view.now) + _PATIENCE_S or owner not in view.leaving
+    }
 
 
 def passing(view: View, ledger: Ledger) -> frozenset[str]:
     """The nodes whose votes are to go to those that stay, if these need them."""
     idle = view.leaving.keys() - _owners(view, ledger)
-    return frozenset(node for node in idle if view.now >= view.leaving[node] + TOGETHER_S) \
-        if _serving(view, ledger) else frozenset()
+    return (
+        frozenset(node for node in idle if view.now >= view.leaving[node] + TOGETHER_S)
+        if _serving(view, ledger)
+        else frozenset()
+    )
 
 
 def answer(ask: Ask, view: View, ledger: Ledger, present: electorate.Present) -> Outcome:
@@ -64,7 +77,8 @@ def answer(ask: Ask, view: View, ledger: Ledger, present: electorate.Present) ->
     going = (view.leaving.keys() - others) | {ask.node}
     staying = electorate.without(present.answering, going)
     if ask.node not in ledger.detached and any(
-            entry.owner == ask.node and entry.state not in (OFFLINE, STOP_FAILED) for entry in ledger.groups.values()):
+        entry.owner == ask.node and entry.state not in (OFFLINE, STOP_FAILED) for entry in ledger.groups.values()
+    ):
         return Outcome(ledger, True, f"{ask.node} has been given a group just then")
     if not others:
         return Outcome(ledger, True, "")
@@ -79,8 +93,14 @@ def told(before: Ledger, after: Ledger, parting: frozenset[str]) -> list[Effect]
     gone = before.voters.keys() - after.next_voters.keys()
     if before.next_voters or not after.next_voters or not gone & parting:
         return []
-    return [Journal("VOTES-PASSED-ON", "warning", f"{_listed(gone)}: ended, ending or silent. Until they are back "
-                    f"the cluster decides, and starts, by a majority of {_listed(after.next_voters)}")]
+    return [
+        Journal(
+            "VOTES-PASSED-ON",
+            "warning",
+            f"{_listed(gone)}: ended, ending or silent. Until they are back "
+            f"the cluster decides, and starts, by a majority of {_listed(after.next_voters)}",
+        )
+    ]
 
 
 def _knows(view: View, node: str, ledger: Ledger) -> bool:

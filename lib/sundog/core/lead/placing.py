@@ -1,4 +1,5 @@
 """The leader starts what placement has decided, and retries groups that have failed on all their nodes."""
+
 from dataclasses import replace
 
 from sundog.config.model import Group
@@ -25,8 +26,11 @@ def place(view: View, draft: Draft, nodes: placement.Nodes) -> None:
     inputs = [view.cluster, draft.ledger, replace(nodes, load=None)]
     if inputs != view.in_vain:
         decisions = decide.decide(view.cluster, nodes, draft.ledger, barred)
-        changed = {name: _forced(view, draft, one.entry) for name, one in decisions.items()
-                   if one.entry != draft.ledger.groups.get(name)}
+        changed = {
+            name: _forced(view, draft, one.entry)
+            for name, one in decisions.items()
+            if one.entry != draft.ledger.groups.get(name)
+        }
         if changed:
             draft.ledger = draft.ledger.with_groups(changed)
         else:
@@ -42,8 +46,14 @@ def _barred(view: View, draft: Draft, due: list[Group]) -> dict[str, Cause]:
     groups = view.cluster.groups
     ledger = draft.ledger
     # No configuration gives one thing to two groups: only entries that differ from ours can have what another needs.
-    differing = replace(ledger, groups={name: entry for name, entry in ledger.groups.items()
-                                        if entry.holds and (name not in groups or entry.holds != groups[name].holds)})
+    differing = replace(
+        ledger,
+        groups={
+            name: entry
+            for name, entry in ledger.groups.items()
+            if entry.holds and (name not in groups or entry.holds != groups[name].holds)
+        },
+    )
     barred = {}
     for group in due:
         one = held(ledger.upkeep, group.name) if ledger.upkeep else None
@@ -58,9 +68,16 @@ def _barred(view: View, draft: Draft, due: list[Group]) -> dict[str, Cause]:
 
 def _forced(view: View, draft: Draft, entry: GroupEntry) -> GroupEntry:
     """Alone, we may not know of all that the other has had; its leases are over."""
-    force = draft.ledger.alone == view.me and entry.state == STARTING and entry.epoch > 1 and any(
-        node != view.me and not member.joined and not fencing.required(node, view.cluster)
-        for node, member in draft.ledger.members.items() if node in view.cluster.nodes)
+    force = (
+        draft.ledger.alone == view.me
+        and entry.state == STARTING
+        and entry.epoch > 1
+        and any(
+            node != view.me and not member.joined and not fencing.required(node, view.cluster)
+            for node, member in draft.ledger.members.items()
+            if node in view.cluster.nodes
+        )
+    )
     return replace(entry, force=True) if force else entry
 
 
@@ -71,6 +88,7 @@ def _again(view: View, draft: Draft, group: Group, nodes: placement.Nodes) -> No
         return
     draft.failed.add(group.name)
     if view.retries.is_over(view.now, group.name):
-        entry = moves.start(draft.entry(group.name), node, draft.ledger.members[node].boot_id,
-                            (Cause(codes.RETRIED),), group.holds)
+        entry = moves.start(
+            draft.entry(group.name), node, draft.ledger.members[node].boot_id, (Cause(codes.RETRIED),), group.holds
+        )
         draft.put(group.name, _forced(view, draft, entry))

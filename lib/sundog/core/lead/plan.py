@@ -2,6 +2,7 @@
 
 Order: who is in, who is out, what owners report, what operators ask, where groups go, which go home.
 """
+
 from dataclasses import replace
 from typing import Mapping, Optional
 
@@ -46,13 +47,18 @@ from sundog.core.vote import arbiter, electorate, voters
 #: A node not heard for this part of L gets no group, and a new leader waits for these beats before it places any.
 _QUIET = 0.5
 _SETTLE_BEATS = 2
-_AT_REST = 0.5                          # of L: from one plan to the next while nothing waits
-_REMEMBERED = 16                        # requests in the ledger
-_UPGRADES = 30                          # L after which the leader names those that keep the ledger's format back
+_AT_REST = 0.5  # of L: from one plan to the next while nothing waits
+_REMEMBERED = 16  # requests in the ledger
+_UPGRADES = 30  # L after which the leader names those that keep the ledger's format back
 
 
-def make(view: View, ledger: Ledger, asks: Mapping[str, tuple[str, Ask]], learned: recovery.Learned,
-         present: electorate.Present) -> Draft:
+def make(
+    view: View,
+    ledger: Ledger,
+    asks: Mapping[str, tuple[str, Ask]],
+    learned: recovery.Learned,
+    present: electorate.Present,
+) -> Draft:
     """The next ledger, of the same version when nothing is to be changed."""
     draft = Draft(ledger)
     if not ledger.config_version:
@@ -129,8 +135,11 @@ def _settled_at(view: View, ledger: Ledger) -> float:
         # What another leader has changed by the arbiter's vote is not known here: its leases must end first.
         settled_at = max(settled_at, view.led_at + ledger.wait_s(view.cluster.timing))
     own = view.peers.peers[view.me].beat
-    if own is not None and ledger.format >= formats.THIRD \
-            and any(peer.beat is None for peer in view.peers.peers.values()):
+    if (
+        own is not None
+        and ledger.format >= formats.THIRD
+        and any(peer.beat is None for peer in view.peers.peers.values())
+    ):
         started_at = view.peers.since(view.me, own.boot_id)
         settled_at = max(settled_at, forcing.listens_until(started_at, view.cluster.timing.timeout_s))
     return settled_at
@@ -139,15 +148,21 @@ def _settled_at(view: View, ledger: Ledger) -> float:
 def _look_again_after(view: View, draft: Draft) -> float:
     """Seconds; a beat while anything waits. What is reported, or due at a known time, is not waited for."""
     ledger = draft.ledger
-    at_rest = not (draft.waits or ledger.next_voters or view.cluster.arbiter) \
-        and all(member.joined for member in ledger.members.values()) \
-        and all(whole.at_rest(entry) for name, entry in ledger.groups.items()
-                if entry.state != OFFLINE or name in view.cluster.groups)
+    at_rest = (
+        not (draft.waits or ledger.next_voters or view.cluster.arbiter)
+        and all(member.joined for member in ledger.members.values())
+        and all(
+            whole.at_rest(entry)
+            for name, entry in ledger.groups.items()
+            if entry.state != OFFLINE or name in view.cluster.groups
+        )
+    )
     return _AT_REST * view.cluster.timing.timeout_s if at_rest else view.cluster.timing.beat_s
 
 
-def _carry_out(view: View, draft: Draft, ask: Ask, nodes: placement.Nodes,
-               present: electorate.Present) -> requests.Outcome:
+def _carry_out(
+    view: View, draft: Draft, ask: Ask, nodes: placement.Nodes, present: electorate.Present
+) -> requests.Outcome:
     if ask.ask in draft.ledger.carried_out:
         # It comes again where its answer is lost and the leader dies: what was asked after it is not undone.
         return requests.Outcome(draft.ledger, True, "it was carried out already")
@@ -204,12 +219,21 @@ def _too_early(view: View, ledger: Ledger, ask: Ask) -> Optional[requests.Outcom
     nodes = ask.node.split(",")
     gone = requests.gone(ask.node, ledger)
     comes = any(name not in ledger.members for name in nodes)
-    old = [node for node, newest in _formats(view).items() if newest < formats.SECOND and node in ledger.members
-           and (ledger.members[node].joined or (comes and node not in gone))]
+    old = [
+        node
+        for node, newest in _formats(view).items()
+        if newest < formats.SECOND
+        and node in ledger.members
+        and (ledger.members[node].joined or (comes and node not in gone))
+    ]
     if not old:
         return None
-    return requests.Outcome(ledger, False, f"{', '.join(old)}: not heard yet, or of an earlier version",
-                            "sundog log tells it with FORMAT; a host that stays away is taken out first")
+    return requests.Outcome(
+        ledger,
+        False,
+        f"{', '.join(old)}: not heard yet, or of an earlier version",
+        "sundog log tells it with FORMAT; a host that stays away is taken out first",
+    )
 
 
 def _not_clean(view: View, ledger: Ledger, ask: Ask) -> Optional[requests.Outcome]:
@@ -221,13 +245,20 @@ def _not_clean(view: View, ledger: Ledger, ask: Ask) -> Optional[requests.Outcom
     for node in requests.gone(ask.node, ledger):
         peer = view.peers.peers.get(node)
         beat = None if peer is None else peer.beat
-        silent = beat is None or view.proofs.over(node, beat.boot_id) \
+        silent = (
+            beat is None
+            or view.proofs.over(node, beat.boot_id)
             or view.now >= view.peers.spoke_at(node, beat.boot_id) + timing.timeout_s
+        )
         wrong = [] if beat is None or silent else join.unclean(node, beat, ledger)
         if wrong or join.has_yet_to_say(view.now, node, ledger, view.peers, timing):
             what = f"{', '.join(wrong)} active there without right" if wrong else "it has yet to say what is active"
-            return requests.Outcome(ledger, False, f"{node} cannot leave the cluster yet: {what}",
-                                    "do the same again when that has stopped, or the host is off: sundog log")
+            return requests.Outcome(
+                ledger,
+                False,
+                f"{node} cannot leave the cluster yet: {what}",
+                "do the same again when that has stopped, or the host is off: sundog log",
+            )
     return None
 
 
@@ -242,15 +273,19 @@ def nodes_seen(view: View, ledger: Ledger) -> placement.Nodes:
             down[node] = "it is not in the cluster now"
         elif view.proofs.barred_at(node, member.boot_id) is not None:
             down[node] = "it is kept from its disks, until it boots"
-        elif node != view.me and (peer.beat is None
-                                  or view.peers.heard_at(node, member.boot_id) < view.now - _QUIET * timeout_s):
+        elif node != view.me and (
+            peer.beat is None or view.peers.heard_at(node, member.boot_id) < view.now - _QUIET * timeout_s
+        ):
             down[node] = "the leader does not hear it"
         elif node != view.me and view.now >= view.peers.deaf_at(node, member.boot_id) - (1 - _QUIET) * timeout_s:
             down[node] = "it does not hear the leader"
         elif peer.beat is not None and peer.beat.unfit:
             unfit[node] = peer.beat.unfit
-    waits = {**_active_elsewhere(view, ledger), **fork.held(view.cluster, view.me, view.fork),
-             **upkeep.keeps(ledger, view.cluster.groups)}
+    waits = {
+        **_active_elsewhere(view, ledger),
+        **fork.held(view.cluster, view.me, view.fork),
+        **upkeep.keeps(ledger, view.cluster.groups),
+    }
     down.update(upkeep.away(ledger, view.cluster.nodes))
     down.update(departure.away(view, ledger))
     return placement.Nodes(down, unfit, view.now < view.elected_at + timeout_s, waits, view.load or Load(view.cluster))
@@ -263,10 +298,18 @@ def _active_elsewhere(view: View, ledger: Ledger) -> dict[str, str]:
         beat = peer.beat
         if node != view.me and join.has_yet_to_say(view.now, node, ledger, view.peers, view.cluster.timing):
             waits.update(dict.fromkeys(view.cluster.groups, f"{node} has yet to say what is active there"))
-        if beat is not None and not view.proofs.over(node, beat.boot_id) \
-                and view.now < view.peers.spoke_at(node, beat.boot_id) + view.cluster.timing.timeout_s:
-            waits.update({name: f"{node} says that it is {one.state} there" for name, one in beat.groups.items()
-                          if one.state != "stopped" and ledger.groups.get(name, NEW).state == OFFLINE})
+        if (
+            beat is not None
+            and not view.proofs.over(node, beat.boot_id)
+            and view.now < view.peers.spoke_at(node, beat.boot_id) + view.cluster.timing.timeout_s
+        ):
+            waits.update(
+                {
+                    name: f"{node} says that it is {one.state} there"
+                    for name, one in beat.groups.items()
+                    if one.state != "stopped" and ledger.groups.get(name, NEW).state == OFFLINE
+                }
+            )
     return waits
 
 
@@ -275,17 +318,25 @@ def _admit(view: View, draft: Draft) -> None:
     for node, peer in view.peers.peers.items():
         beat = peer.beat
         member = draft.ledger.members.get(node)
-        if beat is not None and member is not None and join.is_member(node, beat.boot_id, draft.ledger) \
-                and beat.incarnation > member.incarnation:
+        if (
+            beat is not None
+            and member is not None
+            and join.is_member(node, beat.boot_id, draft.ledger)
+            and beat.incarnation > member.incarnation
+        ):
             draft.ledger = draft.ledger.with_member(node, replace(member, incarnation=beat.incarnation))
         if member is None and view.cluster.digest != draft.ledger.config_digest:
-            continue                    # the configuration in force may not have it any more
-        if beat is None or (node != view.me and beat.vote in arbiter.FORKED) \
-                or join.is_member(node, beat.boot_id, draft.ledger) \
-                or view.now > view.peers.spoke_at(node, beat.boot_id) + join.SILENT_BEATS * beat_s:
+            continue  # the configuration in force may not have it any more
+        if (
+            beat is None
+            or (node != view.me and beat.vote in arbiter.FORKED)
+            or join.is_member(node, beat.boot_id, draft.ledger)
+            or view.now > view.peers.spoke_at(node, beat.boot_id) + join.SILENT_BEATS * beat_s
+        ):
             continue
-        verdict = fencing.verdict(view, draft.ledger, node, beat) \
-            or join.verdict(view.now, node, beat, draft.ledger, view.peers, view.cluster.timing)
+        verdict = fencing.verdict(view, draft.ledger, node, beat) or join.verdict(
+            view.now, node, beat, draft.ledger, view.peers, view.cluster.timing
+        )
         if isinstance(verdict, Refused):
             draft.said += _refuse(view, draft.ledger, node, verdict)
         elif verdict is None and view.now < view.peers.deaf_at(node, beat.boot_id):
@@ -307,8 +358,13 @@ def _refuse(view: View, ledger: Ledger, node: str, refused: Refused) -> list[Eff
 
 
 def _vote(view: View, draft: Draft, present: electorate.Present) -> electorate.Present:
-    present = replace(present, leaving=frozenset(view.leaving), parting=parting.passing(view, draft.ledger),
-                      passive=frozenset(view.cluster.holders), nodes=frozenset(view.cluster.nodes))
+    present = replace(
+        present,
+        leaving=frozenset(view.leaving),
+        parting=parting.passing(view, draft.ledger),
+        passive=frozenset(view.cluster.holders),
+        nodes=frozenset(view.cluster.nodes),
+    )
     step = electorate.step(draft.ledger, departure.wanted_voters(view, draft.ledger), present)
     draft.said += parting.told(draft.ledger, step.ledger, present.parting)
     draft.ledger = step.ledger
@@ -318,8 +374,10 @@ def _vote(view: View, draft: Draft, present: electorate.Present) -> electorate.P
 
 def _formats(view: View) -> dict[str, int]:
     """The newest that each node has shown."""
-    return {node: formats.FIRST if peer.beat is None else formats.shown(peer.beat.unfit)
-            for node, peer in view.peers.peers.items()}
+    return {
+        node: formats.FIRST if peer.beat is None else formats.shown(peer.beat.unfit)
+        for node, peer in view.peers.peers.items()
+    }
 
 
 def _raise_format(view: View, draft: Draft) -> None:
@@ -334,8 +392,11 @@ def _raise_format(view: View, draft: Draft) -> None:
 def _note_releases(view: View, draft: Draft) -> None:
     """Only the leader hears every node's version, and every node's status shows it."""
     known = draft.ledger.releases
-    releases = {node: known.get(node, "") if peer.beat is None else peer.beat.unfit.get(formats.RELEASE, "")
-                for node, peer in view.peers.peers.items() if node in draft.ledger.members}
+    releases = {
+        node: known.get(node, "") if peer.beat is None else peer.beat.unfit.get(formats.RELEASE, "")
+        for node, peer in view.peers.peers.items()
+        if node in draft.ledger.members
+    }
     if draft.ledger.format >= formats.SECOND and releases != known:
         draft.ledger = replace(draft.ledger, releases=releases)
 
@@ -355,11 +416,18 @@ def _depose(view: View, draft: Draft) -> None:
             draft.wake_at = min(draft.wake_at, takeover.due(heard_at, view.led_at, timeout_s))
             continue
         over = "and the lease that it had has run out"
-        why = f"{node} is kept from its disks, {over}" if barred_at is not None \
-            else f"{node} does not hear this leader any more, {over}" if view.now >= deaf_at \
+        why = (
+            f"{node} is kept from its disks, {over}"
+            if barred_at is not None
+            else f"{node} does not hear this leader any more, {over}"
+            if view.now >= deaf_at
             else f"{node} has been silent on all links for {timeout_s:g} s: its lease has run out"
-        since = f"last heard {view.now - heard_at:.3f} s ago" if heard_at > view.elected_at - timeout_s \
+        )
+        since = (
+            f"last heard {view.now - heard_at:.3f} s ago"
+            if heard_at > view.elected_at - timeout_s
             else "not heard since this leader was elected"
+        )
         if not draft.ledger.is_detached(node, member.boot_id):
             draft.said.append(Journal("NODE-DOWN", "warning", f"{why}; {since}", "", node))
         draft.ledger = draft.ledger.with_member(node, replace(member, joined=False))
@@ -410,7 +478,7 @@ def _move_groups(view: View, draft: Draft, nodes: placement.Nodes) -> None:
             continue
         relief.relieve(view, draft, group, nodes)
         if draft.entry(group.name).state == STARTING:
-            view.holdups.forget([group.name])           # it has stopped, so nobody holds it up any more
+            view.holdups.forget([group.name])  # it has stopped, so nobody holds it up any more
         if not view.holdups.waits(view.now, group.name):
             _send_off(draft, group, nodes)
             failback.send_home(view, draft, group, nodes)

@@ -4,6 +4,7 @@ If such a group fails, the likely cause is the change, and the remedy is a rollb
 moved, and after a failed start it stays offline. Ordinary recovery resumes when the coordinator says so, when that
 coordinator is gone, or when somebody else applies a later configuration.
 """
+
 from dataclasses import replace
 
 from sundog.core.ledger import formats
@@ -56,8 +57,12 @@ def _is_attended(probation: str, before: Ledger, ledger: Ledger) -> bool:
     """Does the same run of that coordinator live, and is its change the latest?"""
     node = _node(probation)
     member = ledger.members.get(node)
-    return member is not None and member.joined and member == before.members.get(node) \
+    return (
+        member is not None
+        and member.joined
+        and member == before.members.get(node)
         and probation in (mark(node, ledger.config_version), mark(node, ledger.config_version - 1))
+    )
 
 
 def _ended(entry: GroupEntry) -> GroupEntry:

@@ -2,6 +2,7 @@
 
 A boot that is over stays so: proof is kept by node and boot id, and never speaks for a later boot.
 """
+
 from dataclasses import dataclass, replace
 from typing import Optional
 
@@ -9,7 +10,7 @@ from sundog.core.ledger.effects import Fence
 from sundog.core.ledger.events import FenceDone
 from sundog.core.member.membership import NEVER
 
-Key = tuple[str, str]                   # node, boot id
+Key = tuple[str, str]  # node, boot id
 _LONGEST_PAUSE_S = 30.0
 
 
@@ -21,13 +22,14 @@ def key(node: str, boot_id: str) -> Key:
 @dataclass(frozen=True)
 class Course:
     """How far the fencing of one boot has come."""
+
     tries: int = 0
-    running: bool = False               # the devices are at work; a FenceDone will come
+    running: bool = False  # the devices are at work; a FenceDone will come
     retry_at: float = NEVER
-    over: bool = False                  # proved: nothing of this boot runs any more
-    at: float = NEVER                   # when the devices, or the operator, answered
-    said: str = ""                      # what they said
-    barred: bool = False                # proved by its disks alone: it may go on speaking
+    over: bool = False  # proved: nothing of this boot runs any more
+    at: float = NEVER  # when the devices, or the operator, answered
+    said: str = ""  # what they said
+    barred: bool = False  # proved by its disks alone: it may go on speaking
 
 
 def leasable(course: Course) -> bool:
@@ -56,8 +58,9 @@ class Proofs:
         course = self.course(node, boot_id)
         return None if leasable(course) else course.at
 
-    def planned(self, now: float, fences: list[Fence], confirmed: dict[Key, str], ordered: set[Key],
-                refuted: dict[Key, str]) -> None:
+    def planned(
+        self, now: float, fences: list[Fence], confirmed: dict[Key, str], ordered: set[Key], refuted: dict[Key, str]
+    ) -> None:
         """What a plan asks for, what operators said in it, and which answers have turned out wrong."""
         for fence in fences:
             before = self.course(fence.node, fence.boot_id)
@@ -74,5 +77,12 @@ class Proofs:
         before = self.course(event.node, event.boot_id)
         self.ordered.discard(boot)
         pause_s = min(timeout_s * 2 ** min(before.tries, 10), _LONGEST_PAUSE_S)
-        self.courses[boot] = Course(before.tries + 1, False, now + pause_s, before.over or event.ok,
-                                    now, event.reason, event.barred if event.ok else before.barred)
+        self.courses[boot] = Course(
+            before.tries + 1,
+            False,
+            now + pause_s,
+            before.over or event.ok,
+            now,
+            event.reason,
+            event.barred if event.ok else before.barred,
+        )

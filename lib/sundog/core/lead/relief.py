@@ -7,6 +7,7 @@ taken. Never is a working copy given up for none.
 A group is not blamed for what the cluster can explain. A fault of its host moves it whatever its budget, and leads to
 no final action. While a group that it needs does not serve, it neither moves nor gets its final action.
 """
+
 from dataclasses import replace
 from typing import Optional
 
@@ -29,7 +30,7 @@ def relieve(view: View, draft: Draft, group: Group, nodes: placement.Nodes) -> N
     report = _report(view, group.name, entry)
     if entry.state != ONLINE or report is None or (report.epoch, report.state) != (entry.epoch, "online"):
         return
-    if report.finding.code in (codes.NONE, codes.ADOPTED):      # the first release reports the latter of any group
+    if report.finding.code in (codes.NONE, codes.ADOPTED):  # the first release reports the latter of any group
         if entry.is_unhealthy:
             draft.put(group.name, entry.because(Cause(codes.RECOVERED)))
     elif report.cure != WAIT and not nodes.awaited:
@@ -61,7 +62,7 @@ def _relieved(view: View, draft: Draft, group: Group, nodes: placement.Nodes, re
         because = f"it needs group {needed}, which does not serve"
         return entry.because(*whys.stays(entry.owner, finding, because))
     if report.cause == causes.DEPENDENCY and cure != RESET:
-        return entry                    # the owner has yet to learn that the other group serves again
+        return entry  # the owner has yet to learn that the other group serves again
     steps = recovery.steps(group, finding.resource, finding.monitor)
     target, because = _elsewhere(draft, group, entry, finding.resource, steps, nodes, host_fault)
     if target is not None and entry.is_unhealthy and view.tours.waits(view.now, tour(group.name, host_fault)):
@@ -77,17 +78,21 @@ def _relieved(view: View, draft: Draft, group: Group, nodes: placement.Nodes, re
     final = steps.final if cure == MOVE and not host_fault else "nothing"
     if final == "stop-group":
         return replace(moves.stop(entry, finding.recoded(codes.FINAL_STOP, entry.owner)), wanted=OFFLINE)
-    if final == "reset-host" and draft.ledger.format >= formats.SECOND \
-            and all(one.node != entry.owner for one in entry.failures) \
-            and not fence_requests.costs_majority(view, draft.ledger, entry.owner):
+    if (
+        final == "reset-host"
+        and draft.ledger.format >= formats.SECOND
+        and all(one.node != entry.owner for one in entry.failures)
+        and not fence_requests.costs_majority(view, draft.ledger, entry.owner)
+    ):
         # Once: where it comes back to a host that was reset for it, it stays.
         failed = recovery.failed(entry, entry.owner, finding, True, causes.FINAL_RESET)
         return replace(moves.stop(failed, finding.recoded(codes.FINAL_RESET, entry.owner)), resets=True)
     return entry.because(*whys.stays(entry.owner, finding, because))
 
 
-def _elsewhere(draft: Draft, group: Group, entry: GroupEntry, resource: str, steps: Steps,
-               nodes: placement.Nodes, host_fault: bool) -> tuple[Optional[str], str]:
+def _elsewhere(
+    draft: Draft, group: Group, entry: GroupEntry, resource: str, steps: Steps, nodes: placement.Nodes, host_fault: bool
+) -> tuple[Optional[str], str]:
     """Where it goes; or None, and why it stays."""
     others = placement.others(group, nodes, draft.ledger)
     if not others:
@@ -116,7 +121,9 @@ def _cost_of_reset(view: View, draft: Draft, group: Group, entry: GroupEntry, no
         configured = view.cluster.groups.get(name)
         if name == group.name or (report is not None and report.cure == RESET):
             continue
-        if configured is None or all(node == entry.owner or placement.objection(configured, node, nodes, draft.ledger)
-                                     for node in configured.nodes):
+        if configured is None or all(
+            node == entry.owner or placement.objection(configured, node, nodes, draft.ledger)
+            for node in configured.nodes
+        ):
             return f"only a reset of {entry.owner} would help, and group {name} there has no other node to go to"
     return ""

@@ -8,6 +8,7 @@ Evidence can mislead, and a link can flap. So the ledger counts the repairs on e
 first counts at once. Each later one counts only when the evidence has lasted four times as long as for the one before.
 That soon exceeds the window, and the failure then ages like any other. Instants are seconds of the leader's clock.
 """
+
 from dataclasses import replace
 from typing import Optional
 from zlib import crc32
@@ -24,7 +25,7 @@ from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
 
 _SECOND_REPAIR_S = 30.0
 _GROWTH = 4
-_MOST_REPAIRS = 8                       # their wait is several days
+_MOST_REPAIRS = 8  # their wait is several days
 _ENDED_BY_BOOT = (causes.UNCHECKED, causes.UNEXPLAINED, causes.HOST_MONITOR)
 _CLEARS = ("clear", "clear-each")
 
@@ -74,8 +75,11 @@ def definition(cluster: Cluster, group: Group, resource: str) -> int:
     names = {one.name for one in resources}
     monitors = sorted((one for one in group.monitors if one.resource in names), key=lambda one: one.name)
     files = [cluster.files.get(word) for one in resources for word in one.words if isinstance(word, str)]
-    described = ([(one.name, one.type, one.needs, one.params, one.watch) for one in resources], files,
-                 [(one.type, one.params, one.watch, one.tries, one.start_wait_s, one.zone) for one in monitors])
+    described = (
+        [(one.name, one.type, one.needs, one.params, one.watch) for one in resources],
+        files,
+        [(one.type, one.params, one.watch, one.tries, one.start_wait_s, one.zone) for one in monitors],
+    )
     return crc32(repr(described).encode(errors="replace"))
 
 
@@ -137,14 +141,23 @@ def _clear(view: View, draft: Draft, group: str, failure: Failure, because: str,
     entry = recovery.cleared(draft.entry(group), failure.node)
     draft.put(group, replace(entry, repairs={**entry.repairs, failure.node: repairs}) if repairs else entry)
     view.tours.shorten(view.now, (relief.tour(group, failure.cause in causes.EXPLAINED),))
-    draft.said.append(Journal("FAILURE-CLEARED", "notice", f"group {group} may run on {failure.node} again: {because}",
-                              group, failure.node))
+    draft.said.append(
+        Journal(
+            "FAILURE-CLEARED",
+            "notice",
+            f"group {group} may run on {failure.node} again: {because}",
+            group,
+            failure.node,
+        )
+    )
 
 
 def _without_old_repairs(view: View, group: str, entry: GroupEntry) -> GroupEntry:
     """The count of a node begins anew after a whole window in which no failure was held against it."""
     failed = {one.node for one in entry.failures}
     kept: dict[str, int] = {
-        node: count for node, count in entry.repairs.items()
-        if node in failed or view.repaired.age_s(view.now, (group, node)) < view.cluster.recovery.window_s}
+        node: count
+        for node, count in entry.repairs.items()
+        if node in failed or view.repaired.age_s(view.now, (group, node)) < view.cluster.recovery.window_s
+    }
     return entry if len(kept) == len(entry.repairs) else replace(entry, repairs=kept)

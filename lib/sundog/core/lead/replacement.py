@@ -4,6 +4,7 @@ The node stays in the configuration and in the ledger, so a host that returns fr
 The vote of the old installation is revoked, because the new one does not remember what the old one acknowledged. The
 new installation has a new life, which electorate.py makes a voter by an ordinary change of the voters.
 """
+
 from dataclasses import replace
 from typing import Optional
 
@@ -28,25 +29,39 @@ def carry_out(ask: Ask, view: View, ledger: Ledger) -> Outcome:
     if refused is not None or ask.op == CHECK:
         return refused or Outcome(ledger, True, f"{node} can be replaced")
     if (ask.base, ask.digest) != (ledger.config_digest, str(ledger.config_version)):
-        return Outcome(ledger, False, f"this node does not have configuration {ledger.config_version} yet",
-                       "repeat the command in a moment")
+        return Outcome(
+            ledger,
+            False,
+            f"this node does not have configuration {ledger.config_version} yet",
+            "repeat the command in a moment",
+        )
     if voters.ARBITER not in ledger.voters:
         # The ping arbiter needs both nodes among the voters. There the old life ends when the new host is admitted.
         ledger = electorate.distrusting(ledger, {node: ledger.voters.get(node, voters.NOBODY)})
-    ledger = ledger.with_groups({name: recovery.cleared(entry, node) for name, entry in ledger.groups.items()
-                                 if entry.failures})
+    ledger = ledger.with_groups(
+        {name: recovery.cleared(entry, node) for name, entry in ledger.groups.items() if entry.failures}
+    )
     return Outcome(replace(ledger, config_version=ledger.config_version + 1), True, f"node {node} is replaced")
 
 
 def _refusal(node: str, view: View, ledger: Ledger) -> Optional[Outcome]:
     if node not in view.cluster.nodes:
-        return Outcome(ledger, False, f"there is no node {node}",
-                       "'sundog node list' shows the nodes; 'sundog invite' adds a new one")
+        return Outcome(
+            ledger,
+            False,
+            f"there is no node {node}",
+            "'sundog node list' shows the nodes; 'sundog invite' adds a new one",
+        )
     member = ledger.members.get(node)
     if node == view.me or fence_requests.hears(view, node) or (member is not None and member.joined):
-        return Outcome(ledger, False, f"{node} is up, or was until a few seconds ago",
-                       "only a node that is down can be replaced; see 'sundog node list'")
+        return Outcome(
+            ledger,
+            False,
+            f"{node} is up, or was until a few seconds ago",
+            "only a node that is down can be replaced; see 'sundog node list'",
+        )
     if member is None or not ledger.held(node, member.boot_id):
         return None
     return departure.unfenced((node,), ledger) or Outcome(
-        ledger, False, f"the groups of {node} have not failed over yet", "repeat this command in a few seconds")
+        ledger, False, f"the groups of {node} have not failed over yet", "repeat this command in a few seconds"
+    )

@@ -1,4 +1,5 @@
 """What an operator asks for, as changes of the ledger, or a refusal that says why. Pure."""
+
 from dataclasses import dataclass, replace
 from typing import Iterable, Mapping, Optional
 
@@ -36,7 +37,7 @@ class Outcome:
     text: str
     remedy: str = ""
     findings: Optional[Findings] = None
-    code: str = ""                      # of a refusal
+    code: str = ""  # of a refusal
 
 
 def answered(ask: Ask, ledger: Ledger, found: Findings) -> Outcome:
@@ -46,19 +47,25 @@ def answered(ask: Ask, ledger: Ledger, found: Findings) -> Outcome:
     return Outcome(ledger, True, "", findings=found)
 
 
-def carry_out(ask: Ask, ledger: Ledger, group: Optional[Group], nodes: placement.Nodes,
-              present: electorate.Present = electorate.NOTHING_KNOWN) -> Outcome:
+def carry_out(
+    ask: Ask,
+    ledger: Ledger,
+    group: Optional[Group],
+    nodes: placement.Nodes,
+    present: electorate.Present = electorate.NOTHING_KNOWN,
+) -> Outcome:
     """The ledger after the request; the same one when it is refused or changes nothing."""
     if ask.op in (APPLY, MEMBERS):
         return _apply(ask, ledger, present)
     if ask.op == "quorum":
         return answered(ask, ledger, present.findings)
     if group is None and (ask.op not in _OFFLINE or ask.group not in ledger.groups):
-        return Outcome(ledger, False, f"there is no group {ask.group}", "sundog status lists the groups",
-                       code=codes.UNKNOWN_GROUP)
+        return Outcome(
+            ledger, False, f"there is no group {ask.group}", "sundog status lists the groups", code=codes.UNKNOWN_GROUP
+        )
     entry = ledger.groups.get(ask.group, GroupEntry())
     if ask.op in _OFFLINE or group is None:
-        return _offline(ask, ledger, entry)         # also one that has left the configuration while it ran
+        return _offline(ask, ledger, entry)  # also one that has left the configuration while it ran
     if ask.op == "explain":
         return answered(ask, ledger, Findings(placement.place(group, nodes, ledger).verdicts))
     if ask.op == "online":
@@ -73,9 +80,13 @@ def carry_out(ask: Ask, ledger: Ledger, group: Optional[Group], nodes: placement
         return _clear(ask, ledger, entry)
     if ask.op == "accept":
         return _accept(ask, ledger, entry)
-    return Outcome(ledger, False, f"{ask.op} is no request",
-                   "online, offline, move, restart, clear, accept, explain, quorum or apply",
-                   code=codes.UNKNOWN_REQUEST)
+    return Outcome(
+        ledger,
+        False,
+        f"{ask.op} is no request",
+        "online, offline, move, restart, clear, accept, explain, quorum or apply",
+        code=codes.UNKNOWN_REQUEST,
+    )
 
 
 def for_each(ask: Ask, ledger: Ledger, groups: Mapping[str, Group], nodes: placement.Nodes) -> Outcome:
@@ -85,7 +96,7 @@ def for_each(ask: Ask, ledger: Ledger, groups: Mapping[str, Group], nodes: place
         outcome = carry_out(replace(ask, op=EACH[ask.op], group=name, node=node), ledger, groups.get(name), nodes)
         ledger = stops.taken_along(groups, ledger, outcome.ledger)
         if not outcome.ok:
-            refused[name] = ""          # hundreds of reasons might not fit into a frame
+            refused[name] = ""  # hundreds of reasons might not fit into a frame
     return answered(ask, ledger, Findings(refused))
 
 
@@ -94,29 +105,54 @@ def _apply(ask: Ask, ledger: Ledger, present: electorate.Present) -> Outcome:
         return Outcome(ledger, True, f"configuration {ledger.config_version} is in force already")
     if ask.base not in (ledger.config_digest, ask.digest):
         # What it changes was worked out from another one; or it is the node's own, which was changed by hand.
-        return Outcome(ledger, False, f"configuration {ledger.config_version} has come into force, and the node where "
-                       "this one was applied has not got it", "apply it again in a moment, with what has changed "
-                       "meanwhile; a cluster.yaml that was changed by hand on that node is applied first")
+        return Outcome(
+            ledger,
+            False,
+            f"configuration {ledger.config_version} has come into force, and the node where "
+            "this one was applied has not got it",
+            "apply it again in a moment, with what has changed "
+            "meanwhile; a cluster.yaml that was changed by hand on that node is applied first",
+        )
     changed = [name for name in ask.group.split(",") if name]
     extends = holdings.extensible(ask.extends, ledger)
-    refused = still_active([name for name in changed if name not in extends], ledger) \
-        or _still_there(gone(ask.node, ledger), ledger)
+    refused = still_active([name for name in changed if name not in extends], ledger) or _still_there(
+        gone(ask.node, ledger), ledger
+    )
     if refused is not None:
         return refused
     why = electorate.refusal(ledger, ask.voters, present.answering) if ask.voters else None
     if why is not None:
-        return Outcome(ledger, False, f"with these vote holders the cluster would stop: {why}",
-                       "sundog quorum status; bring back those that are silent, or add others first")
+        return Outcome(
+            ledger,
+            False,
+            f"with these vote holders the cluster would stop: {why}",
+            "sundog quorum status; bring back those that are silent, or add others first",
+        )
     if ask.op == MEMBERS and voters.ARBITER in {*ledger.voters, *ledger.next_voters, *ask.voters}:
-        return Outcome(ledger, False, "nodes cannot come or go while ping targets vote: they break the tie of two that "
-                       "stay the same", "apply 'arbiter: none' alone first; sundog quorum status tells when it is done")
+        return Outcome(
+            ledger,
+            False,
+            "nodes cannot come or go while ping targets vote: they break the tie of two that stay the same",
+            "apply 'arbiter: none' alone first; sundog quorum status tells when it is done",
+        )
     if is_forgetful(ask, ledger, present):
-        return Outcome(ledger, False, "none of its vote holders votes now, and a new node could begin a second cluster "
-                       "with them", "change who votes when every node has been in the cluster: sundog node list")
+        return Outcome(
+            ledger,
+            False,
+            "none of its vote holders votes now, and a new node could begin a second cluster with them",
+            "change who votes when every node has been in the cluster: sundog node list",
+        )
     version = ledger.config_version + 1
     ledger = holdings.extended(extends, ledger)
-    return Outcome(replace(holdings.changes(changed, without(gone(ask.node, ledger), ledger)), config_version=version,
-                           config_digest=ask.digest), True, f"configuration {version} is accepted")
+    return Outcome(
+        replace(
+            holdings.changes(changed, without(gone(ask.node, ledger), ledger)),
+            config_version=version,
+            config_digest=ask.digest,
+        ),
+        True,
+        f"configuration {version} is accepted",
+    )
 
 
 def is_forgetful(ask: Ask, ledger: Ledger, present: electorate.Present) -> bool:
@@ -125,8 +161,9 @@ def is_forgetful(ask: Ask, ledger: Ledger, present: electorate.Present) -> bool:
     One that was added before, and has yet to start for the first time, comes anew as well.
     """
     nodes = ask.node.split(",") if ask.node else present.nodes if ask.voters else ()
-    return any(name not in ledger.members for name in nodes) \
-        and not any(ledger.voters.get(name) == life for name, life in present.answering.items() if name in ask.voters)
+    return any(name not in ledger.members for name in nodes) and not any(
+        ledger.voters.get(name) == life for name, life in present.answering.items() if name in ask.voters
+    )
 
 
 def gone(nodes: str, ledger: Ledger) -> tuple[str, ...]:
@@ -151,16 +188,31 @@ def ties(node: str, ledger: Ledger) -> str:
 def _still_there(nodes: Iterable[str], ledger: Ledger) -> Optional[Outcome]:
     """The refusal of a configuration without these nodes. Who is in no configuration has no lease, vote or device."""
     why = next(filter(None, (ties(node, ledger) for node in nodes)), "")
-    return Outcome(ledger, False, f"it cannot leave the cluster yet: {why}", "sundog node remove NAME takes groups and "
-                   "vote from it first") if why else None
+    return (
+        Outcome(
+            ledger,
+            False,
+            f"it cannot leave the cluster yet: {why}",
+            "sundog node remove NAME takes groups and vote from it first",
+        )
+        if why
+        else None
+    )
 
 
 def still_active(groups: Iterable[str], ledger: Ledger) -> Optional[Outcome]:
     """The refusal of a configuration that changes the resources of these groups; None: all of them are offline."""
     active = [name for name in groups if ledger.groups.get(name, GroupEntry()).state != OFFLINE]
-    return Outcome(ledger, False, f"group {', '.join(active)}: its resources change while it is not offline",
-                   f"sundog group offline {active[0]} first, and online after; 'sundog apply --yes' does both") \
-        if active else None
+    return (
+        Outcome(
+            ledger,
+            False,
+            f"group {', '.join(active)}: its resources change while it is not offline",
+            f"sundog group offline {active[0]} first, and online after; 'sundog apply --yes' does both",
+        )
+        if active
+        else None
+    )
 
 
 def _offline(ask: Ask, ledger: Ledger, entry: GroupEntry) -> Outcome:
@@ -184,43 +236,74 @@ def _offline(ask: Ask, ledger: Ledger, entry: GroupEntry) -> Outcome:
 def _restart(ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> Outcome:
     name = group.name
     if ledger.format < formats.SECOND:
-        return Outcome(ledger, False, "not every host has shown yet that its version of Sundog knows of restarts",
-                       f"sundog group offline {name}, then online")
+        return Outcome(
+            ledger,
+            False,
+            "not every host has shown yet that its version of Sundog knows of restarts",
+            f"sundog group offline {name}, then online",
+        )
     if entry.state != ONLINE:
-        return Outcome(ledger, False, f"group {name} is {entry.state}: {entry.why}", f"sundog group online {name}",
-                       code=_maintenance_or(codes.WRONG_STATE, name, "", ledger))
+        return Outcome(
+            ledger,
+            False,
+            f"group {name} is {entry.state}: {entry.why}",
+            f"sundog group online {name}",
+            code=_maintenance_or(codes.WRONG_STATE, name, "", ledger),
+        )
     later = placement.place(group, nodes, ledger.with_group(name, restarts.due(entry)))
     if later.node is None:
-        return Outcome(ledger, False, f"group {name} would not start again: {later.reasons}", f"sundog explain {name}",
-                       code=_maintenance_or(codes.CANNOT_PLACE, name, "", ledger))
+        return Outcome(
+            ledger,
+            False,
+            f"group {name} would not start again: {later.reasons}",
+            f"sundog explain {name}",
+            code=_maintenance_or(codes.CANNOT_PLACE, name, "", ledger),
+        )
     if later.node != entry.owner and group.rules.together:
-        return Outcome(ledger, False, f"group {name} would not start again on {entry.owner}, and its partners would "
-                       "have to move", f"sundog group move {name}")
-    return Outcome(ledger.with_group(name, restarts.begun(entry, restarts.LEADER)), True,
-                   f"group {name} restarts on {later.node}")
+        return Outcome(
+            ledger,
+            False,
+            f"group {name} would not start again on {entry.owner}, and its partners would have to move",
+            f"sundog group move {name}",
+        )
+    return Outcome(
+        ledger.with_group(name, restarts.begun(entry, restarts.LEADER)), True, f"group {name} restarts on {later.node}"
+    )
 
 
 def _online(ask: Ask, ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> Outcome:
     """`digest`: the node whose restart this ends."""
     if ask.digest and ledger.format >= formats.SECOND and not entry.restarter:
-        return Outcome(ledger, True, f"group {ask.group} is {entry.state}: {entry.why}")    # a later request counts
+        return Outcome(ledger, True, f"group {ask.group} is {entry.state}: {entry.why}")  # a later request counts
     if ask.node and entry.state in (STARTING, ONLINE) and ask.node != entry.owner:
         return _move(ask, ledger, group, entry, nodes)
     if ask.node and ask.node != entry.owner or entry.state == OFFLINE and ask.node:
         why = placement.objection(group, ask.node, nodes, ledger)
         if why is not None:
             return _refused(ask, ledger, why)
-    new = replace(entry, wanted=ONLINE, target=ask.node or entry.target,
-                  reconfigured=entry.reconfigured and entry.state != OFFLINE)
+    new = replace(
+        entry,
+        wanted=ONLINE,
+        target=ask.node or entry.target,
+        reconfigured=entry.reconfigured and entry.state != OFFLINE,
+    )
     if entry.wanted != ONLINE and entry.state == OFFLINE:
         new = new.because(Cause(codes.ONLINE_REQUESTED))
     if entry.state == STOP_FAILED:
-        return Outcome(_with(ledger, ask.group, entry, replace(new, target=None)), True,
-                       f"group {ask.group} will start when its stop on {entry.owner} is over: {entry.why}")
+        return Outcome(
+            _with(ledger, ask.group, entry, replace(new, target=None)),
+            True,
+            f"group {ask.group} will start when its stop on {entry.owner} is over: {entry.why}",
+        )
     if entry.state in (STARTING, ONLINE):
         new = replace(new, target=None)
-    where = f"is {entry.state} on {entry.owner}" if entry.state in (STARTING, ONLINE) \
-        else f"starts on {ask.node}" if ask.node else "starts"
+    where = (
+        f"is {entry.state} on {entry.owner}"
+        if entry.state in (STARTING, ONLINE)
+        else f"starts on {ask.node}"
+        if ask.node
+        else "starts"
+    )
     if entry.cause.code == codes.WAITS_FOR_FENCE:
         where = f"starts when {entry.owner} is fenced"
     if objections.is_lost(entry, ledger):
@@ -233,9 +316,13 @@ def _move(ask: Ask, ledger: Ledger, group: Group, entry: GroupEntry, nodes: plac
     if group.rules.together and gentle and entry.state == STOPPING and entry.target and ask.node in ("", entry.target):
         return Outcome(ledger, True, f"group {ask.group} is on its way to {entry.target}")
     if entry.state not in (STARTING, ONLINE) and (gentle or not entry.gentle):
-        return Outcome(ledger, False, f"group {ask.group} is {entry.state}: {entry.why}",
-                       f"sundog group online {ask.group}",
-                       code=_maintenance_or(codes.WRONG_STATE, ask.group, "", ledger))
+        return Outcome(
+            ledger,
+            False,
+            f"group {ask.group} is {entry.state}: {entry.why}",
+            f"sundog group online {ask.group}",
+            code=_maintenance_or(codes.WRONG_STATE, ask.group, "", ledger),
+        )
     if ask.node == entry.owner:
         return Outcome(ledger, True, f"group {ask.group} is on {entry.owner} already")
     others = [ask.node] if ask.node else placement.others(group, nodes, ledger)
@@ -278,15 +365,22 @@ def _clear(ask: Ask, ledger: Ledger, entry: GroupEntry) -> Outcome:
 def _accept(ask: Ask, ledger: Ledger, entry: GroupEntry) -> Outcome:
     """Its pools are not those that they were, on purpose: what its owner has counts, or what its next one finds."""
     what = ", ".join(one for one in entry.known if one in entry.holds) or "its pools"
-    text = f"group {ask.group} is known by what it has on {entry.owner}" if entry.state == ONLINE \
+    text = (
+        f"group {ask.group} is known by what it has on {entry.owner}"
+        if entry.state == ONLINE
         else f"group {ask.group} takes what its next start finds as {what}"
+    )
     return Outcome(_with(ledger, ask.group, entry, replace(entry, known={})), True, text)
 
 
 def _refused(ask: Ask, ledger: Ledger, why: str) -> Outcome:
-    return Outcome(ledger, False, f"group {ask.group} cannot go there: {why}",
-                   f"sundog explain {ask.group}; what is mended there counts half a minute later",
-                   code=_maintenance_or(codes.CANNOT_PLACE, ask.group, ask.node, ledger))
+    return Outcome(
+        ledger,
+        False,
+        f"group {ask.group} cannot go there: {why}",
+        f"sundog explain {ask.group}; what is mended there counts half a minute later",
+        code=_maintenance_or(codes.CANNOT_PLACE, ask.group, ask.node, ledger),
+    )
 
 
 def _maintenance_or(code: str, group: str, node: str, ledger: Ledger) -> str:

@@ -2,6 +2,7 @@
 
 One value changes with each ledger. The wait grows before the leases do, and shrinks after the long ones are over.
 """
+
 from dataclasses import replace
 from typing import Optional
 
@@ -17,13 +18,18 @@ from sundog.core.ledger.timeouts import Stretch, Timeouts, factor, subject
 STRETCH = "stretch"
 UNSTRETCH = "unstretch"
 OPS = (STRETCH, UNSTRETCH)
-_LONGEST = 100                          # characters of a reason
+_LONGEST = 100  # characters of a reason
 
 
 def words(stretch: Stretch) -> tuple[str, ...]:
     """As a request carries it."""
-    return (str(stretch.factor), shortened(stretch.reason, _LONGEST), shortened(stretch.by, _LONGEST // 2),
-            str(stretch.since), str(stretch.until))
+    return (
+        str(stretch.factor),
+        shortened(stretch.reason, _LONGEST),
+        shortened(stretch.by, _LONGEST // 2),
+        str(stretch.since),
+        str(stretch.until),
+    )
 
 
 def carry_out(ask: Ask, cluster: Cluster, ledger: Ledger) -> Outcome:
@@ -34,14 +40,21 @@ def carry_out(ask: Ask, cluster: Cluster, ledger: Ledger) -> Outcome:
     if ledger.format < formats.SECOND:
         return Outcome(ledger, False, *TOO_EARLY)
     if ledger.alone and not ask.group:
-        return Outcome(ledger, False, f"{ledger.alone} carries on alone, and the other host would not know of longer "
-                       "leases", "bring the other host back first, or stretch the time-outs of one group")
+        return Outcome(
+            ledger,
+            False,
+            f"{ledger.alone} carries on alone, and the other host would not know of longer leases",
+            "bring the other host back first, or stretch the time-outs of one group",
+        )
     if not ask.voters:
         return Outcome(ledger, False, "the request names no factor", "sundog timeouts stretch --help")
     times, reason, by, since, until = ask.voters
     new = Stretch(float(times), reason, by, int(since), int(until))
-    return Outcome(replace(ledger, stretches={**ledger.stretches, ask.group: new}), True,
-                   f"{subject(ask.group)} is stretched {new.factor:g} times")
+    return Outcome(
+        replace(ledger, stretches={**ledger.stretches, ask.group: new}),
+        True,
+        f"{subject(ask.group)} is stretched {new.factor:g} times",
+    )
 
 
 def _end(ask: Ask, ledger: Ledger) -> Outcome:
@@ -60,8 +73,10 @@ def follow(view: View, draft: Draft, chosen: Ledger, agreed: bool, away: bool) -
     own_s = view.configured_s
     current = view.cluster.digest == ledger.config_digest
     if current and ledger.stretches:
-        ledger = replace(ledger, stretches={name: one for name, one in ledger.stretches.items()
-                                            if not name or name in view.cluster.groups})
+        ledger = replace(
+            ledger,
+            stretches={name: one for name, one in ledger.stretches.items() if not name or name in view.cluster.groups},
+        )
     timeouts: Optional[Timeouts] = ledger.timeouts
     applied = bool(chosen.config_version) and ledger.config_digest != chosen.config_digest
     if timeouts is None:
@@ -91,7 +106,7 @@ def step(old: Timeouts, timeout_s: float, times: float, age_s: float) -> Timeout
     if old.lease_s < lease_s:
         return replace(old, lease_s=lease_s)
     if age_s < old.timeout_s:
-        return old                      # every member learns of the last step first, and renews its lease by it
+        return old  # every member learns of the last step first, and renews its lease by it
     if old.timeout_s != timeout_s:
         return replace(old, timeout_s=timeout_s)
     if old.lease_s > lease_s:

@@ -1,4 +1,5 @@
 """For how long the leader has seen a condition in every one of its plans. Seconds of its clock."""
+
 from typing import Hashable
 
 

@@ -8,6 +8,7 @@ A stray has no lease, so the silence of its node does not prove that it has stop
 for ever either. The record therefore ends when the node withdraws it, when that boot is known to be over, or after a
 silence of several timeouts.
 """
+
 from dataclasses import replace
 from typing import Optional
 
@@ -66,8 +67,12 @@ def is_kept(view: View, draft: Draft, chosen: Ledger, group: str, stray: Stray) 
     """Does a record stand although its node has no current report?"""
     member = draft.ledger.members.get(stray.node)
     before = chosen.members.get(stray.node)
-    if member is None or before is None or member.boot_id != before.boot_id \
-            or view.proofs.over(stray.node, member.boot_id):
+    if (
+        member is None
+        or before is None
+        or member.boot_id != before.boot_id
+        or view.proofs.over(stray.node, member.boot_id)
+    ):
         return False
     if not has_expired(view, draft.ledger, stray.node):
         return True

@@ -3,6 +3,7 @@
 A suspension takes nothing from what keeps two owners apart: owners are deposed, and fenced, as ever. It only keeps the
 leader from stopping or placing a group, so whatever it is, and however long, no group runs twice.
 """
+
 from dataclasses import replace
 from typing import Callable, Mapping
 
@@ -21,17 +22,20 @@ from sundog.core.ledger.upkeep import CLUSTER, Upkeep, done, drained, held, key,
 SUSPEND = "suspend"
 RESUME = "resume"
 OPS = (SUSPEND, RESUME)
-TOO_EARLY = ("not every host has shown yet that its version of Sundog knows of maintenance",
-             "upgrade those that 'sundog log' names with FORMAT-WAITS; after a start it takes a few seconds")
+TOO_EARLY = (
+    "not every host has shown yet that its version of Sundog knows of maintenance",
+    "upgrade those that 'sundog log' names with FORMAT-WAITS; after a start it takes a few seconds",
+)
 _VACATE_PAUSE_S = 30.0
-_LONGEST = 100                          # characters of a reason
+_LONGEST = 100  # characters of a reason
 
 
 def carry_out(ask: Ask, cluster: Cluster, ledger: Ledger, nodes: placement.Nodes) -> Outcome:
     name = key(ask.group, ask.node)
     is_part = ask.group in cluster.parts
-    unknown = (ask.node and ask.node not in cluster.nodes) \
-        or (ask.group and not is_part and ask.group not in cluster.groups)
+    unknown = (ask.node and ask.node not in cluster.nodes) or (
+        ask.group and not is_part and ask.group not in cluster.groups
+    )
     if unknown and name not in ledger.upkeep:
         return Outcome(ledger, False, f"there is no {name}", "sundog status lists groups and nodes")
     if ask.op == RESUME:
@@ -40,13 +44,18 @@ def carry_out(ask: Ask, cluster: Cluster, ledger: Ledger, nodes: placement.Nodes
         return Outcome(ledger, False, *TOO_EARLY)
     busy = [] if ask.node or is_part or unknown else _on_their_way(ask.group, cluster, ledger, nodes)
     if busy:
-        return Outcome(ledger, False, f"{', '.join(busy)}: on its way, and would stay down",
-                       "try again when it is online; or 'sundog group offline' it first")
+        return Outcome(
+            ledger,
+            False,
+            f"{', '.join(busy)}: on its way, and would stay down",
+            "try again when it is online; or 'sundog group offline' it first",
+        )
     new = _said(ask.voters)
     old = ledger.upkeep.get(name)
     replaced = f"; this replaces: {old}" if old is not None and str(old) != str(new) else ""
-    return Outcome(replace(ledger, upkeep={**ledger.upkeep, name: new}), True,
-                   f"{subject(name)} is {done(name)}: {new}{replaced}")
+    return Outcome(
+        replace(ledger, upkeep={**ledger.upkeep, name: new}), True, f"{subject(name)} is {done(name)}: {new}{replaced}"
+    )
 
 
 def try_again(ask: Ask, view: View, ledger: Ledger) -> None:
@@ -57,8 +66,10 @@ def try_again(ask: Ask, view: View, ledger: Ledger) -> None:
 
 def try_soon(view: View, draft: Draft) -> None:
     """An operator waits for the nodes that leave, and asks again and again: not each time may interrupt a group."""
-    view.holdups.shorten(view.now + _VACATE_PAUSE_S,
-                         (name for name, entry in draft.ledger.groups.items() if entry.owner in draft.vacated))
+    view.holdups.shorten(
+        view.now + _VACATE_PAUSE_S,
+        (name for name, entry in draft.ledger.groups.items() if entry.owner in draft.vacated),
+    )
 
 
 def words(upkeep: Upkeep) -> "tuple[str, ...]":
@@ -98,8 +109,11 @@ def _on_their_way(group: str, cluster: Cluster, ledger: Ledger, nodes: placement
     found = []
     for name in [group] if group else sorted(cluster.groups):
         entry = ledger.groups.get(name, GroupEntry())
-        starts = entry.state == OFFLINE and held(ledger.upkeep, name) is None \
+        starts = (
+            entry.state == OFFLINE
+            and held(ledger.upkeep, name) is None
             and (nodes.awaited or placement.place(cluster.groups[name], nodes, ledger).node is not None)
+        )
         if entry.restarter or (entry.wanted == ONLINE and (entry.state in (STARTING, STOPPING) or starts)):
             found.append(name)
     return found
@@ -110,8 +124,9 @@ def keeps(ledger: Ledger, groups: Mapping[str, object]) -> dict[str, str]:
     if not ledger.upkeep:
         return {}
     found = {name: held(ledger.upkeep, name) for name in groups}
-    return {name: whys.objection(Cause(codes.SUSPENDED, detail=str(one)))
-            for name, one in found.items() if one is not None}
+    return {
+        name: whys.objection(Cause(codes.SUSPENDED, detail=str(one))) for name, one in found.items() if one is not None
+    }
 
 
 def away(ledger: Ledger, nodes: Mapping[str, object]) -> dict[str, str]:
@@ -131,23 +146,38 @@ def empty(view: View, draft: Draft, nodes: placement.Nodes) -> None:
             continue
         if any(_is_being_drained(entry, node) for entry in draft.ledger.groups.values()):
             continue
-        draft.ledger = next_leaves(view.cluster, nodes, draft.ledger, node, Cause(codes.DRAINED, node, detail=str(one)),
-                                   lambda name: view.holdups.waits(view.now, name))
+        draft.ledger = next_leaves(
+            view.cluster,
+            nodes,
+            draft.ledger,
+            node,
+            Cause(codes.DRAINED, node, detail=str(one)),
+            lambda name: view.holdups.waits(view.now, name),
+        )
 
 
 def _is_being_drained(entry: GroupEntry, node: str) -> bool:
     """Is the group on its way from the drained node to the target that it was given?"""
-    return entry.state != ONLINE and entry.wanted == ONLINE \
+    return (
+        entry.state != ONLINE
+        and entry.wanted == ONLINE
         and [(one.code, one.node) for one in entry.causes] == [(codes.DRAINED, node)]
+    )
 
 
-def next_leaves(cluster: Cluster, nodes: placement.Nodes, ledger: Ledger, node: str, cause: Cause,
-                in_use: Callable[[str], bool]) -> Ledger:
+def next_leaves(
+    cluster: Cluster, nodes: placement.Nodes, ledger: Ledger, node: str, cause: Cause, in_use: Callable[[str], bool]
+) -> Ledger:
     """The ledger in which one more group leaves the drained node; the same one if none can."""
-    here = [cluster.groups[name] for name, entry in ledger.groups.items()
-            if entry.owner == node and entry.state == ONLINE and name in cluster.groups
-            and suspended(ledger.upkeep, name) is None
-            and not any(map(in_use, (name, *cluster.groups[name].rules.together)))]
+    here = [
+        cluster.groups[name]
+        for name, entry in ledger.groups.items()
+        if entry.owner == node
+        and entry.state == ONLINE
+        and name in cluster.groups
+        and suspended(ledger.upkeep, name) is None
+        and not any(map(in_use, (name, *cluster.groups[name].rules.together)))
+    ]
     for group in placement.smallest_first(here, node, cluster):
         target = placement.place(group, nodes, ledger).node
         if target is not None:

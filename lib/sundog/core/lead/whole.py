@@ -3,6 +3,7 @@
 While a cluster is stopped its groups are wanted STOPPED, in the ledger, so that it outlasts every boot. For hosts of
 any version that is not ONLINE: nothing is placed. `start` brings back just these, and none that was offline before.
 """
+
 from dataclasses import replace
 
 from sundog.config.model import Cluster

@@ -3,6 +3,7 @@
 The cause decides two things: whether the failure counts against the group's budgets, and which evidence ends it before
 `recovery.window` does (core/lead/repairs.py).
 """
+
 from dataclasses import dataclass
 
 #: The node has not checked itself since the failure.
@@ -31,6 +32,7 @@ RECHECKED = frozenset({UNCHECKED, HOST_FAULT, PREFLIGHT, HOST_MONITOR, REBOOTED}
 @dataclass(frozen=True)
 class Recheck:
     """What a node has found in a check that began after a group had failed and stopped there."""
-    epoch: int                          # of that failure
-    passed: bool                        # the preflight of the failed resource, and of those that it needs
+
+    epoch: int  # of that failure
+    passed: bool  # the preflight of the failed resource, and of those that it needs
     bad_monitors: tuple[str, ...] = ()  # of the host itself

@@ -3,6 +3,7 @@
 A device is named by a tag, the last digits of its GUID. Paths differ between hosts, and whole GUIDs of 500 pools
 would not fit into the slot of a quorum disk.
 """
+
 from dataclasses import dataclass, field, replace
 from typing import Iterable, Mapping
 
@@ -28,7 +29,7 @@ class PoolDevices:
 
 
 def tag(guid: int) -> str:
-    return f"{guid % 10 ** TAG_DIGITS:0{TAG_DIGITS}d}"
+    return f"{guid % 10**TAG_DIGITS:0{TAG_DIGITS}d}"
 
 
 def join_tags(guids: Iterable[int]) -> str:
@@ -38,7 +39,7 @@ def join_tags(guids: Iterable[int]) -> str:
 def tags_of(tags: Tags, vdev: int) -> set[str]:
     """The tags of one top-level vdev."""
     joined = tags[vdev] if vdev < len(tags) else ""
-    return {joined[at:at + TAG_DIGITS] for at in range(0, len(joined), TAG_DIGITS)}
+    return {joined[at : at + TAG_DIGITS] for at in range(0, len(joined), TAG_DIGITS)}
 
 
 def without_consent(records: Mapping[str, PoolDevices]) -> dict[str, PoolDevices]:
@@ -48,8 +49,9 @@ def without_consent(records: Mapping[str, PoolDevices]) -> dict[str, PoolDevices
 def as_known(records: Mapping[str, PoolDevices]) -> dict[str, str]:
     """The records as entries of a permit's `known`, which start methods and preflight checks receive."""
     known = {f"current {thing}": ",".join(record.current) for thing, record in records.items()}
-    known.update({f"accepted {thing}": ",".join(record.accepted) for thing, record in records.items()
-                  if record.accepted})
+    known.update(
+        {f"accepted {thing}": ",".join(record.accepted) for thing, record in records.items() if record.accepted}
+    )
     return known
 
 

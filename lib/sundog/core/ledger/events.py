@@ -1,4 +1,5 @@
 """Everything that can happen to a node's machine. Instants are this node's monotonic seconds."""
+
 from dataclasses import dataclass, field
 from typing import Mapping, NamedTuple, Optional, Union
 
@@ -16,10 +17,11 @@ RESET = "reset"
 @dataclass(frozen=True)
 class Boot:
     """Which life of which host this machine is. Nothing of an earlier boot runs any more."""
-    boot_id: str                        # random, gone at power-off (/var/run/sundog/boot_id)
-    incarnation: int                    # grows with every start of the daemon
+
+    boot_id: str  # random, gone at power-off (/var/run/sundog/boot_id)
+    incarnation: int  # grows with every start of the daemon
     hostid: str
-    distrust: str = ""                  # why what this host kept as a vote holder is not to be trusted
+    distrust: str = ""  # why what this host kept as a vote holder is not to be trusted
 
 
 @dataclass(frozen=True)
@@ -29,6 +31,7 @@ class Tick:
 
 class Heard(NamedTuple):
     """A frame arrived whole, authentic and new. The same frame on a second link is Heard again with body None."""
+
     link: str
     sender: str
     boot_id: str
@@ -39,26 +42,29 @@ class Heard(NamedTuple):
 @dataclass(frozen=True)
 class DiskAnswered:
     """A passive holder wrote our block and read everybody's. `blocks` None: it failed, with `error`."""
+
     holder: str
     request: int
     blocks: Optional[tuple[Block, ...]]
     error: str = ""
-    life: str = ""                      # which life of the holder's store answered: made when the store was made
+    life: str = ""  # which life of the holder's store answered: made when the store was made
 
 
 @dataclass(frozen=True)
 class Activated:
     """An Activate came to its end."""
+
     group: str
     epoch: int
     ok: bool
     reason: str = ""
-    resource: str = field(default="", compare=False)    # that `reason` is about, if it is about one
+    resource: str = field(default="", compare=False)  # that `reason` is about, if it is about one
 
 
 @dataclass(frozen=True)
 class Restarted:
     """A Restart came to its end."""
+
     group: str
     epoch: int
     resource: str
@@ -69,6 +75,7 @@ class Restarted:
 @dataclass(frozen=True)
 class Identified:
     """What a group has here, by what tells it from others of its name: "pool tank" -> its GUID."""
+
     group: str
     known: Mapping[str, str]
 
@@ -76,6 +83,7 @@ class Identified:
 @dataclass(frozen=True)
 class DevicesChecked:
     """Which devices of a pool that is imported here are current. `thing` is "pool tank"."""
+
     group: str
     epoch: int
     thing: str
@@ -88,6 +96,7 @@ class Deactivated:
 
     `kept`: it was to be gentle, something holds the group up, and all of it runs here as before.
     """
+
     group: str
     epoch: int
     ok: bool
@@ -98,12 +107,14 @@ class Deactivated:
 @dataclass(frozen=True)
 class Adopted:
     """What SMF says runs here already when the daemon starts: group -> "online" | "partial" | "stop-failed"."""
+
     groups: Mapping[str, str]
 
 
 @dataclass(frozen=True)
 class GroupFailed:
     """A resource of an active group is in maintenance, or was found to have failed."""
+
     group: str
     resource: str
     reason: str
@@ -116,16 +127,18 @@ class ResourceIll:
     `cure`: what may help. RESTART here; MOVE, as it is this host that cannot; RESET, as not even a stop works here.
     Said again after each Restarted, if it is still so: that is what counts as a restart in vain.
     """
+
     group: str
     resource: str
     reason: str
     cure: str = RESTART
-    monitor: str = ""                   # that has found it; empty: the resource's own health check
+    monitor: str = ""  # that has found it; empty: the resource's own health check
 
 
 @dataclass(frozen=True)
 class ResourceWell:
     """A resource that was ill serves again. Said after a Restarted, too."""
+
     group: str
     resource: str
 
@@ -133,18 +146,21 @@ class ResourceWell:
 @dataclass(frozen=True)
 class OperatorDisabled:
     """Somebody ran svcadm disable on the group's instance here: take it offline in the whole cluster."""
+
     group: str
 
 
 @dataclass(frozen=True)
 class OperatorEnabled:
     """Somebody ran svcadm enable on the group's instance here: bring it online, here."""
+
     group: str
 
 
 @dataclass(frozen=True)
 class PermitAsked:
     """A start method asks whether it may. Answered by AnswerPermit, at once or when the first lease comes."""
+
     ask: int
     group: str
     resource: str
@@ -153,6 +169,7 @@ class PermitAsked:
 @dataclass(frozen=True)
 class RestartAsked:
     """SMF restarts a resource by itself, because its processes have ended. Answered at once by AnswerRestart."""
+
     group: str
     resource: str
 
@@ -160,6 +177,7 @@ class RestartAsked:
 @dataclass(frozen=True)
 class Requested:
     """An operator's request on this node (ops as in frames.Ask)."""
+
     ask: str
     op: str
     group: str = ""
@@ -172,6 +190,7 @@ class Requested:
 @dataclass(frozen=True)
 class Configured:
     """This node now holds, checked and applied to SMF, the configuration that the ledger names."""
+
     cluster: Cluster
     version: int
 
@@ -182,6 +201,7 @@ class FenceDone:
 
     `barred`: it may go on, but can write to its disks no more; that is over with its lease.
     """
+
     node: str
     boot_id: str
     ok: bool
@@ -192,18 +212,21 @@ class FenceDone:
 @dataclass(frozen=True)
 class Preflight:
     """What this node could not run now: group -> why. Groups not named are fit."""
+
     unfit: Mapping[str, str]
 
 
 @dataclass(frozen=True)
 class Rechecked:
     """This node has checked itself for the groups that have failed here (group/rechecks.py), each by its name."""
+
     results: Mapping[str, Recheck]
 
 
 @dataclass(frozen=True)
 class StraysFound:
     """All groups that have resources active on this node without a permit. Replaces the previous list."""
+
     reports: tuple[StrayReport, ...]
 
 
@@ -213,6 +236,7 @@ class Arbitrated:
 
     `answering`: groups, each with the address of its that has answered lately; probed while the other node is silent.
     """
+
     began_at: float
     answering: Mapping[str, str] = field(default_factory=dict)
 
@@ -220,16 +244,41 @@ class Arbitrated:
 @dataclass(frozen=True)
 class ClockJumped:
     """The wall clock has moved by `by_s` against the clock of our instants: a pause, or a clock that was set."""
+
     by_s: float
 
 
 @dataclass(frozen=True)
 class QuorumForced:
     """An operator has forced quorum on this node: `ledger` begins a new generation (lead/forcing.py)."""
+
     ledger: Ledger
 
 
-Event = Union[Tick, Heard, DiskAnswered, Activated, Restarted, Identified, Deactivated, Adopted, GroupFailed,
-              ResourceIll, ResourceWell, OperatorDisabled, OperatorEnabled, PermitAsked, Requested, Configured,
-              RestartAsked, FenceDone, Preflight, Rechecked, StraysFound, ClockJumped, Arbitrated, DevicesChecked,
-              QuorumForced]
+Event = Union[
+    Tick,
+    Heard,
+    DiskAnswered,
+    Activated,
+    Restarted,
+    Identified,
+    Deactivated,
+    Adopted,
+    GroupFailed,
+    ResourceIll,
+    ResourceWell,
+    OperatorDisabled,
+    OperatorEnabled,
+    PermitAsked,
+    Requested,
+    Configured,
+    RestartAsked,
+    FenceDone,
+    Preflight,
+    Rechecked,
+    StraysFound,
+    ClockJumped,
+    Arbitrated,
+    DevicesChecked,
+    QuorumForced,
+]

@@ -1,4 +1,5 @@
 """The leader's answers to questions, as data; and as the lines of text that nodes of the first format exchange."""
+
 from dataclasses import dataclass, field
 from typing import Mapping, Optional
 
@@ -6,6 +7,7 @@ from typing import Mapping, Optional
 @dataclass(frozen=True)
 class Findings:
     """Each question fills its own fields. Durations are seconds."""
+
     # explain: node -> verdict, in the group's order; standbys: group -> why no other node could take it.
     verdicts: Mapping[str, str] = field(default_factory=dict)
     # links: node that the leader hears -> "peer/link" -> how long that has been silent there; -1: never heard.
@@ -22,8 +24,10 @@ def as_text(question: str, found: Findings) -> str:
     if question == "quorum":
         return "\n".join([found.waits, *(f"{name} {age:.3f} {life}" for name, (age, life) in found.holders.items())])
     if question == "links":
-        return "\n".join(" ".join([node, *(f"{way}={for_s:g}" for way, for_s in sorted(ways.items()))])
-                         for node, ways in found.silent.items())
+        return "\n".join(
+            " ".join([node, *(f"{way}={for_s:g}" for way, for_s in sorted(ways.items()))])
+            for node, ways in found.silent.items()
+        )
     return "\n".join(f"{name} {' '.join(verdict.split())}" for name, verdict in found.verdicts.items())
 
 
@@ -35,7 +39,10 @@ def of_text(question: str, text: str) -> Optional[Findings]:
         return Findings(holders={name: (float(age), life) for name, age, life in rows}, waits=waits)
     named = {name: rest for name, _, rest in (line.partition(" ") for line in text.splitlines())}
     if question == "links":
-        return Findings(silent={
-            node: {way: float(for_s) for way, _, for_s in (one.partition("=") for one in rest.split())}
-            for node, rest in named.items()})
+        return Findings(
+            silent={
+                node: {way: float(for_s) for way, _, for_s in (one.partition("=") for one in rest.split())}
+                for node, rest in named.items()
+            }
+        )
     return Findings(named) if question in ("explain", "standbys") else None

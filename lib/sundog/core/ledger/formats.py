@@ -5,6 +5,7 @@ A field that was added comes last and has a default. It is left out as long as i
 allows it. The leader raises that when every node of the configuration has shown that it knows the new one, and never
 lowers it: who knows less is not admitted any more.
 """
+
 from dataclasses import fields, replace
 from functools import lru_cache
 from typing import Any, Iterable, Mapping, TypeVar
@@ -53,4 +54,4 @@ def reduced(value: Value, to: int) -> Value:
     """A dataclass without what later formats than `to` have added to it; the same one if there is nothing."""
     kind: Any = type(value)
     lost = {name: default for name, default in added(kind, to).items() if getattr(value, name) != default}
-    return replace(value, **lost) if lost else value    # type: ignore[type-var]
+    return replace(value, **lost) if lost else value  # type: ignore[type-var]

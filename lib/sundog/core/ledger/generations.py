@@ -4,21 +4,23 @@ A cluster that was never forced is in generation 0. A ballot's number contains i
 of ballots, also in the slots of disks and witnesses, ranks a later generation above any history of an earlier one.
 Ledger versions are comparable only within one generation.
 """
+
 from dataclasses import dataclass
 from typing import Mapping
 
-_BALLOTS = 1 << 64                      # in one generation
+_BALLOTS = 1 << 64  # in one generation
 _MICROSECONDS = 1_000_000
 
 
 @dataclass(frozen=True)
 class Forced:
     """How the generation of a ledger began."""
+
     generation: int
-    version: int                        # of its first ledger, which no ballot has chosen
-    at: int                             # seconds since 1970, by the clock of the node where the command was typed
+    version: int  # of its first ledger, which no ballot has chosen
+    at: int  # seconds since 1970, by the clock of the node where the command was typed
     by: str
-    survivors: Mapping[str, int]        # node -> the incarnation of the coordinator that took part
+    survivors: Mapping[str, int]  # node -> the incarnation of the coordinator that took part
     #: Members whose boot in the ledger the operator has declared to be over, until they are admitted again.
     written_off: tuple[str, ...] = ()
 

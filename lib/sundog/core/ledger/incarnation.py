@@ -3,7 +3,8 @@
 It grows with every start. A host that is put back from a backup goes back to an older count, and however often its
 daemon is started then, its boot began with no more starts than those before it had.
 """
-_SINCE = 1 << 12                        # starts within a boot, at most
+
+_SINCE = 1 << 12  # starts within a boot, at most
 
 
 def following(incarnation: int, booted: bool) -> int:

@@ -1,4 +1,5 @@
 """The right to have groups active, bounded in time (rules 3 and 4). Instants are the node's own clock, seconds."""
+
 from typing import Optional
 
 

@@ -2,6 +2,7 @@
 
 A group's entry moves only along LEGAL; every activation has a new epoch. Nothing here decides when to move.
 """
+
 from dataclasses import dataclass, field, replace
 from typing import Mapping, Optional
 
@@ -27,7 +28,7 @@ LEGAL: Mapping[str, frozenset[str]] = {
     OFFLINE: frozenset({STARTING, OFFLINE}),
     STARTING: frozenset({ONLINE, STOPPING, OFFLINE}),
     ONLINE: frozenset({STOPPING, OFFLINE, ONLINE}),
-    STOPPING: frozenset({OFFLINE, STOP_FAILED, ONLINE}),        # online on the same epoch: a gentle stop was given up
+    STOPPING: frozenset({OFFLINE, STOP_FAILED, ONLINE}),  # online on the same epoch: a gentle stop was given up
     STOP_FAILED: frozenset({OFFLINE, STOPPING}),
 }
 
@@ -38,17 +39,18 @@ class Failure:
 
     `count` failures so far; the window is counted by the leader's own clock from when it learned of it.
     """
+
     node: str
     count: int
-    reason: str                         # `finding` as a sentence, for people only
-    ran: bool = field(default=False, metadata=formats.IN_SECOND)        # all of it was online, though not well
+    reason: str  # `finding` as a sentence, for people only
+    ran: bool = field(default=False, metadata=formats.IN_SECOND)  # all of it was online, though not well
     cause: str = field(default=causes.UNCHECKED, metadata=formats.IN_THIRD)
-    stored_finding: Optional[Cause] = field(default=None, metadata=formats.IN_THIRD)    # read it as `finding`
-    epoch: int = field(default=0, metadata=formats.IN_THIRD)            # in which it failed
+    stored_finding: Optional[Cause] = field(default=None, metadata=formats.IN_THIRD)  # read it as `finding`
+    epoch: int = field(default=0, metadata=formats.IN_THIRD)  # in which it failed
     # A checksum of the resource's configuration, and the newest version that is known to have it; 0: none yet.
     definition: int = field(default=0, metadata=formats.IN_THIRD)
     config_version: int = field(default=0, metadata=formats.IN_THIRD)
-    bad_monitors: tuple[str, ...] = field(default=(), metadata=formats.IN_THIRD)    # of the host, at that time
+    bad_monitors: tuple[str, ...] = field(default=(), metadata=formats.IN_THIRD)  # of the host, at that time
 
     @property
     def finding(self) -> Cause:
@@ -77,9 +79,10 @@ class Failure:
 @dataclass(frozen=True)
 class Stray:
     """A node reports resources of a group as active without the cluster's permit (lead/strays.py)."""
+
     node: str
-    adoptable: bool                     # a start of the group on that node would take them over safely
-    text: str = ""                      # the resource and the remedy; empty if the ledger has no room for it
+    adoptable: bool  # a start of the group on that node would take them over safely
+    text: str = ""  # the resource and the remedy; empty if the ledger has no room for it
 
     def __str__(self) -> str:
         return f"active outside the cluster on {self.node}: {self.text or 'see sundog log'}"
@@ -88,18 +91,18 @@ class Stray:
 @dataclass(frozen=True)
 class GroupEntry:
     state: str = OFFLINE
-    owner: Optional[str] = None         # the node it is assigned to; kept while OFFLINE only as "last owner"
-    epoch: int = 0                      # grows by one with every STARTING
-    boot_id: str = ""                   # the owner's boot that this epoch was given to
-    force: bool = False                 # zpool import -f is allowed: the previous owner was fenced or its lease ran out
-    why: str = ""                       # `causes` as a sentence, for people only. Set both with `because`
-    wanted: str = ONLINE                # what the operator wants: ONLINE or OFFLINE
-    target: Optional[str] = None        # the node an orderly move goes to
+    owner: Optional[str] = None  # the node it is assigned to; kept while OFFLINE only as "last owner"
+    epoch: int = 0  # grows by one with every STARTING
+    boot_id: str = ""  # the owner's boot that this epoch was given to
+    force: bool = False  # zpool import -f is allowed: the previous owner was fenced or its lease ran out
+    why: str = ""  # `causes` as a sentence, for people only. Set both with `because`
+    wanted: str = ONLINE  # what the operator wants: ONLINE or OFFLINE
+    target: Optional[str] = None  # the node an orderly move goes to
     failures: tuple[Failure, ...] = ()
-    holds: tuple[str, ...] = ()         # pools, zones, addresses, … that it was started with (Group.holds)
-    changed: bool = False               # by the configuration in force, which some nodes may not have yet
-    resets: bool = field(default=False, metadata=formats.IN_SECOND)     # stopping: by a reset of its owner
-    gentle: bool = field(default=False, metadata=formats.IN_SECOND)     # stopping: not if somebody uses it
+    holds: tuple[str, ...] = ()  # pools, zones, addresses, … that it was started with (Group.holds)
+    changed: bool = False  # by the configuration in force, which some nodes may not have yet
+    resets: bool = field(default=False, metadata=formats.IN_SECOND)  # stopping: by a reset of its owner
+    gentle: bool = field(default=False, metadata=formats.IN_SECOND)  # stopping: not if somebody uses it
     # Of what it holds, what tells it from others of that name ("pool tank" -> its GUID): nothing else is taken for it.
     known: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)
     # Offline or stopping: the groups that its start, or its stop, waits for.
@@ -116,7 +119,7 @@ class GroupEntry:
     strays: tuple[Stray, ...] = field(default=(), metadata=formats.IN_THIRD)
     # Of its redundant pools ("pool tank"): the devices that hold every acknowledged write.
     devices: Mapping[str, PoolDevices] = field(default_factory=dict, metadata=formats.IN_THIRD)
-    stored_causes: tuple[Cause, ...] = field(default=(), metadata=formats.IN_THIRD)     # read them as `causes`
+    stored_causes: tuple[Cause, ...] = field(default=(), metadata=formats.IN_THIRD)  # read them as `causes`
 
     @property
     def causes(self) -> Causes:
@@ -164,18 +167,20 @@ NEW = GroupEntry()
 @dataclass(frozen=True)
 class Member:
     """A node as the cluster last admitted it."""
+
     boot_id: str
     incarnation: int
     hostid: str
-    joined: bool = True                 # False: deposed; comes back clean or not at all (rule 11)
+    joined: bool = True  # False: deposed; comes back clean or not at all (rule 11)
 
 
 @dataclass(frozen=True)
 class Detached:
     """A boot whose groups run without coordinator and lease: its silence proves nothing (lead/detaching.py)."""
+
     boot_id: str
-    incarnation: int                    # the run of the coordinator that may disarm failfast
-    version: int                        # of the first ledger that says so
+    incarnation: int  # the run of the coordinator that may disarm failfast
+    version: int  # of the first ledger that says so
 
 
 @dataclass(frozen=True)
@@ -185,18 +190,18 @@ class Ledger:
     config_digest: str = ""
     members: Mapping[str, Member] = field(default_factory=dict)
     groups: Mapping[str, GroupEntry] = field(default_factory=dict)
-    voters: Mapping[str, str] = field(default_factory=dict)         # holder -> life; empty: the configuration's
-    next_voters: Mapping[str, str] = field(default_factory=dict)    # the set to come, during a change; else empty
-    distrusted: Mapping[str, str] = field(default_factory=dict)     # holder -> its life that never votes again
-    alone: str = ""                     # the node that has made this by the arbiter's vote, without the other
-    carried_out: tuple[str, ...] = ()   # the last requests that changed it, by name: none is carried out twice
-    format: int = field(default=formats.FIRST, metadata=formats.IN_SECOND)      # every node knows it (formats.py)
-    upkeep: Mapping[str, Upkeep] = field(default_factory=dict, metadata=formats.IN_SECOND)     # see upkeep.key
-    releases: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)      # node -> its Sundog
+    voters: Mapping[str, str] = field(default_factory=dict)  # holder -> life; empty: the configuration's
+    next_voters: Mapping[str, str] = field(default_factory=dict)  # the set to come, during a change; else empty
+    distrusted: Mapping[str, str] = field(default_factory=dict)  # holder -> its life that never votes again
+    alone: str = ""  # the node that has made this by the arbiter's vote, without the other
+    carried_out: tuple[str, ...] = ()  # the last requests that changed it, by name: none is carried out twice
+    format: int = field(default=formats.FIRST, metadata=formats.IN_SECOND)  # every node knows it (formats.py)
+    upkeep: Mapping[str, Upkeep] = field(default_factory=dict, metadata=formats.IN_SECOND)  # see upkeep.key
+    releases: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)  # node -> its Sundog
     timeouts: Optional[Timeouts] = field(default=None, metadata=formats.IN_SECOND)
     stretches: Mapping[str, Stretch] = field(default_factory=dict, metadata=formats.IN_SECOND)  # by group; "": all
     detached: Mapping[str, Detached] = field(default_factory=dict, metadata=formats.IN_SECOND)  # by node
-    forced: Optional[Forced] = field(default=None, metadata=formats.IN_THIRD)   # the last `sundog quorum force`
+    forced: Optional[Forced] = field(default=None, metadata=formats.IN_THIRD)  # the last `sundog quorum force`
 
     @property
     def generation(self) -> int:

@@ -2,6 +2,7 @@
 
 At all other times the ledger has none, and every node uses `timing.timeout` of its configuration for all three.
 """
+
 from dataclasses import dataclass
 from typing import Mapping
 
@@ -11,14 +12,16 @@ MOST_STRETCH = 100
 @dataclass(frozen=True)
 class Timeouts:
     """Seconds; `timeout_s` <= `lease_s` <= `wait_s`."""
-    timeout_s: float                    # L for beats, promises and authority
-    lease_s: float                      # L for the leases that are granted now
-    wait_s: float                       # L for a takeover: no lease that may be alive is longer
+
+    timeout_s: float  # L for beats, promises and authority
+    lease_s: float  # L for the leases that are granted now
+    wait_s: float  # L for a takeover: no lease that may be alive is longer
 
 
 @dataclass(frozen=True)
 class Stretch:
     """An operator's order. Its times are seconds since 1970, and no lease depends on them."""
+
     factor: float
     reason: str
     by: str

@@ -4,6 +4,7 @@ An entry holds until it is taken out, whatever any clock says. Its times are for
 wall clock of the leader's host, the coordinator there asks for it to be taken out (daemon/ends.py). No lease, and no
 proof that an owner is gone, depends on any of it.
 """
+
 from dataclasses import dataclass
 from typing import Mapping, Optional
 
@@ -19,9 +20,9 @@ _PART = "part "
 class Upkeep:
     reason: str
     by: str
-    since: int                          # seconds since 1970, by the clock of the host where it was asked for
-    until: int = 0                      # the same; 0: until somebody resumes it
-    fails_over: bool = False            # suspended: a group whose owner is gone starts elsewhere all the same
+    since: int  # seconds since 1970, by the clock of the host where it was asked for
+    until: int = 0  # the same; 0: until somebody resumes it
+    fails_over: bool = False  # suspended: a group whose owner is gone starts elsewhere all the same
 
     def __str__(self) -> str:
         return f"{self.reason} ({self.by})"
@@ -63,7 +64,7 @@ def drained(entries: Entries, node: str) -> Optional[Upkeep]:
 def parts(entries: Entries, group: str) -> set[str]:
     """The suspended resources and monitors of a group; with no group, the host's own monitors."""
     prefix = f"{_PART}{group}."
-    return {name[len(prefix):] for name in entries if name.startswith(prefix)}
+    return {name[len(prefix) :] for name in entries if name.startswith(prefix)}
 
 
 def _of(entries: Entries, group: str) -> list[Upkeep]:

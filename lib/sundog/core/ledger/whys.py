@@ -1,4 +1,5 @@
 """Which causes a group gets when its state changes. A cause has to be true for as long as the state lasts."""
+
 from dataclasses import replace
 
 from sundog.core.cause import codes, sentences

@@ -4,6 +4,7 @@ A hypervisor that stops a machine stops the clock that leases are read from; the
 Solaris and illumos from the time-of-day chip, within a second). So a wall clock that has moved against the other means
 a pause, a clock that was set, or both, and which it was only the cluster can tell: by a new grant.
 """
+
 from typing import Optional
 
 
@@ -15,8 +16,10 @@ def moved(offset: float, lowest: float, highest: float, guard_s: float) -> float
 
 def said(node: str, by_s: float) -> str:
     way = "forward" if by_s > 0 else "back"
-    return f"the wall clock went {way} by {abs(by_s):.3f} s at once: it was set, or {node} was paused; nothing " \
+    return (
+        f"the wall clock went {way} by {abs(by_s):.3f} s at once: it was set, or {node} was paused; nothing "
         "starts here until the cluster has granted a new lease"
+    )
 
 
 class Clocks:
@@ -29,7 +32,7 @@ class Clocks:
         self._window_s = window_s
         #: Since when, by the steady clock, and the least and the most that the wall clock was ahead of it since then.
         self._since: Optional[tuple[float, float, float]] = None
-        self._last: Optional[tuple[float, float, float]] = None         # the same, of the last look alone
+        self._last: Optional[tuple[float, float, float]] = None  # the same, of the last look alone
 
     def retime(self, guard_s: float, window_s: float) -> None:
         self._guard_s, self._window_s, self._since = guard_s, window_s, self._last

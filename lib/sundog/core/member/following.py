@@ -1,4 +1,5 @@
 """What a node knows of the leader, and the lease that it holds by the leader's grants. Seconds of this node's clock."""
+
 from typing import Optional
 
 from sundog.config.model import Timing
@@ -14,20 +15,20 @@ _LAGS = 5
 
 class Following:
     def __init__(self, version: int, timing: Timing) -> None:
-        self.leader: Optional[str] = None               # another node, the last that we heard leads
-        self.ballot: Ballot = NO_BALLOT                 # of the highest leader we have heard of
-        self.seen_at = float("-inf")                    # when that leader last said so
+        self.leader: Optional[str] = None  # another node, the last that we heard leads
+        self.ballot: Ballot = NO_BALLOT  # of the highest leader we have heard of
+        self.seen_at = float("-inf")  # when that leader last said so
         self.lease_until: Optional[float] = None
-        self.leased_from = float("-inf")                # when the heartbeat left that this lease answers
+        self.leased_from = float("-inf")  # when the heartbeat left that this lease answers
         self._timing = self._first = self.leased_by = timing
-        self.doubtful = False                           # the clock has jumped, and nobody has granted anything since
-        self._newest = version                          # the highest version we have heard of
+        self.doubtful = False  # the clock has jumped, and nobody has granted anything since
+        self._newest = version  # the highest version we have heard of
         self._fetching = (0, "")
-        self.lags_since = float("inf")                  # when the ledger first named another configuration than ours
-        self._current = False                           # whether the cluster has told us of its newest version
-        self._refusal = ""                              # why the cluster does not admit this node, as last told
-        self._refused_at = float("-inf")                # when that last led to a stop
-        self._beats: dict[int, float] = {}              # heartbeats that may still be answered: seq -> sent
+        self.lags_since = float("inf")  # when the ledger first named another configuration than ours
+        self._current = False  # whether the cluster has told us of its newest version
+        self._refusal = ""  # why the cluster does not admit this node, as last told
+        self._refused_at = float("-inf")  # when that last led to a stop
+        self._beats: dict[int, float] = {}  # heartbeats that may still be answered: seq -> sent
 
     def retime(self, now: float, timing: Timing) -> None:
         """A leader that was in time by the old pace gets the whole of the new one."""

@@ -1,4 +1,5 @@
 """Who is heard, on which link, since when, and what each node last said of itself. Seconds of this node's clock."""
+
 from dataclasses import dataclass, field
 from typing import Iterable, Mapping, NamedTuple, Optional
 
@@ -7,13 +8,14 @@ from sundog.core.ledger.frames import GroupReport, Heartbeat, StrayReport
 from sundog.core.ledger.ledger import Ledger
 
 NEVER = float("-inf")
-_RETURNS = 16                           # of a node that are remembered
+_RETURNS = 16  # of a node that are remembered
 #: Of L: who was cut off with the leader's last word must know it when it would be its turn to stand, P after that.
 _HEARS_FOR = 0.3
 
 
 class Beat(NamedTuple):
     """What a node's newest heartbeat said."""
+
     boot_id: str
     incarnation: int
     seq: int
@@ -23,26 +25,34 @@ class Beat(NamedTuple):
     unfit: Mapping[str, str]
     config: str
     vote: str
-    silent: Mapping[str, float]         # changes with time alone: no news for the plan
+    silent: Mapping[str, float]  # changes with time alone: no news for the plan
     rechecks: Mapping[str, Recheck] = {}
     strays: Optional[tuple[StrayReport, ...]] = None
 
     def says_the_same(self, other: "Beat") -> bool:
-        return (self.boot_id == other.boot_id and self.version == other.version and self.groups == other.groups
-                and self.unfit == other.unfit and self.hostid == other.hostid and self.config == other.config
-                and self.vote == other.vote and self.rechecks == other.rechecks and self.strays == other.strays)
+        return (
+            self.boot_id == other.boot_id
+            and self.version == other.version
+            and self.groups == other.groups
+            and self.unfit == other.unfit
+            and self.hostid == other.hostid
+            and self.config == other.config
+            and self.vote == other.vote
+            and self.rechecks == other.rechecks
+            and self.strays == other.strays
+        )
 
 
 @dataclass
 class Peer:
-    links: dict[str, float] = field(default_factory=dict)       # link -> when a frame last came over it
-    boots: dict[str, float] = field(default_factory=dict)       # boot id -> when it was last heard on any link
-    since: dict[str, float] = field(default_factory=dict)       # boot id -> heard since, without a silence of L
-    returns: list[float] = field(default_factory=list)          # when it came, or came back after a silence of L
-    pulse_at: float = NEVER                                     # when its counter on a disk was last seen to move
+    links: dict[str, float] = field(default_factory=dict)  # link -> when a frame last came over it
+    boots: dict[str, float] = field(default_factory=dict)  # boot id -> when it was last heard on any link
+    since: dict[str, float] = field(default_factory=dict)  # boot id -> heard since, without a silence of L
+    returns: list[float] = field(default_factory=list)  # when it came, or came back after a silence of L
+    pulse_at: float = NEVER  # when its counter on a disk was last seen to move
     beat: Optional[Beat] = None
-    follows_at: float = NEVER                                   # when that last had the newest ledger, or a newer one
-    leased_at: float = NEVER                                    # when a heartbeat last got a lease, taken in or not
+    follows_at: float = NEVER  # when that last had the newest ledger, or a newer one
+    leased_at: float = NEVER  # when a heartbeat last got a lease, taken in or not
 
 
 class Membership:
@@ -55,8 +65,8 @@ class Membership:
         self._configured: tuple[str, ...] = tuple(self.peers)
         self._members: tuple[str, ...] = ()
         self._timeout_s = timeout_s
-        self._version = 0                               # of the newest ledger
-        self._boots: dict[str, list[str]] = {}          # node -> its boots that the ledger has had, the latest last
+        self._version = 0  # of the newest ledger
+        self._boots: dict[str, list[str]] = {}  # node -> its boots that the ledger has had, the latest last
 
     def follow(self, names: Iterable[str]) -> None:
         """The nodes of another configuration: those that stay keep what is known of them."""
@@ -71,7 +81,7 @@ class Membership:
         peer = self.peers[node]
         peer.links[link] = now
         if boot_id not in peer.boots or now - peer.boots[boot_id] > self._timeout_s:
-            peer.returns = [*peer.returns[1 - _RETURNS:], now]
+            peer.returns = [*peer.returns[1 - _RETURNS :], now]
         if boot_id not in peer.boots:
             peer.since[boot_id] = now
             for old in [one for one, at in peer.boots.items() if at < now - 10 * self._timeout_s]:
@@ -86,9 +96,20 @@ class Membership:
         old = peer.beat
         if old is not None and old.boot_id == boot_id and (old.incarnation, old.seq) >= (incarnation, body.seq):
             return False
-        new = Beat(boot_id, incarnation, body.seq, body.version, body.hostid,
-                   {one.group: one for one in body.groups} if body.groups else {}, body.unfit or {}, body.config,
-                   body.vote, body.silent or {}, rechecks=body.rechecks, strays=body.strays)
+        new = Beat(
+            boot_id,
+            incarnation,
+            body.seq,
+            body.version,
+            body.hostid,
+            {one.group: one for one in body.groups} if body.groups else {},
+            body.unfit or {},
+            body.config,
+            body.vote,
+            body.silent or {},
+            rechecks=body.rechecks,
+            strays=body.strays,
+        )
         peer.beat = new
         if old is None or old.boot_id != boot_id or new.version > old.version or new.version >= self._version:
             peer.follows_at = peer.boots.get(boot_id, NEVER)
@@ -172,8 +193,12 @@ class Membership:
 
     def hears_any(self, now: float, me: str) -> bool:
         """Has a frame of any other node come of late? A pulse on a disk is none."""
-        return any(now < at + _HEARS_FOR * self._timeout_s for node, peer in self.peers.items() if node != me
-                   for at in peer.boots.values())
+        return any(
+            now < at + _HEARS_FOR * self._timeout_s
+            for node, peer in self.peers.items()
+            if node != me
+            for at in peer.boots.values()
+        )
 
     def heard_on(self, node: str) -> Mapping[str, float]:
         return dict(self.peers[node].links) if node in self.peers else {}

@@ -1,4 +1,5 @@
 """An operator's requests made on this node, until the leader has answered. Seconds of this node's clock."""
+
 from dataclasses import dataclass
 
 from sundog.core.cause import codes
@@ -14,7 +15,7 @@ GIVE_UP_AFTER_S = 15.0
 class Waiting:
     ask: Ask
     since: float
-    from_smf: bool                      # svcadm, not the control socket: nobody waits for the answer
+    from_smf: bool  # svcadm, not the control socket: nobody waits for the answer
 
 
 class Asking:
@@ -44,11 +45,27 @@ class Asking:
             return [AnswerRequest(told.ask, told.ok, told.text, told.remedy, found, told.code)]
         if told.ok:
             return []
-        return [Journal("REQUEST-REFUSED", "warning", f"svcadm on group {one.ask.group}: {told.text}; {told.remedy}",
-                        one.ask.group)]
+        return [
+            Journal(
+                "REQUEST-REFUSED",
+                "warning",
+                f"svcadm on group {one.ask.group}: {told.text}; {told.remedy}",
+                one.ask.group,
+            )
+        ]
 
     def given_up(self, now: float) -> list[Effect]:
         late = [one for one in self._waiting.values() if now > one.since + GIVE_UP_AFTER_S]
-        return [effect for one in late for effect in self.told(
-            Told(one.ask.ask, False, f"no leader has answered within {GIVE_UP_AFTER_S:g} s",
-                 "sundog status tells whether a majority of votes is there", code=codes.NO_LEADER))]
+        return [
+            effect
+            for one in late
+            for effect in self.told(
+                Told(
+                    one.ask.ask,
+                    False,
+                    f"no leader has answered within {GIVE_UP_AFTER_S:g} s",
+                    "sundog status tells whether a majority of votes is there",
+                    code=codes.NO_LEADER,
+                )
+            )
+        ]

@@ -1,4 +1,5 @@
 """May a silent node's groups be given to others? (rule 5). Instants are the leader's clock, seconds."""
+
 from typing import Optional
 
 

@@ -3,6 +3,7 @@
 Each move is possible once those before it are done, and no group moves twice. Groups with `uses` are balanced by the
 share of capacity in use, the others by their number. A group that fails back keeps its node.
 """
+
 from dataclasses import dataclass, replace
 from typing import Optional
 
@@ -40,9 +41,13 @@ class _Balancer:
         self._nodes = replace(nodes, load=self._load)
         self.ledger = replace(ledger, groups=self._load.entries)
         self.moves: list[Move] = []
-        self._free: set[str] = {name for name, entry in self._load.entries.items()
-                                if entry.state == ONLINE and suspended(ledger.upkeep, name) is None
-                                and not objections.is_lost(entry, ledger)}
+        self._free: set[str] = {
+            name
+            for name, entry in self._load.entries.items()
+            if entry.state == ONLINE
+            and suspended(ledger.upkeep, name) is None
+            and not objections.is_lost(entry, ledger)
+        }
 
     def _party(self, group: Group) -> list[Group]:
         """The group and its running partners; empty if one of them may not move."""
@@ -66,7 +71,7 @@ class _Balancer:
         order = sorted((node for node in level if node not in self._nodes.down), key=level.__getitem__)
         for source in reversed(order):
             parties = self._movable(source, sized)
-            for target in order[:order.index(source)] if parties else ():
+            for target in order[: order.index(source)] if parties else ():
                 party = self._best(parties, source, target, sized, level[source])
                 if party is not None:
                     self._move(party, target, f"{source} carries {'more load' if sized else 'more groups'}")
@@ -76,24 +81,33 @@ class _Balancer:
     def _movable(self, source: str, sized: bool) -> list[list[Group]]:
         here = self._load.on[source]
         parties = (self._party(self._load.groups[name]) for name in sorted(here & self._free))
-        return [party for party in parties if party and sized == any(one.rules.uses for one in party)
-                and all(one.failback == "manual" and one.name in here for one in party)]
+        return [
+            party
+            for party in parties
+            if party
+            and sized == any(one.rules.uses for one in party)
+            and all(one.failback == "manual" and one.name in here for one in party)
+        ]
 
-    def _best(self, parties: list[list[Group]], source: str, target: str, sized: bool,
-              level: float) -> Optional[list[Group]]:
+    def _best(
+        self, parties: list[list[Group]], source: str, target: str, sized: bool, level: float
+    ) -> Optional[list[Group]]:
         """The one that leaves the fuller of both nodes least full; among equals that of the lowest priority."""
         load = self._load
         options = []
         for number, party in enumerate(parties):
             if sized:
-                peak = max(load.share(source, load.using(source, going=[one.name for one in party])),
-                           load.share(target, load.using(target, party)))
+                peak = max(
+                    load.share(source, load.using(source, going=[one.name for one in party])),
+                    load.share(target, load.using(target, party)),
+                )
             else:
                 peak = max(len(load.on[source]) - len(party), len(load.on[target]) + len(party))
             if peak < level:
                 options.append((peak, party[0].rules.priority, number))
-        return next((parties[number] for _, _, number in sorted(options) if self._takes(target, parties[number][0])),
-                    None)
+        return next(
+            (parties[number] for _, _, number in sorted(options) if self._takes(target, parties[number][0])), None
+        )
 
     def _takes(self, node: str, group: Group) -> bool:
         return objections.objection(group, node, self._nodes, self.ledger) is None

@@ -2,6 +2,7 @@
 
 Groups are taken by priority, then in the order of `after`, then the least flexible and the largest first.
 """
+
 from dataclasses import dataclass, replace
 from typing import Mapping, Optional
 
@@ -18,6 +19,7 @@ from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
 @dataclass(frozen=True)
 class Decision:
     """A group's next entry in the ledger. `reason`: why this node, or why none."""
+
     entry: GroupEntry
     reason: str
 
@@ -66,7 +68,7 @@ class _Placer:
         elif found is not None and not choice.is_early(group, found, nodes, ledger):
             self._go(group, found)
         elif entry.cause.code == codes.DEPENDENCY_OFFLINE and objections.lacking(group, ledger):
-            self._put(name, replace(entry, target=None), entry.why)     # an operator's doing, and no incident
+            self._put(name, replace(entry, target=None), entry.why)  # an operator's doing, and no incident
         elif entry.epoch or not nodes.awaited:
             objection = objections.lacking(group, ledger) or placement.judged(group, None, nodes, ledger).reasons
             self._nowhere(name, Cause(codes.NO_NODE, detail=objection))

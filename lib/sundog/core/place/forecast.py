@@ -1,4 +1,5 @@
 """Where groups end up if every start and stop succeeds. Pure; the decisions are the leader's own (decide.py)."""
+
 from dataclasses import replace
 from typing import Mapping, Optional
 
@@ -31,14 +32,19 @@ def played_in_steps(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> tuple[Led
     placed: dict[str, str] = {}
     for _ in range(4 * len(entries) + 2):
         before = ledger
-        ledger = ledger.with_groups({name: replace(entry, state=_DONE[entry.state])
-                                     for name, entry in ledger.groups.items() if entry.state in _DONE})
+        ledger = ledger.with_groups(
+            {
+                name: replace(entry, state=_DONE[entry.state])
+                for name, entry in ledger.groups.items()
+                if entry.state in _DONE
+            }
+        )
         decisions = decide.decide(cluster, nodes, ledger, {})
         for name, one in decisions.items():
             if one.entry.state == STOPPING:
                 stopped[name] = one.reason
             elif one.entry.state != STARTING or one.entry.owner != ledger.groups[name].target or name not in placed:
-                placed[name] = one.reason           # a start on a reserved node keeps the reason of the reservation
+                placed[name] = one.reason  # a start on a reserved node keeps the reason of the reservation
         ledger = ledger.with_groups({name: one.entry for name, one in decisions.items()})
         if ledger.groups == before.groups:
             break

@@ -1,4 +1,5 @@
 """`start: manual`: a group waits for an operator when it is new, and after all hosts were down."""
+
 from dataclasses import replace
 from typing import Mapping, Optional
 
@@ -20,14 +21,23 @@ class ColdStart:
         """The manual groups that have been neither started nor switched off since all hosts were down."""
         if self._boots is None:
             self._boots = {node: member.boot_id for node, member in ledger.members.items()}
-            self._epochs = {name: ledger.groups[name].epoch for name, group in cluster.groups.items()
-                            if group.rules.start == "manual" and name in ledger.groups}
+            self._epochs = {
+                name: ledger.groups[name].epoch
+                for name, group in cluster.groups.items()
+                if group.rules.start == "manual" and name in ledger.groups
+            }
         if self._epochs:
-            survivor = any(peer.beat is not None and peer.beat.boot_id == self._boots.get(node)
-                           for node, peer in peers.peers.items())
-            self._epochs = {name: epoch for name, epoch in self._epochs.items()
-                            if not survivor and name in ledger.groups
-                            and (ledger.groups[name].epoch, ledger.groups[name].wanted) == (epoch, ONLINE)}
+            survivor = any(
+                peer.beat is not None and peer.beat.boot_id == self._boots.get(node)
+                for node, peer in peers.peers.items()
+            )
+            self._epochs = {
+                name: epoch
+                for name, epoch in self._epochs.items()
+                if not survivor
+                and name in ledger.groups
+                and (ledger.groups[name].epoch, ledger.groups[name].wanted) == (epoch, ONLINE)
+            }
         return set(self._epochs)
 
 

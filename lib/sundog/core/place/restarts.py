@@ -2,6 +2,7 @@
 
 `GroupEntry.restarter` is the node whose coordinator will ask for the start, after it has applied a configuration.
 """
+
 from dataclasses import replace
 from typing import Mapping
 
@@ -21,8 +22,9 @@ def begun(entry: GroupEntry, restarter: str) -> GroupEntry:
 
 def due(entry: GroupEntry) -> GroupEntry:
     """The group has stopped, and is asked for where it ran."""
-    return replace(entry, state=OFFLINE, wanted=ONLINE, target=entry.owner, restarter="",
-                   reconfigured=False).because(Cause(codes.ONLINE_REQUESTED))
+    return replace(entry, state=OFFLINE, wanted=ONLINE, target=entry.owner, restarter="", reconfigured=False).because(
+        Cause(codes.ONLINE_REQUESTED)
+    )
 
 
 def followed(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:

@@ -2,6 +2,7 @@
 
 Only a stop that begins in this change of the ledger takes others along. A new rule alone stops nothing.
 """
+
 from dataclasses import replace
 from typing import Mapping
 
@@ -18,8 +19,12 @@ def taken_along(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> 
     """The ledger in which partners move with a group, and dependents stop with one that is switched off."""
     if ledger.groups is before.groups:
         return ledger
-    todo = [name for name, group in groups.items() if (group.rules.together or group.rules.before)
-            and _begins_to_stop(before.groups.get(name, NEW), ledger.groups.get(name, NEW))]
+    todo = [
+        name
+        for name, group in groups.items()
+        if (group.rules.together or group.rules.before)
+        and _begins_to_stop(before.groups.get(name, NEW), ledger.groups.get(name, NEW))
+    ]
     while todo:
         name = todo.pop()
         rules = groups[name].rules
@@ -50,8 +55,13 @@ def _begins_to_stop(old: GroupEntry, new: GroupEntry) -> bool:
 
 def in_order(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
     """The ledger in which each stop waits for the stops of the groups that are `after` it."""
-    names = [name for name, entry in ledger.groups.items() if entry.state == STOPPING and name in groups
-             and (entry.waits_for or (groups[name].rules.before and before.groups.get(name, NEW).state == ONLINE))]
+    names = [
+        name
+        for name, entry in ledger.groups.items()
+        if entry.state == STOPPING
+        and name in groups
+        and (entry.waits_for or (groups[name].rules.before and before.groups.get(name, NEW).state == ONLINE))
+    ]
     for name in sorted(names, key=lambda name: -groups[name].rules.depth):
         entry = ledger.groups[name]
         kept = [other for other in entry.waits_for if ledger.groups[other].state == ONLINE]
@@ -67,5 +77,8 @@ def in_order(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Led
 
 
 def _stopping(group: Group, ledger: Ledger) -> list[str]:
-    return [name for name in group.rules.before if ledger.groups.get(name, NEW).state == STOPPING
-            and not objections.is_lost(ledger.groups[name], ledger)]
+    return [
+        name
+        for name in group.rules.before
+        if ledger.groups.get(name, NEW).state == STOPPING and not objections.is_lost(ledger.groups[name], ledger)
+    ]

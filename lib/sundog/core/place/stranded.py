@@ -2,6 +2,7 @@
 
 As core/lead/relief.py: such a group moves if another node could run it now, and else it stays where it is.
 """
+
 from dataclasses import dataclass, replace
 from ipaddress import ip_address, ip_network
 from typing import Collection, Mapping
@@ -19,16 +20,21 @@ from sundog.core.ledger.ledger import NEW, ONLINE, STARTING, GroupEntry, Ledger
 @dataclass(frozen=True)
 class LostAddress:
     why: str
-    moves: bool                         # its resource is looked at, and recovery allows a move
+    moves: bool  # its resource is looked at, and recovery allows a move
 
 
-Cut = Mapping[str, Mapping[str, LostAddress]]           # node -> group -> the address that it cannot have there
+Cut = Mapping[str, Mapping[str, LostAddress]]  # node -> group -> the address that it cannot have there
 
 
 def addresses(cluster: Cluster, failed: Collection[str]) -> Cut:
     """`failed`: links, and paths as NODE:LINK; other names are passed over."""
-    carried = [(name, resource, word.address) for name, group in cluster.groups.items() for resource in group.resources
-               for word in resource.words if isinstance(word, Cidr)]
+    carried = [
+        (name, resource, word.address)
+        for name, group in cluster.groups.items()
+        for resource in group.resources
+        for word in resource.words
+        if isinstance(word, Cidr)
+    ]
     cut: dict[str, dict[str, LostAddress]] = {}
     for link in cluster.links.values():
         without = [node for node in cluster.nodes if link.name in failed or f"{node}:{link.name}" in failed]
@@ -37,8 +43,10 @@ def addresses(cluster: Cluster, failed: Collection[str]) -> Cut:
         network = ip_network(link.network)
         for name, resource, address in carried:
             if ip_address(address) in network:
-                lost = LostAddress(f"its address {address} is on link {link.name}, which has failed",
-                                   resource.watch.on and resource.steps.moves > 0)
+                lost = LostAddress(
+                    f"its address {address} is on link {link.name}, which has failed",
+                    resource.watch.on and resource.steps.moves > 0,
+                )
                 for node in without:
                     if lost.moves or name not in cut.get(node, ()):
                         cut.setdefault(node, {})[name] = lost
@@ -47,8 +55,13 @@ def addresses(cluster: Cluster, failed: Collection[str]) -> Cut:
 
 def unfit(nodes: Nodes, cut: Cut) -> Mapping[str, Mapping[str, str]]:
     """Nodes.unfit, with the hosts barred that have lost a group's address."""
-    return {**nodes.unfit, **{node: {**nodes.unfit.get(node, {}), **{name: one.why for name, one in lost.items()}}
-                              for node, lost in cut.items()}}
+    return {
+        **nodes.unfit,
+        **{
+            node: {**nodes.unfit.get(node, {}), **{name: one.why for name, one in lost.items()}}
+            for node, lost in cut.items()
+        },
+    }
 
 
 def leaving(cluster: Cluster, nodes: Nodes, ledger: Ledger, cut: Cut) -> dict[str, GroupEntry]:
@@ -60,8 +73,14 @@ def leaving(cluster: Cluster, nodes: Nodes, ledger: Ledger, cut: Cut) -> dict[st
         lost = cut.get(entry.owner or "", {}).get(name)
         if lost is None or not lost.moves or entry.state not in (STARTING, ONLINE):
             continue
-        target = next((node for node in placement.others(group, nodes, ledger)
-                       if placement.objection(group, node, nodes, ledger) is None), None)
+        target = next(
+            (
+                node
+                for node in placement.others(group, nodes, ledger)
+                if placement.objection(group, node, nodes, ledger) is None
+            ),
+            None,
+        )
         if target is not None:
             found[name] = moves.stop(entry, Cause(codes.OTHER, detail=f"on {entry.owner} {lost.why}"), target)
             ledger = ledger.with_groups({name: found[name]})

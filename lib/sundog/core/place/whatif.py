@@ -1,4 +1,5 @@
 """The answers of `sundog simulate` and `sundog balance`, as plain values for JSON. Pure."""
+
 from dataclasses import replace
 from typing import Any, Iterable, Optional
 
@@ -12,8 +13,12 @@ from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.place import balance, forecast, outage, stranded
 
 Plain = dict[str, Any]
-_LOST = {outage.FAILED: "it has failed", outage.DOWN: "it is not in the cluster now",
-         outage.CUT_OFF: "it is cut off from the leader", outage.NO_QUORUM: "no majority of the votes is left"}
+_LOST = {
+    outage.FAILED: "it has failed",
+    outage.DOWN: "it is not in the cluster now",
+    outage.CUT_OFF: "it is cut off from the leader",
+    outage.NO_QUORUM: "no majority of the votes is left",
+}
 
 
 def simulated(cluster: Cluster, nodes: Nodes, ledger: Ledger, present: outage.Present, failing: Iterable[str]) -> Plain:
@@ -21,27 +26,35 @@ def simulated(cluster: Cluster, nodes: Nodes, ledger: Ledger, present: outage.Pr
     kinds = outage.kinds(cluster, failing)
     found = outage.outage(cluster, ledger, present, kinds)
     lost = {node: _LOST[state] for node, state in found.states.items() if state != outage.UP}
-    freed = {name: moves.free(entry, Cause(codes.OTHER, detail=f"{entry.owner} is lost"))
-             for name, entry in ledger.groups.items() if _host(entry) in lost}
+    freed = {
+        name: moves.free(entry, Cause(codes.OTHER, detail=f"{entry.owner} is lost"))
+        for name, entry in ledger.groups.items()
+        if _host(entry) in lost
+    }
     cut = stranded.addresses(cluster, kinds)
     nodes = replace(nodes, down={**nodes.down, **lost}, unfit=stranded.unfit(nodes, cut))
     leaving = stranded.leaving(cluster, nodes, ledger.with_groups(freed), cut)
     after, reasons = forecast.played(cluster, nodes, ledger.with_groups({**freed, **leaving}))
     reasons.update((name, f"{entry.why}; {reasons.get(name, '')}") for name, entry in leaving.items())
     holds = found.votes >= found.needed
-    groups = {name: _fate(ledger.groups.get(name, NEW), entry,
-                          reasons.get(name, "") if holds else _LOST[outage.NO_QUORUM])
-              for name, entry in after.groups.items()}
+    groups = {
+        name: _fate(ledger.groups.get(name, NEW), entry, reasons.get(name, "") if holds else _LOST[outage.NO_QUORUM])
+        for name, entry in after.groups.items()
+    }
     for name, fate in groups.items():
         address = cut.get(fate["to"], {}).get(name)
         if address is not None:
-            fate.update(outcome="homeless", to=None,
-                        why=f"{address.why}; it stays on {fate['to']}, where no client reaches it")
-    return {"failed": [{"name": name, "kind": kind} for name, kind in kinds.items()],
-            "quorum": {"holds": holds, "votes": found.votes, "needed": found.needed, "of": found.of},
-            "nodes": {name: {"state": found.states[name], **load} for name, load in loads(cluster, after).items()},
-            "groups": groups, "homeless": [name for name, one in groups.items() if one["outcome"] == "homeless"],
-            "notes": [*found.notes, *_assumed(cluster, kinds, freed.values())] if holds else []}
+            fate.update(
+                outcome="homeless", to=None, why=f"{address.why}; it stays on {fate['to']}, where no client reaches it"
+            )
+    return {
+        "failed": [{"name": name, "kind": kind} for name, kind in kinds.items()],
+        "quorum": {"holds": holds, "votes": found.votes, "needed": found.needed, "of": found.of},
+        "nodes": {name: {"state": found.states[name], **load} for name, load in loads(cluster, after).items()},
+        "groups": groups,
+        "homeless": [name for name, one in groups.items() if one["outcome"] == "homeless"],
+        "notes": [*found.notes, *_assumed(cluster, kinds, freed.values())] if holds else [],
+    }
 
 
 def _host(entry: GroupEntry) -> Optional[str]:
@@ -66,19 +79,29 @@ def _assumed(cluster: Cluster, kinds: dict[str, str], freed: Iterable[GroupEntry
         notes.append(f"groups leave {', '.join(fenced)} only after a fence device has confirmed it")
     if any(name.rpartition(":")[2] in cluster.links for name in kinds):
         remote = [name for name, holder in cluster.holders.items() if not isinstance(holder, DiskHolder)]
-        notes += [f"{name} is taken to be reachable; fail it too if it is behind that link"
-                  for name in remote if name not in kinds]
+        notes += [
+            f"{name} is taken to be reachable; fail it too if it is behind that link"
+            for name in remote
+            if name not in kinds
+        ]
     return notes
 
 
 def loads(cluster: Cluster, ledger: Ledger) -> dict[str, Plain]:
     load = Load(cluster).follow(ledger.groups)
-    return {node: {"groups": sorted(load.on[node]), "used": load.used[node], "capacity": dict(load.capacity[node])}
-            for node in cluster.nodes}
+    return {
+        node: {"groups": sorted(load.on[node]), "used": load.used[node], "capacity": dict(load.capacity[node])}
+        for node in cluster.nodes
+    }
 
 
 def balanced(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> Plain:
     planned, after = balance.plan(cluster, nodes, ledger)
-    return {"moves": [{"group": one.group, "with": list(one.partners), "from": one.source, "to": one.target,
-                       "why": one.why} for one in planned],
-            "before": loads(cluster, ledger), "after": loads(cluster, after)}
+    return {
+        "moves": [
+            {"group": one.group, "with": list(one.partners), "from": one.source, "to": one.target, "why": one.why}
+            for one in planned
+        ],
+        "before": loads(cluster, ledger),
+        "after": loads(cluster, after),
+    }

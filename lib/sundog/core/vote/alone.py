@@ -1,4 +1,5 @@
 """A node's part in the vote while the other of two is away, by the ping arbiter's word (rule 9)."""
+
 from typing import Callable, Mapping
 
 from sundog.core.ledger.frames import Block
@@ -13,8 +14,14 @@ from sundog.core.vote.roll import Roll
 class Alone:
     """`blocks` gives what this node keeps as a holder."""
 
-    def __init__(self, roll: Roll, writer: Writer, peers: Membership, memories: Memories,
-                 blocks: Callable[[], Mapping[str, Block]]) -> None:
+    def __init__(
+        self,
+        roll: Roll,
+        writer: Writer,
+        peers: Membership,
+        memories: Memories,
+        blocks: Callable[[], Mapping[str, Block]],
+    ) -> None:
         self.name = roll.name
         self.arbiter = roll.arbiter
         self._roll = roll
@@ -22,9 +29,9 @@ class Alone:
         self._peers = peers
         self._memories = memories
         self._blocks = blocks
-        self.led = False                                # in this run of the daemon
-        self.gave_way = False                           # to the other of two that carried on alone
-        self._current = False                           # once it is so it stays so
+        self.led = False  # in this run of the daemon
+        self.gave_way = False  # to the other of two that carried on alone
+        self._current = False  # once it is so it stays so
 
     @property
     def forked(self) -> bool:
@@ -51,8 +58,9 @@ class Alone:
             blocks = self._blocks().values()
             last = paxos.newest(blocks)
             promised = max(blocks, key=lambda block: block.mbal, default=None)
-            self._current = (last is None or arbiter.is_shared(last.timeout_s, ours)) \
-                and (promised is None or arbiter.is_shared(promised.begun_timeout_s, ours))
+            self._current = (last is None or arbiter.is_shared(last.timeout_s, ours)) and (
+                promised is None or arbiter.is_shared(promised.begun_timeout_s, ours)
+            )
             # Nodes hear each other whatever their L while the ledger has the time-outs.
             self._current |= last is not None and authority.has_timeouts(last)
         return self._current
@@ -75,8 +83,11 @@ class Alone:
             led_at = self.arbiter.promises(now, leading, self._voteless())
             if led_at is not None and (self.is_current or self._voteless()):
                 writer.promised(voters.ARBITER, Promise(None, led_at, voters.PING))
-        elif writer.phase == WRITING and arbiter.may_choose(writer.own.ledger, self.name, writer.committed) \
-                and self.arbiter.acknowledges(now, self._voteless()):
+        elif (
+            writer.phase == WRITING
+            and arbiter.may_choose(writer.own.ledger, self.name, writer.committed)
+            and self.arbiter.acknowledges(now, self._voteless())
+        ):
             own = writer.own
             at = arbiter.counts_from(now, self.arbiter.reached_at)
             writer.accepted(voters.ARBITER, voters.PING, Sent(at, own.mbal, own.bal, own.version))
@@ -85,15 +96,20 @@ class Alone:
         """The ledger that a new ballot carries on, marked if the election needed the arbiter's promise."""
         writer = self._writer
         if voters.ARBITER in writer.promises and not voters.agree(
-                writer.sets, {name: one.life for name, one in writer.promises.items() if name != voters.ARBITER}):
+            writer.sets, {name: one.life for name, one in writer.promises.items() if name != voters.ARBITER}
+        ):
             self.arbiter.absent = True
             return arbiter.marked(ledger, self.name)
         return ledger
 
     def accepted(self, holder: str, sent: Sent, life: str) -> None:
         """A holder has accepted a write: the other node is back when it has our newest ledger."""
-        if holder == self.arbiter.other and sent.bal == sent.mbal and sent.version == self._writer.own.version \
-                and voters.votes(self._roll.electorate(), holder, life):
+        if (
+            holder == self.arbiter.other
+            and sent.bal == sent.mbal
+            and sent.version == self._writer.own.version
+            and voters.votes(self._roll.electorate(), holder, life)
+        ):
             self.arbiter.absent = False
 
     def give_way(self, why: str) -> None:

@@ -4,6 +4,7 @@ Seconds of this node's clock. It rests on an assumption: of two nodes that do no
 more than one reaches the targets, and targets that change sides miss a round. Where that fails both carry on, and
 fork.py resolves it afterwards.
 """
+
 from dataclasses import replace
 from typing import Optional
 
@@ -75,8 +76,8 @@ class Arbiter:
         self._me = me
         self._peers = peers
         self.absent = False
-        self.reached_at = NEVER                         # the newest round of pings that reached the targets
-        self._found_by = NEVER                          # who is there is found by then, since the targets are
+        self.reached_at = NEVER  # the newest round of pings that reached the targets
+        self._found_by = NEVER  # who is there is found by then, since the targets are
         self._started_at: Optional[float] = None
         self.configure(cluster)
 

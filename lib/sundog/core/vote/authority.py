@@ -1,4 +1,5 @@
 """Who may lead, and until when (rule 2). Instants and durations in seconds, each on the clock that it was read from."""
+
 from typing import Iterable
 
 from sundog.config.model import Timing

@@ -1,4 +1,5 @@
 """Who stands for leader when, and who is beaten to meanwhile: in turns, so that one candidate gets through."""
+
 from typing import Collection, Sequence
 
 from sundog.config.model import Timing
@@ -6,10 +7,10 @@ from sundog.config.model import Timing
 # of L: from one candidate to the next, and of the last
 _STAGGER = 0.025
 _LONGEST_STAGGER = 0.25
-_AT_ONCE = 3                            # nodes that a heartbeat goes to while there is no leader
-_YIELD = 2                              # beats, for a candidate that has our promise
-_LONGEST_WAIT = 4                       # beats, after attempts that came to nothing
-WATCHERS = 2                            # the first in the order; one of them may be the leader that dies
+_AT_ONCE = 3  # nodes that a heartbeat goes to while there is no leader
+_YIELD = 2  # beats, for a candidate that has our promise
+_LONGEST_WAIT = 4  # beats, after attempts that came to nothing
+WATCHERS = 2  # the first in the order; one of them may be the leader that dies
 
 
 def order(nodes: Collection[str], voting: Collection[str]) -> list[str]:
@@ -36,7 +37,7 @@ def electors(who: Sequence[str], turn: int) -> list[str]:
     More would drown a large cluster in heartbeats as soon as it loses its leader. Who leads tells everybody.
     """
     first = turn * _AT_ONCE % len(who) if len(who) > _AT_ONCE else 0
-    return [*who, *who][first:first + min(_AT_ONCE, len(who))]
+    return [*who, *who][first : first + min(_AT_ONCE, len(who))]
 
 
 class Turn:
@@ -45,9 +46,9 @@ class Turn:
     def __init__(self, timing: Timing) -> None:
         self.retime(timing)
         self.comes_at = float("-inf")
-        self.attempts = 0                               # that came to nothing, since a leader was last seen
+        self.attempts = 0  # that came to nothing, since a leader was last seen
         self._gave_up_at = float("-inf")
-        self._alone = False                             # nobody was heard when it was time
+        self._alone = False  # nobody was heard when it was time
 
     def retime(self, timing: Timing) -> None:
         self._beat_s = timing.beat_s

@@ -1,4 +1,5 @@
 """What the passive disk holders show of the writers. A disk is answered for here, by the one who reads it."""
+
 from dataclasses import dataclass, field
 from typing import Container, Iterable, Optional
 
@@ -10,18 +11,18 @@ from sundog.core.vote import authority, voters
 
 @dataclass
 class Disk:
-    signs: dict[str, Block] = field(default_factory=dict)       # writer -> what was read last
-    led_at: dict[str, float] = field(default_factory=dict)      # writer -> when it was last seen to move as a leader
+    signs: dict[str, Block] = field(default_factory=dict)  # writer -> what was read last
+    led_at: dict[str, float] = field(default_factory=dict)  # writer -> when it was last seen to move as a leader
     read_at: Optional[float] = None
-    life: str = ""                      # of its label, when it was read last
-    outlasts_s: float = 0.0             # authority.outlasts, of what is read there
-    promise_s: float = 0.0              # by authority.promised_by, of the same
+    life: str = ""  # of its label, when it was read last
+    outlasts_s: float = 0.0  # authority.outlasts, of what is read there
+    promise_s: float = 0.0  # by authority.promised_by, of the same
 
 
 class Disks:
     def __init__(self, names: Iterable[str], me: str, timing: Timing) -> None:
         self.by_name = {name: Disk() for name in names}
-        self._orders: dict[str, tuple[float, int, Optional[tuple[Ballot, Ballot, int]]]] = {}   # not answered yet
+        self._orders: dict[str, tuple[float, int, Optional[tuple[Ballot, Ballot, int]]]] = {}  # not answered yet
         self._me = me
         self.retime(timing)
 
@@ -79,8 +80,9 @@ class Disks:
 
     def highest(self, name: str) -> Ballot:
         """The highest ballot that another writer has begun on this disk."""
-        return max((block.mbal for block in self.by_name[name].signs.values() if block.writer != self._me),
-                   default=NO_BALLOT)
+        return max(
+            (block.mbal for block in self.by_name[name].signs.values() if block.writer != self._me), default=NO_BALLOT
+        )
 
     def led_at(self, now: float, name: str) -> float:
         """When another leader can last have been acknowledged by this disk: it was seen to move, or seen first."""

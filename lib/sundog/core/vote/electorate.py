@@ -3,6 +3,7 @@
 A change is two changes of the ledger: both sets together, and when both have chosen that, the new one alone. Lives are
 taken from the holders' own answers: one that has come back with another life goes out and in again by the same change.
 """
+
 from dataclasses import dataclass, field, replace
 from typing import Container, Mapping, Optional
 
@@ -19,20 +20,23 @@ class Present:
     `answering`: those that acknowledged it lately, with their lives; `suspects`: lives that turned out to have
     forgotten what they had acknowledged. `agreed`: whether every node in the cluster has the configuration in force.
     """
+
     answering: Lives = field(default_factory=dict)
     suspects: Lives = field(default_factory=dict)
     agreed: bool = True
-    ages: Mapping[str, float] = field(default_factory=dict)     # holder -> seconds since it acknowledged us
-    waits: str = ""                     # why a change that is due waits
-    leaving: frozenset[str] = frozenset()       # nodes that are about to end (parting.py)
-    parting: frozenset[str] = frozenset()       # those of them whose votes are passed on, if they are needed
-    passive: frozenset[str] = frozenset()       # holders that are no nodes
-    nodes: frozenset[str] = frozenset()         # of the leader's configuration
+    ages: Mapping[str, float] = field(default_factory=dict)  # holder -> seconds since it acknowledged us
+    waits: str = ""  # why a change that is due waits
+    leaving: frozenset[str] = frozenset()  # nodes that are about to end (parting.py)
+    parting: frozenset[str] = frozenset()  # those of them whose votes are passed on, if they are needed
+    passive: frozenset[str] = frozenset()  # holders that are no nodes
+    nodes: frozenset[str] = frozenset()  # of the leader's configuration
 
     @property
     def findings(self) -> Findings:
-        return Findings(waits=self.waits, holders={name: (age, self.answering.get(name, ""))
-                                                   for name, age in sorted(self.ages.items())})
+        return Findings(
+            waits=self.waits,
+            holders={name: (age, self.answering.get(name, "")) for name, age in sorted(self.ages.items())},
+        )
 
 
 NOTHING_KNOWN = Present()
@@ -41,6 +45,7 @@ NOTHING_KNOWN = Present()
 @dataclass(frozen=True)
 class Step:
     """The ledger with the next step, the same one when there is none; `waits`: why a change that is due waits."""
+
     ledger: Ledger
     waits: str = ""
 
@@ -63,7 +68,7 @@ def step(ledger: Ledger, wanted: tuple[str, ...], present: Present) -> Step:
         goal = {**{name: life for name, life in ledger.voters.items() if ledger.distrusted.get(name) != life}, **goal}
         goal = by_itself(goal, present.passive)
     if ledger.forced is not None and ARBITER not in ledger.voters and len(goal) < len(wanted):
-        goal = without(goal, (ARBITER,))                # beside one node it would be a second vote that is needed
+        goal = without(goal, (ARBITER,))  # beside one node it would be a second vote that is needed
     waits = f"not heard yet: {', '.join(awaited)}" if awaited else ""
     if goal == ledger.voters:
         return Step(ledger, waits)
@@ -93,8 +98,11 @@ def target(ledger: Ledger, wanted: tuple[str, ...], answering: Lives) -> Lives:
 def left_over(voting: Lives, present: Present) -> Lives:
     """The voters that answer and stay, where those that are about to end would leave them without a majority."""
     staying = without(present.answering, present.parting)
-    if not present.parting.intersection(voting) or voters.agree((voting,), staying) \
-            or not voters.agree((voting,), present.answering):
+    if (
+        not present.parting.intersection(voting)
+        or voters.agree((voting,), staying)
+        or not voters.agree((voting,), present.answering)
+    ):
         return {}
     return by_itself({name: life for name, life in voting.items() if staying.get(name) == life}, present.passive)
 
@@ -117,16 +125,21 @@ def objection(old: Lives, goal: Lives, answering: Lives) -> Optional[str]:
 def _arbiters(old: Lives, goal: Lives, answering: Lives) -> Optional[str]:
     """Why the arbiter may not come or go now: a node that misses it counts on it later, or does without, by itself."""
     silent = [name for name, life in old.items() if name != ARBITER and answering.get(name) != life]
-    return f"the arbiter comes and goes only while all vote holders answer; silent: {', '.join(sorted(silent))}" \
-        if silent and (ARBITER in old) != (ARBITER in goal) else None
+    return (
+        f"the arbiter comes and goes only while all vote holders answer; silent: {', '.join(sorted(silent))}"
+        if silent and (ARBITER in old) != (ARBITER in goal)
+        else None
+    )
 
 
 def _too_few(voting: Lives, what: str, answering: Lives) -> Optional[str]:
     if voters.agree((voting,), answering):
         return None
     silent = [name for name, life in voting.items() if answering.get(name) != life or life == NOBODY]
-    return (f"of the {len(voting)} votes {what} {len(voting) - len(silent)} answer, "
-            f"{voters.majority(voting)} are needed; silent: {', '.join(sorted(silent))}")
+    return (
+        f"of the {len(voting)} votes {what} {len(voting) - len(silent)} answer, "
+        f"{voters.majority(voting)} are needed; silent: {', '.join(sorted(silent))}"
+    )
 
 
 def refusal(ledger: Ledger, wanted: tuple[str, ...], answering: Lives) -> Optional[str]:

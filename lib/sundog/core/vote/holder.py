@@ -2,6 +2,7 @@
 
 Blocks are durable before the answer leaves (the caller stores `blocks` when they change); counters are not kept.
 """
+
 from typing import Mapping, Optional
 
 from sundog.config.model import Timing
@@ -9,7 +10,7 @@ from sundog.core.ledger.frames import NO_BALLOT, Ballot, Block, Blocks
 from sundog.core.vote import authority, paxos
 from sundog.core.vote.voters import signature
 
-Run = tuple[str, str]                   # node, boot id
+Run = tuple[str, str]  # node, boot id
 
 
 class Holder:
@@ -17,8 +18,8 @@ class Holder:
         self.blocks: Mapping[str, Block] = blocks
         self.life = life
         self._timing = authority.promised_by(blocks.values(), timing)
-        self._leader: Optional[Run] = None              # whom it acknowledged last, since its own start
-        self._at = now                                  # when; before any acknowledgement its own start
+        self._leader: Optional[Run] = None  # whom it acknowledged last, since its own start
+        self._at = now  # when; before any acknowledgement its own start
         # Acknowledgements never go back to a lower ballot: who has the highest was the last leader before this start.
         self._before = max((block.bal for block in blocks.values()), default=NO_BALLOT)
 

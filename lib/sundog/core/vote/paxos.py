@@ -3,6 +3,7 @@
 Phase 1 begins a ballot at a majority of holders and learns the newest ledger that may have been chosen; phase 2 writes
 it again under the new ballot. Then every change, and every probe, is one more phase 2.
 """
+
 from dataclasses import dataclass, replace
 from typing import Iterable, Mapping, Optional
 
@@ -43,6 +44,7 @@ def required(blocks: Iterable[Block], before: voters.Lives) -> tuple[voters.Live
 @dataclass(frozen=True)
 class Sent:
     """A write on its way. `at`: before it left, by the writer's clock."""
+
     at: float
     mbal: Ballot
     bal: Ballot
@@ -52,6 +54,7 @@ class Sent:
 @dataclass(frozen=True)
 class Promise:
     """A holder has begun our ballot. `led_at`: the latest instant at which it can have acknowledged another leader."""
+
     newest: Optional[Block]
     led_at: float
     life: str = ""
@@ -63,6 +66,7 @@ class Acknowledged:
 
     `known_from`: whatever we sent from this request on, we sent when that life had acknowledged something.
     """
+
     life: str
     at: float
     version: int
@@ -79,13 +83,13 @@ class Writer:
         self.phase = IDLE
         self.ballot: Ballot = NO_BALLOT
         self.begun_at = 0.0
-        self.own = own                                  # as our own storage has it
-        self.counter = self.led = request               # an earlier run may have led until this one started
-        self.committed = 0                              # the highest version known to be chosen
-        self.confirmed: Ballot = NO_BALLOT              # a majority has acknowledged a ledger under it
+        self.own = own  # as our own storage has it
+        self.counter = self.led = request  # an earlier run may have led until this one started
+        self.committed = 0  # the highest version known to be chosen
+        self.confirmed: Ballot = NO_BALLOT  # a majority has acknowledged a ledger under it
         self.promises: dict[str, Promise] = {}
         self.acknowledged: dict[str, Acknowledged] = {}
-        self.has_ledger: dict[str, int] = {}                    # holder -> the version it has under this ballot
+        self.has_ledger: dict[str, int] = {}  # holder -> the version it has under this ballot
         self._request = request
         self._sent: dict[int, Sent] = {}
 
@@ -117,7 +121,7 @@ class Writer:
         promises = {**self.promises, self.name: own}
         found = [one.newest for one in promises.values() if one.newest is not None]
         if newest(found) is None and not promises.keys() >= self.configured.keys() - {voters.ARBITER}:
-            return False                # a new cluster: who remembers an older one might be the one that is missing
+            return False  # a new cluster: who remembers an older one might be the one that is missing
         sets = required(found, self.configured)
         return voters.agree(sets, {holder: one.life for holder, one in promises.items()})
 
@@ -138,8 +142,15 @@ class Writer:
     def propose(self, ledger: Ledger, timeout_s: float) -> None:
         """Phase 2 with this ledger, which the next block carries; holders promise by `timeout_s`."""
         self.phase = WRITING
-        self.own = Block(self.name, self.ballot, self.ballot, ledger, ledger.version, timeout_s=timeout_s,
-                         begun_timeout_s=self.timeout_s)
+        self.own = Block(
+            self.name,
+            self.ballot,
+            self.ballot,
+            ledger,
+            ledger.version,
+            timeout_s=timeout_s,
+            begun_timeout_s=self.timeout_s,
+        )
 
     def stop(self) -> None:
         self.phase = IDLE
@@ -158,8 +169,19 @@ class Writer:
         if leads:
             self.led = self.counter
         own = self.own
-        return Block(own.writer, own.mbal, own.bal, own.ledger, own.version, self.counter, self.committed, leads,
-                     self.led, own.timeout_s, own.begun_timeout_s)
+        return Block(
+            own.writer,
+            own.mbal,
+            own.bal,
+            own.ledger,
+            own.version,
+            self.counter,
+            self.committed,
+            leads,
+            self.led,
+            own.timeout_s,
+            own.begun_timeout_s,
+        )
 
     def sending(self, now: float, block: Block) -> int:
         """A request number for a round of writes."""
@@ -179,8 +201,9 @@ class Writer:
         known = self.acknowledged.get(holder)
         if known is None or known.life != life:
             known = Acknowledged(life, sent.at, sent.version, self._request + 1)
-        self.acknowledged[holder] = Acknowledged(life, max(known.at, sent.at), max(known.version, sent.version),
-                                                 known.known_from)
+        self.acknowledged[holder] = Acknowledged(
+            life, max(known.at, sent.at), max(known.version, sent.version), known.known_from
+        )
         self.has_ledger[holder] = self.acknowledged[holder].version
 
     def answering(self, since: float) -> Mapping[str, str]:
@@ -193,5 +216,4 @@ class Writer:
 
     def chosen_version(self) -> Optional[int]:
         """The highest version that a majority of every set has under our ballot."""
-        return voters.reached(self.sets, {holder: (one.life, one.version)
-                                          for holder, one in self.acknowledged.items()})
+        return voters.reached(self.sets, {holder: (one.life, one.version) for holder, one in self.acknowledged.items()})

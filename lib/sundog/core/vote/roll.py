@@ -1,4 +1,5 @@
 """Who votes and who may stand, as this node knows it from its configuration and its newest ledger."""
+
 from typing import Mapping
 
 from sundog.config.model import Cluster
@@ -10,22 +11,23 @@ from sundog.core.vote import arbiter, candidacy, voters, watching
 from sundog.core.vote.disks import Disks
 from sundog.core.vote.paxos import Writer
 
-_ANSWERS_COUNT_FOR = 0.5                # of L: a holder that acknowledged us so lately is one that answers
+_ANSWERS_COUNT_FOR = 0.5  # of L: a holder that acknowledged us so lately is one that answers
 _FORGOTTEN = "remove /var/sundog/ledger on {node} and restart its coordinator: it comes back with a new life"
 
 
 class Roll:
     """It keeps `disks` and `arbiter` in step with that. Journal lines go into the list `out`."""
 
-    def __init__(self, cluster: Cluster, boot: Boot, stored: Stored, peers: Membership, writer: Writer,
-                 out: list[Effect]) -> None:
+    def __init__(
+        self, cluster: Cluster, boot: Boot, stored: Stored, peers: Membership, writer: Writer, out: list[Effect]
+    ) -> None:
         self.name = writer.name
         self.life = stored.life
         self._peers = peers
         self._writer = writer
         self._out = out
-        self.distrust = stored.distrust or boot.distrust    # why this life never votes again
-        self.ledger = stored.ledger                     # the newest that the node knows to be chosen
+        self.distrust = stored.distrust or boot.distrust  # why this life never votes again
+        self.ledger = stored.ledger  # the newest that the node knows to be chosen
         self.arbiter = arbiter.Arbiter(cluster, self.name, peers)
         self.disks = Disks((), self.name, cluster.timing)
         self.configure(cluster)
@@ -44,11 +46,14 @@ class Roll:
         self.disks.follow(sorted({*cluster.holders, *cluster.beating, *earlier}))
         # The nodes that vote by the ledger, and those that the configuration wants to.
         self._electors = named.union(voters.wanted(cluster)).intersection(nodes)
-        watches = self.name in candidacy.order(nodes, self._electors)[:candidacy.WATCHERS]
-        self.idle = {name: watching.WATCH if watches and holder.idle == watching.WAIT else holder.idle
-                     for name, holder in {**cluster.retired, **cluster.holders}.items()}
+        watches = self.name in candidacy.order(nodes, self._electors)[: candidacy.WATCHERS]
+        self.idle = {
+            name: watching.WATCH if watches and holder.idle == watching.WAIT else holder.idle
+            for name, holder in {**cluster.retired, **cluster.holders}.items()
+        }
         self.stagger_s = cluster.timing.timeout_s * candidacy.stagger(
-            self.name, nodes, self._electors, voters.needs(self.electorate(), nodes))
+            self.name, nodes, self._electors, voters.needs(self.electorate(), nodes)
+        )
 
     def electors(self, turn: int) -> list[str]:
         """Others of which one may lead next, some a turn (candidacy.electors)."""
@@ -56,8 +61,11 @@ class Roll:
 
     def rivals(self) -> list[str]:
         """Others that may stand: with a vote, or any where passive holders may do alone."""
-        return self.nodes() if voters.needs(self.electorate(), self._peers.peers) \
+        return (
+            self.nodes()
+            if voters.needs(self.electorate(), self._peers.peers)
             else [node for node in self._peers.peers if node != self.name]
+        )
 
     def learned(self, ledger: Ledger) -> None:
         """The node knows of a newer chosen ledger."""
@@ -78,8 +86,11 @@ class Roll:
     @property
     def knows_all(self) -> bool:
         """Has the vote file all that earlier runs have begun? One made after a loss has it once the ledger names it."""
-        return bool(self.ledger.version) and not self.distrust \
+        return (
+            bool(self.ledger.version)
+            and not self.distrust
             and (self.votes or not self.life.endswith(voters.AFTER_LOSS))
+        )
 
     def answering(self, now: float) -> Mapping[str, str]:
         """The holders that acknowledge us at present, with their lives; the arbiter has always its one."""
@@ -103,5 +114,8 @@ class Roll:
     def could_win(self, now: float) -> bool:
         """Does this node hear another, or could it be elected without them?"""
         others = set(self._peers.peers) - {self.name}
-        return self._peers.hears_any(now, self.name) or voters.possible(self.electorate(), others) \
-            or voters.possible((voters.configured(self._cluster),), others)                 # the ledger may be old
+        return (
+            self._peers.hears_any(now, self.name)
+            or voters.possible(self.electorate(), others)
+            or voters.possible((voters.configured(self._cluster),), others)
+        )  # the ledger may be old

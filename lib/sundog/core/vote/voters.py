@@ -3,12 +3,13 @@
 A set maps a holder's name to the life that votes for it: the random id that a vote file or a partition's label got when
 it was made. A holder that has lost what it kept has another life, and is another holder. Pure.
 """
+
 from typing import Any, Container, Iterable, Mapping, Optional, TypeVar
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
 
-Lives = Mapping[str, str]               # holder -> life
+Lives = Mapping[str, str]  # holder -> life
 Value = TypeVar("Value")
 
 #: The life in the configuration's set, which counts until a ledger names lives.
@@ -24,8 +25,11 @@ AFTER_LOSS = "+"
 
 def wanted(cluster: Cluster) -> tuple[str, ...]:
     """The holders that the configuration names: nodes with a vote, then the passive ones, by name; then the arbiter."""
-    return (*sorted(node.name for node in cluster.nodes.values() if node.votes), *sorted(cluster.holders),
-            *((ARBITER,) if cluster.arbiter is not None else ()))
+    return (
+        *sorted(node.name for node in cluster.nodes.values() if node.votes),
+        *sorted(cluster.holders),
+        *((ARBITER,) if cluster.arbiter is not None else ()),
+    )
 
 
 def configured(cluster: Cluster) -> Lives:
@@ -60,8 +64,14 @@ def reached(sets: Iterable[Lives], values: Mapping[str, tuple[str, Value]]) -> O
     """
     lowest: Any = None
     for voters in sets:
-        counted: list[Any] = sorted((values[holder][1] for holder, named in voters.items()
-                                     if holder in values and counts(named, values[holder][0])), reverse=True)
+        counted: list[Any] = sorted(
+            (
+                values[holder][1]
+                for holder, named in voters.items()
+                if holder in values and counts(named, values[holder][0])
+            ),
+            reverse=True,
+        )
         if len(counted) < majority(voters):
             return None
         value = counted[majority(voters) - 1]

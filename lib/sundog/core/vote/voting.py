@@ -2,6 +2,7 @@
 
 Effects are appended to the list that the node gives; `chosen` and `elected` tell the node what came of a step.
 """
+
 from typing import Optional
 
 from sundog.config.model import Cluster
@@ -18,13 +19,14 @@ from sundog.core.vote.lives import Memories
 from sundog.core.vote.paxos import IDLE, PREPARING, WRITING, Promise, Sent, Writer
 from sundog.core.vote.roll import Roll
 
-_NUMBERS = 100_000_000                  # requests and counters of one incarnation
+_NUMBERS = 100_000_000  # requests and counters of one incarnation
 _PATIENCE_BEATS = 3
 
 
 class Voting:
-    def __init__(self, cluster: Cluster, name: str, boot: Boot, stored: Stored, peers: Membership,
-                 out: list[Effect]) -> None:
+    def __init__(
+        self, cluster: Cluster, name: str, boot: Boot, stored: Stored, peers: Membership, out: list[Effect]
+    ) -> None:
         self.name = name
         self.run = (name, boot.boot_id)
         self._out = out
@@ -33,27 +35,32 @@ class Voting:
         self.life = stored.life
         self._peers = peers
         self.memories = Memories()
-        self.writer = Writer(name, voters.configured(cluster), stored.blocks.get(name, Block(name)),
-                             boot.incarnation * _NUMBERS, cluster.timing.timeout_s)
+        self.writer = Writer(
+            name,
+            voters.configured(cluster),
+            stored.blocks.get(name, Block(name)),
+            boot.incarnation * _NUMBERS,
+            cluster.timing.timeout_s,
+        )
         self.roll = Roll(cluster, boot, stored, peers, self.writer, out)
         self.arbiter, self.disks, self.electorate = self.roll.arbiter, self.roll.disks, self.roll.electorate
         self.alone = Alone(self.roll, self.writer, peers, self.memories, lambda: self.blocks)
-        self.highest: Ballot = stored.highest           # begun by us
-        self._seen: Ballot = stored.highest             # begun by anybody
-        self.generation = generations.of_ballot(stored.highest)         # the latest that this node has heard of
+        self.highest: Ballot = stored.highest  # begun by us
+        self._seen: Ballot = stored.highest  # begun by anybody
+        self.generation = generations.of_ballot(stored.highest)  # the latest that this node has heard of
         self.blocks = stored.blocks
         self._holder: Optional[Holder] = None
         self._refused: set[str] = set()
-        self._overtaken = False                         # one of those has promised a higher ballot
+        self._overtaken = False  # one of those has promised a higher ballot
         self._turn = candidacy.Turn(cluster.timing)
-        self._renewed_at = float("-inf")                # when the last ballot was begun in the middle of a leadership
-        self.leader_seen_at = float("-inf")             # when the node last heard of another leader
+        self._renewed_at = float("-inf")  # when the last ballot was begun in the middle of a leadership
+        self.leader_seen_at = float("-inf")  # when the node last heard of another leader
         self.leads_until = float("-inf")
         self.authority_s = self._proposed_s = cluster.timing.authority_s
-        self.acknowledged_at = float("-inf")            # send time of the newest probe that a majority acknowledged
-        self.led_at = float("-inf")                     # of leaders before us, on our clock
+        self.acknowledged_at = float("-inf")  # send time of the newest probe that a majority acknowledged
+        self.led_at = float("-inf")  # of leaders before us, on our clock
         self.leads = self.elected = False
-        self.alive = False                              # we hold a lease, or what needs one: show a pulse on the disks
+        self.alive = False  # we hold a lease, or what needs one: show a pulse on the disks
         self.chosen: Optional[Ledger] = None
 
     def leading(self, now: float) -> bool:
@@ -64,7 +71,7 @@ class Voting:
         self.arbiter.start(now)
         if self._holder is None:
             self._holder = Holder(now, self.blocks, self._configured.timing, self.life)
-            self._turn.comes_at = now                   # a node without a vote waits from its own start, too
+            self._turn.comes_at = now  # a node without a vote waits from its own start, too
             self.roll.say_distrust()
 
     def configure(self, configured: Cluster, paced: Cluster) -> None:
@@ -87,7 +94,7 @@ class Voting:
         self.blocks = self._holder.blocks
         if answer is not None:
             if answer.accepted and body.block.mbal != body.block.bal:
-                self._turn.yields(now)                  # it asks for our vote, and has it
+                self._turn.yields(now)  # it asks for our vote, and has it
             self._out.append(Send(sender, answer))
 
     def _own(self, now: float, block: Block) -> Optional[Blocks]:
@@ -110,8 +117,10 @@ class Voting:
             return float("inf")
         if self.is_superseded:
             return float("inf")
-        free_at = max(self._holder.free_at(self.run, self.writer.timeout_s),
-                      self.disks.let_in_at(self.electorate(), self._peers.peers, self.alone.is_current))
+        free_at = max(
+            self._holder.free_at(self.run, self.writer.timeout_s),
+            self.disks.let_in_at(self.electorate(), self._peers.peers, self.alone.is_current),
+        )
         return max(free_at, self.quiet_until, self._turn.comes_at) + self.roll.stagger_s
 
     def _stand(self, now: float) -> None:
@@ -128,8 +137,7 @@ class Voting:
     def _prepared(self, now: float) -> None:
         """With all but our own promise there, give our own and go on to phase 2."""
         writer = self.writer
-        if writer.phase != PREPARING \
-                or not writer.elected(Promise(paxos.newest(self.blocks.values()), now, self.life)):
+        if writer.phase != PREPARING or not writer.elected(Promise(paxos.newest(self.blocks.values()), now, self.life)):
             return
         answer = self._own(now, writer.block(self.leads))
         if answer is None or not answer.accepted:
@@ -141,7 +149,7 @@ class Voting:
             # A majority has forgotten what this node knows to be chosen: nothing is built on that.
             self._abandon(now, 0.0)
             return
-        if not self.leads or writer.is_succeeded():     # by one who led during a pause that no clock shows
+        if not self.leads or writer.is_succeeded():  # by one who led during a pause that no clock shows
             self.resign(now)
             self.led_at = writer.led_at()
         writer.begun_at = now
@@ -177,16 +185,19 @@ class Voting:
         request = writer.sending(now, block)
         bare = block.with_ledger(None)
         if writer.phase == WRITING:
-            self._out += [Send(node, Write(request, bare if writer.has_ledger.get(node) == block.version else block))
-                          for node in self.roll.nodes()]
-        else:                                           # also to who has no vote, but could stand just then: it waits
-            self._out += [Send(node, Write(request, block))
-                          for node in self.roll.rivals() if node not in writer.promises]
+            self._out += [
+                Send(node, Write(request, bare if writer.has_ledger.get(node) == block.version else block))
+                for node in self.roll.nodes()
+            ]
+        else:  # also to who has no vote, but could stand just then: it waits
+            self._out += [
+                Send(node, Write(request, block)) for node in self.roll.rivals() if node not in writer.promises
+            ]
         for disk in self.disks.by_name:
             if writer.phase == WRITING or (disk not in writer.promises and not self.disks.refuses_for(now, disk)):
                 self._order(now, WriteDisk(disk, request, block))
             elif disk not in writer.promises:
-                self._order(now, WriteDisk(disk, 0, None))              # is it free? `disk_answered` asks it then
+                self._order(now, WriteDisk(disk, 0, None))  # is it free? `disk_answered` asks it then
         if writer.phase == WRITING:
             self.alone.arbitrate(now, self.leading(now))
             self._settle(now)
@@ -198,7 +209,7 @@ class Voting:
         if trying and now > writer.begun_at + _PATIENCE_BEATS * self._timing.beat_s:
             self._abandon(now, 0.0)
         if self._overtaken and writer.phase == WRITING and not self.leads:
-            self._stand(now)                            # who has promised a higher ballot takes only one above that
+            self._stand(now)  # who has promised a higher ballot takes only one above that
         elif writer.phase != IDLE:
             self._round(now)
         elif not self.roll.is_out:
@@ -225,9 +236,12 @@ class Voting:
         if self.leads and now >= self.leads_until:
             self.resign(now)
         if self.leads and self.roll.is_out:
-            self.resign(now)                            # those that stay do not follow it, and disks alone might
-        if now >= self.quiet_until and now >= self.stand_at() \
-                and self._turn.has_come(now, self.roll.stagger_s, self.roll.could_win(now)):
+            self.resign(now)  # those that stay do not follow it, and disks alone might
+        if (
+            now >= self.quiet_until
+            and now >= self.stand_at()
+            and self._turn.has_come(now, self.roll.stagger_s, self.roll.could_win(now))
+        ):
             self._stand(now)
 
     def resign(self, now: float) -> None:
@@ -325,7 +339,7 @@ class Voting:
 
     def _accept(self, now: float, holder: str, sent: Sent, promise: Promise) -> None:
         writer = self.writer
-        self._refused.discard(holder)                   # it was not free yet when it was asked before
+        self._refused.discard(holder)  # it was not free yet when it was asked before
         self.alone.accepted(holder, sent, promise.life)
         if writer.phase == PREPARING and sent.bal != sent.mbal:
             writer.promised(holder, promise)
@@ -374,8 +388,15 @@ class Voting:
         own = Block(self.name)
         if ledger.forced is not None and ledger.version == ledger.forced.version:
             timeout_s = ledger.timing(self._configured).timeout_s
-            own = Block(self.name, self.highest, self.highest, ledger, ledger.version, timeout_s=timeout_s,
-                        begun_timeout_s=self.writer.timeout_s)
+            own = Block(
+                self.name,
+                self.highest,
+                self.highest,
+                ledger,
+                ledger.version,
+                timeout_s=timeout_s,
+                begun_timeout_s=self.writer.timeout_s,
+            )
         self.blocks = {} if own.ledger is None else {self.name: own}
         self._holder = Holder(now, self.blocks, self._configured.timing, self.life)
         self.writer.own = own
@@ -383,7 +404,7 @@ class Voting:
         self.memories.suspects.clear()
         self.arbiter.absent = False
         if survives or self.alone.gave_way:
-            self.alone.go_on()          # what this life had forgotten was of another generation
+            self.alone.go_on()  # what this life had forgotten was of another generation
 
     # ---- with a ping arbiter
 
@@ -398,8 +419,11 @@ class Voting:
 
     def may_start(self, now: float) -> bool:
         """Rule 9: may a leader start what its ledger gives it? The other may have it since, which is not known here."""
-        return not self.leads or now >= self.led_at + self.roll.ledger.wait_s(self._timing) \
+        return (
+            not self.leads
+            or now >= self.led_at + self.roll.ledger.wait_s(self._timing)
             or not voters.votes(self.electorate(), voters.ARBITER, voters.PING)
+        )
 
     def give_way(self, now: float, why: str) -> None:
         """Another ledger than ours goes on: neither lead nor vote until this life is forgotten."""

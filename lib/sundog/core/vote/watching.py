@@ -9,6 +9,7 @@ A late look is a safe one. A candidate writes before it reads, and a leader whos
 last, however long ago, moved at the time of the read: it may not be challenged for A more, and what it granted is
 waited for from then on (docs/developer/timing.md, claims 10 and 22).
 """
+
 from typing import Optional
 
 _HEARD_FOR_BEATS = 1.5

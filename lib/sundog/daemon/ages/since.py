@@ -2,6 +2,7 @@
 
 Kept in a file that a boot empties, so that it is known after a restart of the daemon too.
 """
+
 import json
 import os
 import time
@@ -12,12 +13,13 @@ from sundog.core.ledger.ledger import GroupEntry
 
 class Row(NamedTuple):
     """What was seen of a group, and since when. `at` is a monotonic second of this boot, the others are UTC."""
+
     state: str
     why: str
     at: float
     since: str
     why_since: str
-    earlier: bool = False               # it was so already when this host learned of it
+    earlier: bool = False  # it was so already when this host learned of it
     why_earlier: bool = False
 
 
@@ -43,8 +45,13 @@ class Since:
                 continue
             new = Row(f"{entry.state} {entry.owner} {entry.epoch}", entry.why, now, clock, clock, late, late)
             was = self._rows.get(name, new)
-            rows[name] = new if was.state != new.state else was if was.why == new.why \
+            rows[name] = (
+                new
+                if was.state != new.state
+                else was
+                if was.why == new.why
                 else was._replace(why=new.why, why_since=clock, why_earlier=late)
+            )
         if rows != self._rows:
             self._rows = rows
             self._keep()
@@ -63,8 +70,12 @@ class Since:
         row = self._rows.get(group)
         if row is None:
             return {"since_s": None, "since": None, "why_since": None}
-        return {"since_s": round(now - row.at, 1), "since": row.since, "why_since": row.why_since,
-                **{key: True for key in ("earlier", "why_earlier") if getattr(row, key)}}
+        return {
+            "since_s": round(now - row.at, 1),
+            "since": row.since,
+            "why_since": row.why_since,
+            **{key: True for key in ("earlier", "why_earlier") if getattr(row, key)},
+        }
 
 
 def _read(path: str) -> dict[str, Row]:
@@ -72,7 +83,9 @@ def _read(path: str) -> dict[str, Row]:
     try:
         with open(path, encoding="utf-8") as file:
             kept: dict[str, list[Any]] = json.load(file)
-        return {name: Row(str(state), str(why), float(at), str(since), str(why_since), *map(bool, earlier))
-                for name, (state, why, at, since, why_since, *earlier) in kept.items()}
+        return {
+            name: Row(str(state), str(why), float(at), str(since), str(why_since), *map(bool, earlier))
+            for name, (state, why, at, since, why_since, *earlier) in kept.items()
+        }
     except (OSError, ValueError, TypeError, AttributeError):
         return {}

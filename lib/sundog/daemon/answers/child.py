@@ -1,4 +1,5 @@
 """Calls a function in a child process, with JSON in and out. Work on large files would delay the heartbeats."""
+
 import asyncio
 import json
 import os
@@ -14,8 +15,13 @@ from sundog.solaris.run import Done, run
 MOST_AT_ONCE = 3
 MOST_WAITING = 32
 _LARGEST = 15 << 20
-_CHILD = (sys.executable, "-I", os.path.join(os.path.dirname(version.__file__), "launch.py"), "-m",
-          "sundog.daemon.answers.child_main")
+_CHILD = (
+    sys.executable,
+    "-I",
+    os.path.join(os.path.dirname(version.__file__), "launch.py"),
+    "-m",
+    "sundog.daemon.answers.child_main",
+)
 
 
 class Children:
@@ -31,8 +37,9 @@ class Children:
         self._calls += 1
         try:
             async with self._slots:
-                done: Done = await in_thread(self._loop, partial(run, [*_CHILD, function], timeout_s=limit_s,
-                                                                 input=json.dumps(words)))
+                done: Done = await in_thread(
+                    self._loop, partial(run, [*_CHILD, function], timeout_s=limit_s, input=json.dumps(words))
+                )
         finally:
             self._calls -= 1
         if done.timed_out or len(done.out) > _LARGEST:
@@ -42,6 +49,10 @@ class Children:
         except ValueError:
             raise SundogError(f"{function} ended with status {done.rc}", said=done.last_line) from None
         if not done.ok:
-            raise SundogError(answer.get("error", "it failed"), answer.get("remedy", ""), code=answer.get("code", ""),
-                              fields=answer.get("fields"))
+            raise SundogError(
+                answer.get("error", "it failed"),
+                answer.get("remedy", ""),
+                code=answer.get("code", ""),
+                fields=answer.get("fields"),
+            )
         return answer

@@ -1,4 +1,5 @@
 """The process that child.py starts: MODULE:FUNCTION is its argument, the function's words are its input."""
+
 import json
 import sys
 from importlib import import_module

@@ -1,4 +1,5 @@
 """What the daemon's loop and its control socket know of each other."""
+
 from typing import Any, Callable, Mapping, Protocol
 
 from sundog.config.model import Cluster
@@ -9,6 +10,7 @@ Answer = dict[str, Any]
 
 class Socket(Protocol):
     """daemon/control.py."""
+
     path: str
 
     async def open(self) -> None: ...
@@ -20,12 +22,21 @@ class Socket(Protocol):
 
 class Desk:
     """What the control socket offers."""
+
     cluster: Cluster
     watched: Watched
     network_changed: Callable[[], None]
 
-    def tell(self, code: str, severity: str, text: str, group: str = "", node: str = "",
-             more: Mapping[str, Any] = {}, fields: Mapping[str, Any] = {}) -> None:
+    def tell(
+        self,
+        code: str,
+        severity: str,
+        text: str,
+        group: str = "",
+        node: str = "",
+        more: Mapping[str, Any] = {},
+        fields: Mapping[str, Any] = {},
+    ) -> None:
         """Write it into the journal."""
         raise NotImplementedError
 
@@ -63,8 +74,9 @@ class Desk:
         """Have all nodes check for strays if the request lets groups start. Return a note for the operator, or ""."""
         return ""
 
-    async def request(self, op: str, group: str, node: str = "", digest: str = "",
-                      voters: tuple[str, ...] = ()) -> Answer:
+    async def request(
+        self, op: str, group: str, node: str = "", digest: str = "", voters: tuple[str, ...] = ()
+    ) -> Answer:
         raise NotImplementedError
 
     async def fence(self, request: str, node: str) -> Answer:

@@ -1,4 +1,5 @@
 """What `sundog link list` is told: who hears whom on which link, the whole cluster; plain values for JSON."""
+
 from typing import Any, Optional
 
 from sundog.config.sections import paths
@@ -42,13 +43,18 @@ def _row(daemon: Coordinator, said: dict[str, dict[str, float]], node: str, peer
     elif peer not in said and peer != daemon.name:
         state = links.DOWN
     elif for_s is None and link.startswith(pulses.DISK) and peer not in daemon.members():
-        state = UNKNOWN                 # who has no lease shows no pulse
+        state = UNKNOWN  # who has no lease shows no pulse
     else:
         state = links.UP if for_s is None else links.LOST
     if state == links.LOST and for_s is not None and for_s < 0:
         state = links.UNHEARD
-    return {"from": peer, "to": node, "link": link, "state": state,
-            "for_s": for_s if for_s is not None and for_s >= 0 else None}
+    return {
+        "from": peer,
+        "to": node,
+        "link": link,
+        "state": state,
+        "for_s": for_s if for_s is not None and for_s >= 0 else None,
+    }
 
 
 def _seen_here(daemon: Coordinator, peer: str, link: str) -> str:
@@ -56,5 +62,5 @@ def _seen_here(daemon: Coordinator, peer: str, link: str) -> str:
     states = daemon.node.link_states(daemon.loop.time(), peer)
     state: Optional[str] = states.get(link)
     if link.startswith(pulses.DISK) and state in (None, links.DOWN) and links.UP in states.values():
-        return UNKNOWN                  # it is heard elsewhere, and no pulse is due, or not for long
+        return UNKNOWN  # it is heard elsewhere, and no pulse is due, or not for long
     return state or links.UNHEARD

@@ -1,12 +1,17 @@
 """How far a group is that starts, stops or is restarted on this host, as `sundog status` tells it."""
+
 import time
 from typing import Mapping
 
 from sundog.daemon.groups.execute import Execution
 from sundog.daemon.groups.track import ACTIVATING, DEACTIVATING, RESTARTING, RETURNING
 
-_WORDS: Mapping[str, str] = {ACTIVATING: "starting", DEACTIVATING: "stopping", RESTARTING: "restarting",
-                             RETURNING: "starting again"}
+_WORDS: Mapping[str, str] = {
+    ACTIVATING: "starting",
+    DEACTIVATING: "stopping",
+    RESTARTING: "restarting",
+    RETURNING: "starting again",
+}
 
 
 def under_way(execution: Execution, group: str) -> dict[str, str]:

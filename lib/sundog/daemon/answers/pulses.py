@@ -4,6 +4,7 @@ Whoever has a lease writes and reads every partition each beat. A peer's silence
 node's reads succeed (else that is DISK-FAILED here), somebody leads, and the peer is in the cluster and heard on a
 link: who has no lease shows no pulse. Instants are seconds of the node's clock.
 """
+
 from typing import Callable, Mapping, Optional
 
 from sundog.config.model import Cluster
@@ -14,9 +15,9 @@ from sundog.core.node import Node
 #: What a partition is called among the links.
 DISK = "disk:"
 
-_LOOKS = 4                              # within L
-Way = tuple[str, str]                   # peer, link
-Tell = Callable[[str, str, str, str, str], None]        # code, severity, text, group, node
+_LOOKS = 4  # within L
+Way = tuple[str, str]  # peer, link
+Tell = Callable[[str, str, str, str, str], None]  # code, severity, text, group, node
 
 
 def links(cluster: Cluster) -> tuple[str, ...]:
@@ -31,9 +32,9 @@ class Pulses:
         self.node = node
         self.tell = tell
         self._look_at = NEVER
-        self._due_since: dict[str, float] = {}          # peer -> since when it should show a pulse, without a break
-        self._reads_since: dict[str, float] = {}        # link -> since when this node reads it, without a break
-        self._lost: set[Way] = set()                    # what was told
+        self._due_since: dict[str, float] = {}  # peer -> since when it should show a pulse, without a break
+        self._reads_since: dict[str, float] = {}  # link -> since when this node reads it, without a break
+        self._lost: set[Way] = set()  # what was told
 
     def look(self, now: float, cluster: Cluster) -> None:
         """Tell what has changed since the last look; asked more than four times in L it does not look."""
@@ -61,19 +62,24 @@ class Pulses:
     def _due(self, now: float, peer: str, heard: Mapping[str, float]) -> bool:
         """Has the peer a lease, as far as is known here, and the means to say so?"""
         member = self.node.ledger.members.get(peer)
-        return self.node.leader is not None and member is not None and member.joined and any(
-            at > now - self.node.links.patience_s for link, at in heard.items() if not link.startswith(DISK))
+        return (
+            self.node.leader is not None
+            and member is not None
+            and member.joined
+            and any(at > now - self.node.links.patience_s for link, at in heard.items() if not link.startswith(DISK))
+        )
 
     def _reads(self, now: float, link: str, within_s: float) -> bool:
-        disk = self.node.voting.disks.by_name.get(link[len(DISK):])
+        disk = self.node.voting.disks.by_name.get(link[len(DISK) :])
         at: Optional[float] = None if disk is None else disk.read_at
         return at is not None and at > now - within_s
 
     def _seen(self, way: Way) -> None:
         if way in self._lost:
             self._lost.remove(way)
-            self.tell("LINK-BACK", "notice", f"{self.node.name} sees the pulse of {way[0]} on link {way[1]} again", "",
-                      way[0])
+            self.tell(
+                "LINK-BACK", "notice", f"{self.node.name} sees the pulse of {way[0]} on link {way[1]} again", "", way[0]
+            )
 
     def _missed(self, now: float, way: Way, at: float, patience_s: float) -> None:
         peer, link = way
@@ -82,6 +88,11 @@ class Pulses:
             return
         self._lost.add(way)
         silent = f"for {now - at:.1f} s" if at > NEVER else "since this daemon started"
-        self.tell("LINK-LOST", "warning", f"{self.node.name} has not seen the pulse of {peer} on link {link} {silent}; "
-                  f"it hears it on another: sundog log on {peer} has DISK-FAILED, or its device is another partition",
-                  "", peer)
+        self.tell(
+            "LINK-LOST",
+            "warning",
+            f"{self.node.name} has not seen the pulse of {peer} on link {link} {silent}; "
+            f"it hears it on another: sundog log on {peer} has DISK-FAILED, or its device is another partition",
+            "",
+            peer,
+        )

@@ -1,4 +1,5 @@
 """Runs monitord/query.py for the coordinator, and gathers the same answer from other hosts."""
+
 import asyncio
 from typing import Any, Awaitable, Callable, Mapping, Sequence
 
@@ -16,8 +17,13 @@ AskAll = Callable[..., Awaitable[Mapping[str, Plain]]]
 class Queries:
     """`ask_all` is that of sundog.peers. `is_verified`: has this monitor of this group had a good result?"""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, node: str, ask_all: AskAll,
-                 is_verified: Callable[[str, Monitor], bool] = lambda group, monitor: False) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        node: str,
+        ask_all: AskAll,
+        is_verified: Callable[[str, Monitor], bool] = lambda group, monitor: False,
+    ) -> None:
         self._is_verified = is_verified
         self._loop = loop
         self._node = node

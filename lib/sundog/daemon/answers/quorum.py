@@ -1,4 +1,5 @@
 """What `sundog quorum status` is told: who votes, who answers, which change is under way; plain values for JSON."""
+
 import time
 from typing import Any, Optional
 
@@ -35,11 +36,17 @@ async def quorum(daemon: Coordinator) -> Plain:
     names = sorted({*ledger.voters, *ledger.next_voters, *voters.wanted(daemon.cluster)})
     sets = [one for one in (ledger.voters, ledger.next_voters) if one]
     return {
-        "leader": leader, "version": ledger.version, "config_digest": ledger.config_digest, "format": ledger.format,
-        "majority": [voters.majority(one) for one in sets], "changing": bool(ledger.next_voters), "waits": waits,
+        "leader": leader,
+        "version": ledger.version,
+        "config_digest": ledger.config_digest,
+        "format": ledger.format,
+        "majority": [voters.majority(one) for one in sets],
+        "changing": bool(ledger.next_voters),
+        "waits": waits,
         "holders": {name: _holder(daemon, name, heard.get(name), leader) for name in names},
         "forced": _forced(ledger),
-        "this_node": {"life": node.voting.life, "votes": node.voting.roll.votes, "distrust": node.voting.roll.distrust}}
+        "this_node": {"life": node.voting.life, "votes": node.voting.roll.votes, "distrust": node.voting.roll.distrust},
+    }
 
 
 def _forced(ledger: Ledger) -> Optional[Plain]:
@@ -47,8 +54,12 @@ def _forced(ledger: Ledger) -> Optional[Plain]:
     forced = ledger.forced
     if forced is None:
         return None
-    return {"time": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(forced.at)), "by": forced.by,
-            "survivors": sorted(forced.survivors), "absent": list(forced.written_off)}
+    return {
+        "time": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(forced.at)),
+        "by": forced.by,
+        "survivors": sorted(forced.survivors),
+        "absent": list(forced.written_off),
+    }
 
 
 def missed(daemon: Coordinator) -> str:
@@ -73,12 +84,19 @@ def missed(daemon: Coordinator) -> str:
 def _outvoted(daemon: Coordinator) -> str:
     votes = daemon.node.ledger.voters
     since = daemon.loop.time() - daemon.cluster.timing.timeout_s
-    silent = [name for name in votes if name in daemon.cluster.nodes and name != daemon.name
-              and max(daemon.node.heard(name).values(), default=float("-inf")) < since]
+    silent = [
+        name
+        for name in votes
+        if name in daemon.cluster.nodes
+        and name != daemon.name
+        and max(daemon.node.heard(name).values(), default=float("-inf")) < since
+    ]
     if not silent:
         return ""
-    return (f"nobody leads: {voters.majority(votes)} of {len(votes)} votes must agree, and nothing is heard of "
-            f"{', '.join(silent)}")
+    return (
+        f"nobody leads: {voters.majority(votes)} of {len(votes)} votes must agree, and nothing is heard of "
+        f"{', '.join(silent)}"
+    )
 
 
 def _holder(daemon: Coordinator, name: str, heard: Optional[tuple[float, str]], leader: Optional[str]) -> Plain:
@@ -90,12 +108,18 @@ def _holder(daemon: Coordinator, name: str, heard: Optional[tuple[float, str]], 
     elif name == daemon.name:
         seen = daemon.node.voting.life
     elif leader not in (None, daemon.name) and seen not in (named, ledger.distrusted.get(name)):
-        seen = ""                       # a follower remembers the lives of its last election, which may be over
+        seen = ""  # a follower remembers the lives of its last election, which may be over
     answers, state = _state(daemon, name, named, seen, heard, leader, ledger)
-    return {"kind": _kind(daemon, name), "life": named, "seen_life": seen,
-            "votes": name in ledger.voters, "wanted": name in voters.wanted(daemon.cluster),
-            "answered_s": None if heard is None else round(heard[0], 3),
-            "answers": answers, "state": state}
+    return {
+        "kind": _kind(daemon, name),
+        "life": named,
+        "seen_life": seen,
+        "votes": name in ledger.voters,
+        "wanted": name in voters.wanted(daemon.cluster),
+        "answered_s": None if heard is None else round(heard[0], 3),
+        "answers": answers,
+        "state": state,
+    }
 
 
 def _kind(daemon: Coordinator, name: str) -> str:
@@ -115,12 +139,16 @@ def _remedy(daemon: Coordinator, name: str) -> str:
     if isinstance(holder, DiskHolder):
         return f"sundog quorum init-disk {holder.on(daemon.name)} --force sundog"
     if isinstance(holder, WitnessHolder):
-        return (f"stop the witness at {holder.address}, remove {cluster} from its directory ({DIRECTORY}/{cluster} by "
-                "default) and start it again")
+        return (
+            f"stop the witness at {holder.address}, remove {cluster} from its directory ({DIRECTORY}/{cluster} by "
+            "default) and start it again"
+        )
     if isinstance(holder, ZooKeeperHolder):
         return f"remove {holder.path} from the ensemble, and run 'sundog quorum force'"
-    return ("remove /var/sundog/ledger there and restart its coordinator. "
-            "After 'sundog node replace', only join and start the new installation")
+    return (
+        "remove /var/sundog/ledger there and restart its coordinator. "
+        "After 'sundog node replace', only join and start the new installation"
+    )
 
 
 def _arbiter(daemon: Coordinator) -> tuple[bool, str]:
@@ -129,15 +157,23 @@ def _arbiter(daemon: Coordinator) -> tuple[bool, str]:
         return False, f"too few targets answer here: {daemon.pinger.line()}"
     other = daemon.node.voting.arbiter.other
     if not daemon.node.voting.alone.is_current:
-        return False, (f"stands by until {other} has answered: timing.timeout was changed, and {other} might not "
-                       "know of it")
+        return False, (
+            f"stands by until {other} has answered: timing.timeout was changed, and {other} might not know of it"
+        )
     if daemon.node.voting.arbiter.absent:
         return True, f"votes in place of {other}"
     return True, f"stands by: {daemon.pinger.line()}"
 
 
-def _state(daemon: Coordinator, name: str, named: str, seen: str, heard: Optional[tuple[float, str]],
-           leader: Optional[str], ledger: Ledger) -> tuple[bool, str]:
+def _state(
+    daemon: Coordinator,
+    name: str,
+    named: str,
+    seen: str,
+    heard: Optional[tuple[float, str]],
+    leader: Optional[str],
+    ledger: Ledger,
+) -> tuple[bool, str]:
     """Return whether the voter answers with a vote that counts, and its state in words."""
     if seen and ledger.distrusted.get(name) == seen or name == daemon.name and daemon.node.voting.roll.distrust:
         return False, f"{_OLDER}; {_remedy(daemon, name)}"

@@ -1,4 +1,5 @@
 """Requests of other nodes (sundog/peers.py), put to this node's control socket as any client's are."""
+
 import asyncio
 import contextlib
 import json
@@ -24,12 +25,15 @@ class Relay:
         """Answer one request of a node that has proven the key."""
         self._busy += 1
         try:
-            with contextlib.suppress(*peers.BROKEN):            # The asker reports a broken connection.
+            with contextlib.suppress(*peers.BROKEN):  # The asker reports a broken connection.
                 await peers.write(line, {"ok": True})
                 request = await asyncio.wait_for(peers.read(line), _TRANSFER_S)
                 objection = self._objection(request)
-                answer = SundogError(objection).answer() if objection \
+                answer = (
+                    SundogError(objection).answer()
+                    if objection
                     else await asyncio.wait_for(self._ask(request), peers.LONGEST_S)
+                )
                 await asyncio.wait_for(peers.write(line, answer), _TRANSFER_S)
         finally:
             self._busy -= 1
@@ -49,7 +53,7 @@ class Relay:
             writer.write(json.dumps(request).encode() + b"\n")
             while True:
                 answer: Answer = json.loads(await reader.readline())
-                if "ok" in answer:                              # Lines before it report progress.
+                if "ok" in answer:  # Lines before it report progress.
                     return answer
         finally:
             writer.close()

@@ -1,4 +1,5 @@
 """Requests of this node to the leader, each waiting for its answer."""
+
 import asyncio
 from typing import Callable, Mapping
 
@@ -10,8 +11,9 @@ _ANSWER_WITHIN_S = 18.0
 
 
 class Requests:
-    def __init__(self, loop: asyncio.AbstractEventLoop, name: str, boot: events.Boot,
-                 happen: Callable[[events.Event], None]) -> None:
+    def __init__(
+        self, loop: asyncio.AbstractEventLoop, name: str, boot: events.Boot, happen: Callable[[events.Event], None]
+    ) -> None:
         self.loop = loop
         self.name = name
         self.boot = boot
@@ -19,8 +21,15 @@ class Requests:
         self._asks = 0
         self._answers: dict[str, "asyncio.Future[effects.AnswerRequest]"] = {}
 
-    async def request(self, op: str, group: str, node: str, digest: str,
-                      voters: tuple[str, ...], extends: Mapping[str, tuple[str, ...]]) -> effects.AnswerRequest:
+    async def request(
+        self,
+        op: str,
+        group: str,
+        node: str,
+        digest: str,
+        voters: tuple[str, ...],
+        extends: Mapping[str, tuple[str, ...]],
+    ) -> effects.AnswerRequest:
         """Ask the leader; raises NotPermitted with its refusal."""
         self._asks += 1
         # The ledger names requests for ever: the count of starts comes again after a backup, a boot id does not.
@@ -31,14 +40,20 @@ class Requests:
         try:
             said = await asyncio.wait_for(answer, _ANSWER_WITHIN_S)
         except asyncio.TimeoutError:
-            raise NotPermitted(f"no leader has answered within {_ANSWER_WITHIN_S:g} s; the request may still be "
-                               "carried out", "sundog status tells whether a majority of votes is there",
-                               code=codes.NO_LEADER) from None
+            raise NotPermitted(
+                f"no leader has answered within {_ANSWER_WITHIN_S:g} s; the request may still be carried out",
+                "sundog status tells whether a majority of votes is there",
+                code=codes.NO_LEADER,
+            ) from None
         finally:
             self._answers.pop(ask, None)
         if not said.ok:
-            raise NotPermitted(said.text, said.remedy, code=legacy.refusal_code(said.code, said.text),
-                               fields={key: name for key, name in (("group", group), ("node", node)) if name})
+            raise NotPermitted(
+                said.text,
+                said.remedy,
+                code=legacy.refusal_code(said.code, said.text),
+                fields={key: name for key, name in (("group", group), ("node", node)) if name},
+            )
         return said
 
     def answered(self, effect: effects.AnswerRequest) -> None:

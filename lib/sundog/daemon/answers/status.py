@@ -1,4 +1,5 @@
 """What `sundog status` and `sundog explain` are told, as plain values for JSON."""
+
 import time
 from typing import Any, Callable, Mapping
 
@@ -25,6 +26,7 @@ Plain = dict[str, Any]
 
 class UnknownGroup(SundogError):
     """The configuration has no such group."""
+
     code = "unknown-group"
 
 
@@ -37,31 +39,62 @@ def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callab
     load = Load(daemon.settlement.cluster).follow(ledger.groups)
     serving = groups.serving(assessment.evidence, assessment.problems)
     return {
-        "cluster": daemon.cluster.name, "node": daemon.name, "leader": node.leader, "version": ledger.version,
+        "cluster": daemon.cluster.name,
+        "node": daemon.name,
+        "leader": node.leader,
+        "version": ledger.version,
         "config_version": ledger.config_version,
         "waits": missed(daemon),
-        "maintenance": [{"what": subject(name), "done": done(name), "reason": one.reason, "by": one.by,
-                         "since": one.since, "until": one.until or None, "fail_over": one.fails_over,
-                         "scope": scope(name)}
-                        for name, one in sorted(ledger.upkeep.items())] + upkeep.stretches(ledger),
+        "maintenance": [
+            {
+                "what": subject(name),
+                "done": done(name),
+                "reason": one.reason,
+                "by": one.by,
+                "since": one.since,
+                "until": one.until or None,
+                "fail_over": one.fails_over,
+                "scope": scope(name),
+            }
+            for name, one in sorted(ledger.upkeep.items())
+        ]
+        + upkeep.stretches(ledger),
         "timeouts": upkeep.timeouts(ledger, daemon.cluster.timing),
-        "lease_s": None if lease_until is None or lease_until <= now or daemon.cluster.single
+        "lease_s": None
+        if lease_until is None or lease_until <= now or daemon.cluster.single
         else round(lease_until - now, 3),
-        "nodes": {name: {**_node(daemon, name, now), **upkeep.of_node(ledger, name, daemon.name)}
-                  for name in daemon.cluster.nodes},
-        "groups": {name: {**_group(daemon, name, load.entries[name], load), "untrusted_probes": untrusted_probes(group),
-                          "resources": _resources(daemon, group, load.entries[name], assessment.evidence),
-                          "serving": serving[name]}
-                   for name, group in daemon.settlement.cluster.groups.items()},
+        "nodes": {
+            name: {**_node(daemon, name, now), **upkeep.of_node(ledger, name, daemon.name)}
+            for name in daemon.cluster.nodes
+        },
+        "groups": {
+            name: {
+                **_group(daemon, name, load.entries[name], load),
+                "untrusted_probes": untrusted_probes(group),
+                "resources": _resources(daemon, group, load.entries[name], assessment.evidence),
+                "serving": serving[name],
+            }
+            for name, group in daemon.settlement.cluster.groups.items()
+        },
         "arbiter": daemon.pinger.state() if voters.ARBITER in {*ledger.voters, *voters.wanted(daemon.cluster)} else {},
-        "host": {**daemon.health.said(), "identity": daemon.identity or "well",
-                 "coordinator": daemon.pending or "well", "failfast": dict(daemon.orders.state)},
-        "mode": "single" if daemon.cluster.single else "cluster", "monitors": daemon.watched.of_host(),
+        "host": {
+            **daemon.health.said(),
+            "identity": daemon.identity or "well",
+            "coordinator": daemon.pending or "well",
+            "failfast": dict(daemon.orders.state),
+        },
+        "mode": "single" if daemon.cluster.single else "cluster",
+        "monitors": daemon.watched.of_host(),
         "layout_failures": daemon.layouts.failures(),
         "fence": daemon.fencer.told(),
-        "counters": {"frames": daemon.lan.received, "sent": daemon.lan.sent, "dropped": dict(daemon.lan.dropped),
-                     "damaged": daemon.lan.damaged,
-                     "unsent": dict(daemon.lan.unsent)}}
+        "counters": {
+            "frames": daemon.lan.received,
+            "sent": daemon.lan.sent,
+            "dropped": dict(daemon.lan.dropped),
+            "damaged": daemon.lan.damaged,
+            "unsent": dict(daemon.lan.unsent),
+        },
+    }
 
 
 def _node(daemon: Coordinator, name: str, now: float) -> Plain:
@@ -69,9 +102,13 @@ def _node(daemon: Coordinator, name: str, now: float) -> Plain:
     member = daemon.node.ledger.members.get(name)
     boot, hostid = (member.boot_id, member.hostid) if member is not None else ("", "")
     if name == daemon.name:
-        return {"state": "out" if daemon.settlement.outside else "up", "boot_id": daemon.boot.boot_id,
-                "hostid": daemon.boot.hostid, "links": {},
-                "since_s": daemon.presence.since_s(name, True, now)}
+        return {
+            "state": "out" if daemon.settlement.outside else "up",
+            "boot_id": daemon.boot.boot_id,
+            "hostid": daemon.boot.hostid,
+            "links": {},
+            "since_s": daemon.presence.since_s(name, True, now),
+        }
     heard_at = max(daemon.node.heard(name).values(), default=float("-inf"))
     # Its nodes do not speak with a host that is in the cluster no more.
     known = member is not None and not daemon.settlement.outside
@@ -81,25 +118,45 @@ def _node(daemon: Coordinator, name: str, now: float) -> Plain:
         led = daemon.node.leader not in (None, daemon.name, name)
         state = "out" if not member.joined else "up" if led else "down"
     # The core remembers pulses on a disk that was removed.
-    links = {link: word for link, word in daemon.node.link_states(now, name).items()
-             if not link.startswith(pulses.DISK) or link.removeprefix(pulses.DISK) in daemon.cluster.holders}
-    return {"state": state, "boot_id": boot, "hostid": hostid, "links": links,
-            "since_s": daemon.presence.since_s(name, state == "up", now)}
+    links = {
+        link: word
+        for link, word in daemon.node.link_states(now, name).items()
+        if not link.startswith(pulses.DISK) or link.removeprefix(pulses.DISK) in daemon.cluster.holders
+    }
+    return {
+        "state": state,
+        "boot_id": boot,
+        "hostid": hostid,
+        "links": links,
+        "since_s": daemon.presence.since_s(name, state == "up", now),
+    }
 
 
 def _group(daemon: Coordinator, name: str, entry: GroupEntry, load: Load) -> Plain:
     group = daemon.settlement.cluster.groups[name]
-    return {"state": entry.state, "owner": entry.owner, "epoch": entry.epoch, "wanted": entry.wanted, "why": entry.why,
-            **daemon.since.told(daemon.loop.time(), name), **under_way(daemon.execution, name),
-            **_stale_pools(entry),
-            **({"limits_s": limits_s} if (limits_s := time_limits.restart_s(group)) else {}),
-            "cause": entry.cause.as_json(), "ill": illness(entry),
-            "waits_for_groups": list(entry.waits_for), "misplaced": misplaced(group, load), "strays": _strays(entry),
-            **daemon.execution.start_error(name),
-            "watch": daemon.watched.told(group), "monitors": daemon.watched.answers(group),
-            "failures": [{"node": failure.node, "count": failure.count, "reason": failure.reason,
-                          "cause": failure.finding.as_json()}
-                         for failure in entry.failures]}
+    return {
+        "state": entry.state,
+        "owner": entry.owner,
+        "epoch": entry.epoch,
+        "wanted": entry.wanted,
+        "why": entry.why,
+        **daemon.since.told(daemon.loop.time(), name),
+        **under_way(daemon.execution, name),
+        **_stale_pools(entry),
+        **({"limits_s": limits_s} if (limits_s := time_limits.restart_s(group)) else {}),
+        "cause": entry.cause.as_json(),
+        "ill": illness(entry),
+        "waits_for_groups": list(entry.waits_for),
+        "misplaced": misplaced(group, load),
+        "strays": _strays(entry),
+        **daemon.execution.start_error(name),
+        "watch": daemon.watched.told(group),
+        "monitors": daemon.watched.answers(group),
+        "failures": [
+            {"node": failure.node, "count": failure.count, "reason": failure.reason, "cause": failure.finding.as_json()}
+            for failure in entry.failures
+        ],
+    }
 
 
 def _resources(daemon: Coordinator, group: Group, entry: GroupEntry, evidence: Evidence) -> dict[str, str]:
@@ -122,9 +179,16 @@ def _strays(entry: GroupEntry) -> list[Plain]:
 
 def _stale_pools(entry: GroupEntry) -> Plain:
     """Nothing unless a pool of the group has a stale device."""
-    pools = [{"pool": thing.removeprefix("pool "), "since": utc(record.stale_since),
-              "since_s": max(int(time.time()) - record.stale_since, 0), "loss_accepted": bool(record.accepted)}
-             for thing, record in entry.devices.items() if record.stale_since]
+    pools = [
+        {
+            "pool": thing.removeprefix("pool "),
+            "since": utc(record.stale_since),
+            "since_s": max(int(time.time()) - record.stale_since, 0),
+            "loss_accepted": bool(record.accepted),
+        }
+        for thing, record in entry.devices.items()
+        if record.stale_since
+    ]
     return {"stale_pools": pools} if pools else {}
 
 
@@ -148,9 +212,18 @@ async def explain(daemon: Coordinator, group: str) -> Plain:
             seen_by = None
     entry = daemon.node.ledger.groups.get(group, GroupEntry())
     candidates = as_it_is((Candidate(*pair) for pair in verdicts.items()), entry)
-    return {"group": group, "owner": entry.owner, "state": entry.state, "why": entry.why, "seen_by": seen_by,
-            "cause": entry.cause.as_json(),
-            **daemon.since.told(daemon.loop.time(), group), **under_way(daemon.execution, group),
-            "waits": missed(daemon), "waits_for_groups": list(entry.waits_for), "strays": _strays(entry),
-            **_stale_pools(entry),
-            "candidates": [{"node": one.node, "verdict": one.verdict} for one in candidates]}
+    return {
+        "group": group,
+        "owner": entry.owner,
+        "state": entry.state,
+        "why": entry.why,
+        "seen_by": seen_by,
+        "cause": entry.cause.as_json(),
+        **daemon.since.told(daemon.loop.time(), group),
+        **under_way(daemon.execution, group),
+        "waits": missed(daemon),
+        "waits_for_groups": list(entry.waits_for),
+        "strays": _strays(entry),
+        **_stale_pools(entry),
+        "candidates": [{"node": one.node, "verdict": one.verdict} for one in candidates],
+    }

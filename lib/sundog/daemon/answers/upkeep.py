@@ -1,4 +1,5 @@
 """What status tells of time-outs, stopped coordinators and versions, as plain values for JSON."""
+
 from typing import Any
 
 from sundog.config.model import Timing
@@ -15,14 +16,28 @@ def timeouts(ledger: Ledger, timing: Timing) -> Plain:
 
 def stretches(ledger: Ledger) -> list[Plain]:
     """As rows of `maintenance`."""
-    return [{"what": subject(group), "done": f"stretched {one.factor:g} times", "reason": one.reason, "by": one.by,
-             "since": one.since, "until": one.until, "fail_over": True, "factor": one.factor, "group": group,
-             "scope": {"node": "", "group": group, "name": ""}}
-            for group, one in sorted(ledger.stretches.items())]
+    return [
+        {
+            "what": subject(group),
+            "done": f"stretched {one.factor:g} times",
+            "reason": one.reason,
+            "by": one.by,
+            "since": one.since,
+            "until": one.until,
+            "fail_over": True,
+            "factor": one.factor,
+            "group": group,
+            "scope": {"node": "", "group": group, "name": ""},
+        }
+        for group, one in sorted(ledger.stretches.items())
+    ]
 
 
 def of_node(ledger: Ledger, name: str, me: str) -> Plain:
     """`run` changes with every start of the node's coordinator that the leader has heard of."""
     member = ledger.members.get(name)
-    return {"version": VERSION if name == me else ledger.releases.get(name) or None,
-            "run": None if member is None else member.incarnation, "detached": name in ledger.detached}
+    return {
+        "version": VERSION if name == me else ledger.releases.get(name) or None,
+        "run": None if member is None else member.incarnation,
+        "detached": name in ledger.detached,
+    }

@@ -3,6 +3,7 @@
 A problem is an error where it would hit a running group on its present host, or leave a group without any host, or keep
 a coordinator from starting. Elsewhere it is a warning.
 """
+
 import asyncio
 from dataclasses import replace
 from functools import partial
@@ -35,11 +36,15 @@ Verdict = dict[str, Any]
 async def on_every_host(daemon: Daemon, new: Cluster) -> dict[str, Verdict]:
     """By node: checked, errors, warnings. A host that is down gets the configuration when it is back."""
     request = {"op": "check", "source": new.source, "files": dict(new.files)}
-    own, others = await asyncio.gather(on_this_host(daemon, new.source, new.files), daemon.peers.ask_all(
-        request, [node for node in daemon.peers.up() if node in new.nodes], WITHIN_S + _TRAVEL_S))
+    own, others = await asyncio.gather(
+        on_this_host(daemon, new.source, new.files),
+        daemon.peers.ask_all(request, [node for node in daemon.peers.up() if node in new.nodes], WITHIN_S + _TRAVEL_S),
+    )
     answers = {**others, daemon.name: {"check": own}}
-    found = {node: answers.get(node, {}).get("check") or _unchecked(answers.get(node, {}).get("error", "it is not up"))
-             for node in new.nodes}
+    found = {
+        node: answers.get(node, {}).get("check") or _unchecked(answers.get(node, {}).get("error", "it is not up"))
+        for node in new.nodes
+    }
     _refuse_homeless(daemon, new, found)
     kept = _left(new)
     for text, group in _left(daemon.settlement.cluster).items():
@@ -68,17 +73,24 @@ async def on_this_host(daemon: Daemon, source: str, files: Mapping[str, str]) ->
     except SundogError as error:
         return _unchecked(str(error))
     findings = [*more, *(Finding(group, text, False) for group, problems in found.items() for text in problems)]
-    is_error = {f"group {one.group}: {one.text}": one.is_conflict or one.group in active
-                for one in reversed(findings) if not one.is_adoptable}
+    is_error = {
+        f"group {one.group}: {one.text}": one.is_conflict or one.group in active
+        for one in reversed(findings)
+        if not one.is_adoptable
+    }
     lacks: dict[str, list[str]] = {}
     for one in dict.fromkeys(findings):
         if not one.is_adoptable and not is_error[f"group {one.group}: {one.text}"]:
             lacks.setdefault(one.group, []).append(one.text)
     unsent = await in_thread(daemon.loop, partial(_alerts_lack, new))
     fatal = await in_thread(daemon.loop, partial(_boot_refusals, old, new))
-    return {"checked": True, "errors": [text for text in reversed(is_error) if is_error[text]] + fatal,
-            "warnings": [text for text in reversed(is_error) if not is_error[text]] + unsent, "lacks": lacks,
-            "unfit": sorted({one.group for one in findings} - {one.group for one in findings if one.is_adoptable})}
+    return {
+        "checked": True,
+        "errors": [text for text in reversed(is_error) if is_error[text]] + fatal,
+        "warnings": [text for text in reversed(is_error) if not is_error[text]] + unsent,
+        "lacks": lacks,
+        "unfit": sorted({one.group for one in findings} - {one.group for one in findings if one.is_adoptable}),
+    }
 
 
 async def dry_start(daemon: Daemon, cluster: Cluster, groups: list[Group]) -> dict[str, list[str]]:
@@ -91,8 +103,9 @@ async def _in_time(daemon: Daemon, check: Callable[[], Any]) -> Any:
     try:
         return await asyncio.wait_for(in_thread(daemon.loop, check), WITHIN_S)
     except asyncio.TimeoutError:
-        raise SundogError(f"the checks on {daemon.name} did not end within {WITHIN_S:g} s",
-                          "see whether 'zpool import' answers there") from None
+        raise SundogError(
+            f"the checks on {daemon.name} did not end within {WITHIN_S:g} s", "see whether 'zpool import' answers there"
+        ) from None
 
 
 def refusal(verdicts: Mapping[str, Verdict]) -> str:
@@ -106,8 +119,11 @@ def _new_here(old: Cluster, new: Cluster, node: str) -> list[Group]:
         before = old.groups.get(group.name)
         if before is not None and node in before.nodes:
             names = altered(old, new, group)
-            group = replace(group, resources=tuple(one for one in group.resources if one.name in names),
-                            monitors=tuple(one for one in group.monitors if one not in before.monitors))
+            group = replace(
+                group,
+                resources=tuple(one for one in group.resources if one.name in names),
+                monitors=tuple(one for one in group.monitors if one not in before.monitors),
+            )
         found.append(group)
     return found
 
@@ -125,12 +141,18 @@ def _plans(daemon: Daemon, new: Cluster, groups: list[Group]) -> list[Planned]:
     plans = []
     for cut in groups:
         group = new.groups[cut.name]
-        up = {name for name, state in daemon.execution.states(group.name).items() if state == ONLINE} \
-            .difference(one.name for one in cut.resources) if group.name in active else set()
+        up = (
+            {name for name, state in daemon.execution.states(group.name).items() if state == ONLINE}.difference(
+                one.name for one in cut.resources
+            )
+            if group.name in active
+            else set()
+        )
         for one in cut.resources:
             has_preflight = running.isdisjoint(one.holds) and not any(word in unwritten for word in one.words)
-            plans.append(Planned(group, one, has_preflight, _is_supported(group, one, up),
-                                 claimed.isdisjoint(one.holds)))
+            plans.append(
+                Planned(group, one, has_preflight, _is_supported(group, one, up), claimed.isdisjoint(one.holds))
+            )
     return plans
 
 
@@ -143,8 +165,10 @@ def _is_supported(group: Group, resource: Resource, up: set[str]) -> bool:
 
 def _with_preflight(groups: list[Group], plans: list[Planned]) -> list[Group]:
     without = {(one.group.name, one.resource.name) for one in plans if not one.has_preflight}
-    found = [replace(group, resources=tuple(one for one in group.resources if (group.name, one.name) not in without))
-             for group in groups]
+    found = [
+        replace(group, resources=tuple(one for one in group.resources if (group.name, one.name) not in without))
+        for group in groups
+    ]
     return [group for group in found if group.resources or group.monitors]
 
 
@@ -154,8 +178,12 @@ def _refuse_homeless(daemon: Daemon, new: Cluster, verdicts: Mapping[str, Verdic
     for name, group in new.groups.items():
         entry = ledger.groups.get(name, NEW)
         wanted = entry.wanted if name in daemon.settlement.cluster.groups else whole.wanted(ledger)
-        if wanted == ONLINE and entry.state == OFFLINE and group.rules.start == "automatic" \
-                and all(name in verdicts[node].get("unfit", ()) for node in group.nodes):
+        if (
+            wanted == ONLINE
+            and entry.state == OFFLINE
+            and group.rules.start == "automatic"
+            and all(name in verdicts[node].get("unfit", ()) for node in group.nodes)
+        ):
             first = verdicts[group.nodes[0]]
             lacks = first["lacks"].get(name, []) if "lacks" in first else legacy.warnings_about(name, first["warnings"])
             first["errors"].append(f"group {name} could start on none of its nodes: {'; '.join(lacks)}")
@@ -167,6 +195,7 @@ def _boot_refusals(old: Cluster, new: Cluster) -> list[str]:
         for name, holder in new.holders.items():
             if isinstance(holder, ZooKeeperHolder) and old.holders.get(name) != holder:
                 from sundog.link.zookeeper import require_client
+
                 require_client(holder)
     except ConfigProblem as error:
         return [f"its coordinator would not start again: {error}"]
@@ -175,9 +204,13 @@ def _boot_refusals(old: Cluster, new: Cluster) -> list[str]:
 
 def _left(cluster: Cluster) -> dict[str, str]:
     """What its resources would leave behind if they were taken out -> their group."""
-    types = RESOURCES.names()           # a type whose file is gone must not hold up the change that drops it
-    return {str(leaves(one.params)): group.name for group in cluster.groups.values() for one in group.resources
-            if one.type in types and (leaves := RESOURCES.hook(one.type, "leaves")) is not None}
+    types = RESOURCES.names()  # a type whose file is gone must not hold up the change that drops it
+    return {
+        str(leaves(one.params)): group.name
+        for group in cluster.groups.values()
+        for one in group.resources
+        if one.type in types and (leaves := RESOURCES.hook(one.type, "leaves")) is not None
+    }
 
 
 def _alerts_lack(new: Cluster) -> list[str]:

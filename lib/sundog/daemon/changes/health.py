@@ -1,4 +1,5 @@
 """Is a group healthy, by its owner's status? Pure."""
+
 from typing import Any, Iterator, Mapping, NamedTuple
 
 from sundog.config.model import Group
@@ -18,14 +19,16 @@ Seen = Mapping[str, Any]
 
 class Health(NamedTuple):
     """`failure`: why it is not healthy. `pending`: what has yet to show that it is. Both empty: it is healthy."""
+
     failure: str = ""
     pending: str = ""
 
 
 def is_healthy(seen: Seen) -> bool:
     """Before a change: all of it runs, and no check has failed."""
-    return all(state == ONLINE for state in seen.get("resources", {}).values()) \
-        and all(row["state"] != BAD for _, row in _checks(seen))
+    return all(state == ONLINE for state in seen.get("resources", {}).values()) and all(
+        row["state"] != BAD for _, row in _checks(seen)
+    )
 
 
 def inconclusive(seen: Seen) -> set[str]:
@@ -39,8 +42,11 @@ def judge(group: Group, seen: Seen, online_s: float, has_started: bool, ignored:
     broken = [name for name, state in states.items() if state == MAINTENANCE]
     if broken:
         return Health(failure=f"{', '.join(broken)} does not start")
-    found = [_judge_check(group, name, row, online_s, has_started) for name, row in _checks(seen)
-             if row["state"] == BAD or row["state"] not in (GOOD, OFF) and name not in ignored]
+    found = [
+        _judge_check(group, name, row, online_s, has_started)
+        for name, row in _checks(seen)
+        if row["state"] == BAD or row["state"] not in (GOOD, OFF) and name not in ignored
+    ]
     pending: list[str] = [f"{name} is {state}" for name, state in states.items() if state != ONLINE]
     pending += [one.pending for one in found if one.pending]
     return Health("; ".join(one.failure for one in found if one.failure), ", ".join(pending))
@@ -56,7 +62,7 @@ def _judge_check(group: Group, name: str, row: Seen, online_s: float, has_starte
     monitor = next((one for one in group.monitors if one.name == name), None)
     resource = next((one for one in group.resources if one.name == (monitor.resource if monitor else name)), None)
     if resource is None:
-        return Health()                 # of a later configuration
+        return Health()  # of a later configuration
     check = f"monitor {name}" if monitor else f"the health check of {name}"
     failed = Health(failure=f"{check} fails: {row['said'] or 'it has no result'}")
     if row["state"] == BAD:

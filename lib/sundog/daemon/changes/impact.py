@@ -1,4 +1,5 @@
 """What a new configuration does to each group, and for how long. Pure."""
+
 from dataclasses import replace
 from typing import Collection, Iterator, Mapping, NamedTuple, Optional
 
@@ -21,6 +22,7 @@ class Impact(NamedTuple):
 
     `stops`, `starts`: the resources that a restart concerns; `keeps`: those that run on meanwhile.
     """
+
     group: str
     action: str
     node: Optional[str]
@@ -52,22 +54,33 @@ def dependents(cluster: Cluster, ledger: Ledger, groups: Collection[str]) -> lis
         found |= more
 
 
-def impacts(old: Cluster, new: Cluster, change: Diff, ledger: Ledger, extended: Collection[str],
-            times: Mapping[str, Times]) -> list[Impact]:
+def impacts(
+    old: Cluster, new: Cluster, change: Diff, ledger: Ledger, extended: Collection[str], times: Mapping[str, Times]
+) -> list[Impact]:
     """The gravest first; a group that the change does not concern is left out."""
     stopped = must_stop(change, ledger, extended)
     waiting = dependents(old, ledger, stopped)
-    displaced = [name for name, group in new.groups.items() if owner(ledger, name) not in (None, *group.nodes)
-                 and (name in stopped or owner(ledger, name) in change.going)]
+    displaced = [
+        name
+        for name, group in new.groups.items()
+        if owner(ledger, name) not in (None, *group.nodes) and (name in stopped or owner(ledger, name) in change.going)
+    ]
     freed = {name: GroupEntry(wanted=whole.wanted(ledger), reconfigured=True) for name in change.added}
     entries = failback.reconfigured(old, ledger).groups
-    freed.update((name, restarts.due(entries[name])) for name in (*displaced, *stopped, *waiting)
-                 if entries[name].wanted == ONLINE)
-    freed.update((name, replace(freed.get(name, entries[name]), failures=(), holds=new.groups[name].holds))
-                 for name in change.changed if name in entries and name not in extended)
+    freed.update(
+        (name, restarts.due(entries[name]))
+        for name in (*displaced, *stopped, *waiting)
+        if entries[name].wanted == ONLINE
+    )
+    freed.update(
+        (name, replace(freed.get(name, entries[name]), failures=(), holds=new.groups[name].holds))
+        for name in change.changed
+        if name in entries and name not in extended
+    )
     unchanged, _ = played(old, _nodes(old, ledger), ledger)
-    later, why_stopped, why_placed = played_in_steps(new, _nodes(new, ledger),
-                                                     replace(ledger, groups={**entries, **freed}))
+    later, why_stopped, why_placed = played_in_steps(
+        new, _nodes(new, ledger), replace(ledger, groups={**entries, **freed})
+    )
 
     def impact(name: str) -> Impact:
         node = owner(ledger, name)
@@ -83,13 +96,26 @@ def impacts(old: Cluster, new: Cluster, change: Diff, ledger: Ledger, extended: 
         if name in stopped or name in waiting:
             why = why if name in stopped else "it runs after a group that stops"
             if to == node:
-                return Impact(name, RESTART, node, node, why, took.away_s, *(
-                    tuple(one.name for one in cluster.groups[name].resources) for cluster in (old, new)))
+                return Impact(
+                    name,
+                    RESTART,
+                    node,
+                    node,
+                    why,
+                    took.away_s,
+                    *(tuple(one.name for one in cluster.groups[name].resources) for cluster in (old, new)),
+                )
             why += f"; it cannot start on {node} again" if to else f"; {later.groups[name].why}"
             return Impact(name, MOVE if to else STOP, node, to, why, took.away_s if to else took.stop_s)
         if entries.get(name, NEW).state == ONLINE and to != node == owner(unchanged, name):
-            return Impact(name, MOVE if to else STOP, node, to, why_stopped.get(name) or why_placed[name],
-                          took.away_s if to else took.stop_s)
+            return Impact(
+                name,
+                MOVE if to else STOP,
+                node,
+                to,
+                why_stopped.get(name) or why_placed[name],
+                took.away_s if to else took.stop_s,
+            )
         if to and not node and (why or not owner(unchanged, name)):
             return Impact(name, START, None, to, why or f"{to} can run it now", took.start_s)
         if name in extended and name in change.partial:
@@ -108,8 +134,11 @@ def _partial_restart(old: Cluster, new: Cluster, name: str, node: Optional[str],
 
 
 def _nodes(cluster: Cluster, ledger: Ledger) -> Nodes:
-    down = {name: "it is not in the cluster now" for name in cluster.nodes
-            if name not in ledger.members or not ledger.members[name].joined}
+    down = {
+        name: "it is not in the cluster now"
+        for name in cluster.nodes
+        if name not in ledger.members or not ledger.members[name].joined
+    }
     return Nodes({**down, **upkeep.away(ledger, cluster.nodes)}, held=upkeep.keeps(ledger, cluster.groups))
 
 
@@ -134,12 +163,16 @@ def _differences(old: Cluster, new: Cluster, before: Group, after: Group) -> Ite
 
 def is_watched_differently(before: Group, after: Group) -> bool:
     has = {one.name: (one.watch, one.steps) for one in after.resources}
-    return before.monitors != after.monitors or any(has[one.name] != (one.watch, one.steps)
-                                                    for one in before.resources if one.name in has)
+    return before.monitors != after.monitors or any(
+        has[one.name] != (one.watch, one.steps) for one in before.resources if one.name in has
+    )
 
 
 def lines(old: Cluster, new: Cluster) -> list[str]:
     """The unified diff of cluster.yaml and of the files that it names."""
     before, after = ({"cluster.yaml": one.source, **one.files} for one in (old, new))
-    return [line for name in {**before, **after} for line in unified(
-        before.get(name, ""), after.get(name, ""), f"old/{name}", f"new/{name}")]
+    return [
+        line
+        for name in {**before, **after}
+        for line in unified(before.get(name, ""), after.get(name, ""), f"old/{name}", f"new/{name}")
+    ]

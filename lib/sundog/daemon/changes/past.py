@@ -1,4 +1,5 @@
 """What the cluster remembers: earlier configurations, and how long its groups took."""
+
 import os
 from functools import partial
 from typing import Iterable
@@ -14,9 +15,10 @@ from sundog.incident.experience import Times
 
 async def times(daemon: Daemon, groups: Iterable[str]) -> dict[str, Times]:
     try:
-        found = await daemon.children.call("sundog.incident.experience:of_folder", groups=list(groups),
-                                           folder=os.path.dirname(daemon.journal.path))
-    except SundogError:                 # an unreadable chronicle must not prevent a change
+        found = await daemon.children.call(
+            "sundog.incident.experience:of_folder", groups=list(groups), folder=os.path.dirname(daemon.journal.path)
+        )
+    except SundogError:  # an unreadable chronicle must not prevent a change
         found = {}
     return {name: Times(*found.get(name, ())) for name in groups}
 
@@ -35,8 +37,10 @@ async def configuration(daemon: Daemon, version: int, here: bool = False) -> Rec
             answers = await daemon.peers.ask_all({"op": "export", "version": version, "here": True}, daemon.peers.up())
             found = next((answer for answer in answers.values() if answer.get("ok")), None)
     if found is None:
-        raise SundogError(f"no host has configuration {version}; {newest} is in force, and the last {KEPT} are kept",
-                          "sundog rollback --list")
+        raise SundogError(
+            f"no host has configuration {version}; {newest} is in force, and the last {KEPT} are kept",
+            "sundog rollback --list",
+        )
     return {key: found[key] for key in ("version", "source", "files")}
 
 
@@ -44,12 +48,16 @@ async def rollback_target(daemon: Daemon, version: int, base: int) -> int:
     """Return `version`, or for 0 the one before `base`; never an intermediate step. Raises SundogError."""
     target = version or base - 1
     if not version and await _has_failed(daemon, target):
-        raise SundogError(f"the previous configuration, {target}, has failed and was rolled back already",
-                          "'sundog rollback --list' shows the versions; name the one that you want")
+        raise SundogError(
+            f"the previous configuration, {target}, has failed and was rolled back already",
+            "'sundog rollback --list' shows the versions; name the one that you want",
+        )
     going = await _removed_after(daemon, target) if 1 < target < base else []
     if going and version:
-        raise SundogError(f"configuration {version} is only a step of the removal of {', '.join(going)}",
-                          f"roll back to {version - 1} or {version + 1}")
+        raise SundogError(
+            f"configuration {version} is only a step of the removal of {', '.join(going)}",
+            f"roll back to {version - 1} or {version + 1}",
+        )
     return target - 1 if going else target
 
 
@@ -65,6 +73,6 @@ async def _removed_after(daemon: Daemon, version: int) -> list[str]:
         if "votes: 0" not in step:
             return []
         before, after = [(await configuration(daemon, other))["source"] for other in (version - 1, version + 1)]
-    except SundogError:                 # one of them is not kept any more
+    except SundogError:  # one of them is not kept any more
         return []
     return list(await in_thread(daemon.loop, partial(removal_step, before, step, after)))

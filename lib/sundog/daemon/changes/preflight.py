@@ -3,6 +3,7 @@
 It goes through a takeover as far as is harmless: the owner's fence devices are read, the SMF instances looked up, each
 resource and monitor checked. Nothing is switched off, imported, mounted or started.
 """
+
 import asyncio
 import time
 from datetime import datetime, timedelta
@@ -38,21 +39,31 @@ async def on_this_host(daemon: Daemon, names: Sequence[str]) -> list[Row]:
     waiting = [group for group in own if group.name not in active]
     try:
         found, states, fences = await asyncio.gather(
-            dry_start(daemon, cluster, waiting), in_thread(daemon.loop, daemon.execution.smf.states),
-            daemon.fencer.test())
+            dry_start(daemon, cluster, waiting),
+            in_thread(daemon.loop, daemon.execution.smf.states),
+            daemon.fencer.test(),
+        )
     except SundogError as error:
         return [row(group.name, daemon.name, UNKNOWN, [str(error)]) for group in own]
-    active.update(daemon.execution.active())            # what began to start meanwhile looked like a leftover
-    general = [daemon.health.unfit, daemon.identity,
-               "" if daemon.settlement.version is not None else "this host has not got the configuration in force"]
+    active.update(daemon.execution.active())  # what began to start meanwhile looked like a leftover
+    general = [
+        daemon.health.unfit,
+        daemon.identity,
+        "" if daemon.settlement.version is not None else "this host has not got the configuration in force",
+    ]
 
     def verdict(group: Group) -> Row:
         if group.name in active:
             return row(group.name, daemon.name, ACTIVE)
-        problems = [*filter(None, general), *_unfenced(owner(daemon.node.ledger, group.name) or "", fences),
-                    *_instances(group, states, daemon.settlement.refused), *found.get(group.name, ()),
-                    *daemon.strays.register.problems(group.name)]
+        problems = [
+            *filter(None, general),
+            *_unfenced(owner(daemon.node.ledger, group.name) or "", fences),
+            *_instances(group, states, daemon.settlement.refused),
+            *found.get(group.name, ()),
+            *daemon.strays.register.problems(group.name),
+        ]
         return row(group.name, daemon.name, UNFIT if problems else READY, problems)
+
     return [verdict(group) for group in own]
 
 
@@ -65,9 +76,13 @@ def _instances(group: Group, states: States, refused: Mapping[str, str]) -> list
     if group.name in refused:
         return [f"its SMF instances cannot be set up: {refused[group.name]}"]
     fmris = [*(one.instance(group.name) for one in group.resources), group.instance]
-    return [f"{fmri} is in maintenance; see svcs -x" if fmri in states else
-            f"SMF has no instance {fmri}; the next 'sundog apply' or reboot makes it"
-            for fmri in fmris if fmri not in states or states[fmri].state == MAINTENANCE]
+    return [
+        f"{fmri} is in maintenance; see svcs -x"
+        if fmri in states
+        else f"SMF has no instance {fmri}; the next 'sundog apply' or reboot makes it"
+        for fmri in fmris
+        if fmri not in states or states[fmri].state == MAINTENANCE
+    ]
 
 
 def night_of(now: float, minutes: int) -> int:
@@ -90,8 +105,12 @@ async def nightly(daemon: Daemon) -> None:
 def record(daemon: Daemon, rows: Sequence[Row]) -> None:
     for one in rows:
         if one["problems"]:
-            daemon.tell("PREFLIGHT-FAILED", "warning", f"group {one['group']} could not come to {daemon.name}: "
-                        + "; ".join(one["problems"]), one["group"])
+            daemon.tell(
+                "PREFLIGHT-FAILED",
+                "warning",
+                f"group {one['group']} could not come to {daemon.name}: " + "; ".join(one["problems"]),
+                one["group"],
+            )
     ready = sum(one["state"] == READY for one in rows)
     standing_by = sum(one["state"] != ACTIVE for one in rows)
     if standing_by:

@@ -1,4 +1,5 @@
 """What a request for a group, or a drain, would do: what stops, how long by experience, and what could hold it up."""
+
 import asyncio
 from dataclasses import replace
 from graphlib import TopologicalSorter
@@ -36,13 +37,15 @@ async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Prev
     if cluster.groups.get(group.name) is not group:
         raise SundogError("the configuration has just changed", "ask again")
     source = owner(ledger, group.name)
-    nodes = nodes_by_ledger(cluster, ledger, {name: {group.name: verdict} for name, verdict in verdicts.items()
-                                              if verdict not in FITTING})
+    nodes = nodes_by_ledger(
+        cluster, ledger, {name: {group.name: verdict} for name, verdict in verdicts.items() if verdict not in FITTING}
+    )
     outcome = requests.carry_out(Ask("", request, group.name, node), ledger, group, nodes)
     asked = taken_along(cluster.groups, ledger, outcome.ledger)
     async with daemon.forecasting:
-        before, after = await in_thread(daemon.loop, lambda: [played(cluster, nodes, one)[0]
-                                                              for one in (ledger, asked)])
+        before, after = await in_thread(
+            daemon.loop, lambda: [played(cluster, nodes, one)[0] for one in (ledger, asked)]
+        )
     target = owner(after, group.name) if outcome.ok else source
     refusal = None if outcome.ok else outcome.text
     if outcome.ok and target is None and request != "offline":
@@ -51,9 +54,14 @@ async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Prev
     stopping = [group.name, *others] if target != source else others
     times = await past.times(daemon, [group.name, *others])
     users = await _users(daemon, cluster, ledger, stopping)
-    return {**_way(group, source, target, times[group.name], users), "request": request, "refusal": refusal,
-            "others": [_way(cluster.groups[name], owner(ledger, name), owner(after, name), times[name], users)
-                       for name in others]}
+    return {
+        **_way(group, source, target, times[group.name], users),
+        "request": request,
+        "refusal": refusal,
+        "others": [
+            _way(cluster.groups[name], owner(ledger, name), owner(after, name), times[name], users) for name in others
+        ],
+    }
 
 
 async def of_drain(daemon: Daemon, node: str, nodes: Nodes) -> list[Preview]:
@@ -66,12 +74,14 @@ async def of_drain(daemon: Daemon, node: str, nodes: Nodes) -> list[Preview]:
         targets, stays = await in_thread(daemon.loop, lambda: drained(cluster, nodes, ledger, node))
     times = await past.times(daemon, targets)
     users = await _users(daemon, cluster, ledger, targets)
-    return [_way(cluster.groups[name], node, target, times[name], users) for name, target in targets.items()] \
-        + [{**_way(cluster.groups[name], node, node, Times(), users), "refusal": why} for name, why in stays.items()]
+    return [_way(cluster.groups[name], node, target, times[name], users) for name, target in targets.items()] + [
+        {**_way(cluster.groups[name], node, node, Times(), users), "refusal": why} for name, why in stays.items()
+    ]
 
 
-def drained(cluster: Cluster, nodes: Nodes, ledger: Ledger,
-            node: str) -> tuple[dict[str, Optional[str]], dict[str, str]]:
+def drained(
+    cluster: Cluster, nodes: Nodes, ledger: Ledger, node: str
+) -> tuple[dict[str, Optional[str]], dict[str, str]]:
     """Where each group goes that leaves, and why each of the rest stays. Pure."""
     nodes = replace(nodes, down={**nodes.down, node: "it is drained"}, load=Load(cluster))
     here = [name for name in cluster.groups if owner(ledger, name) == node]
@@ -79,23 +89,40 @@ def drained(cluster: Cluster, nodes: Nodes, ledger: Ledger,
     for _ in range(len(here) + 1):
         ledger = played(cluster, nodes, ledger)[0]
         targets.update((name, owner(ledger, name)) for name in here if owner(ledger, name) != node)
-        ledger = taken_along(cluster.groups, ledger,
-                             upkeep.next_leaves(cluster, nodes, ledger, node, Cause(codes.DRAINED, node),
-                                                lambda name: False))
-    return targets, {name: "it is suspended" if suspended(ledger.upkeep, name)
-                     else place(cluster.groups[name], nodes, ledger).reasons for name in here if name not in targets}
+        ledger = taken_along(
+            cluster.groups,
+            ledger,
+            upkeep.next_leaves(cluster, nodes, ledger, node, Cause(codes.DRAINED, node), lambda name: False),
+        )
+    return targets, {
+        name: "it is suspended"
+        if suspended(ledger.upkeep, name)
+        else place(cluster.groups[name], nodes, ledger).reasons
+        for name in here
+        if name not in targets
+    }
 
 
-def _way(group: Group, source: Optional[str], target: Optional[str], times: Times,
-         users: dict[str, list[str]]) -> Preview:
+def _way(
+    group: Group, source: Optional[str], target: Optional[str], times: Times, users: dict[str, list[str]]
+) -> Preview:
     stops = source not in (None, target)
     starts = target not in (None, source)
     order = list(TopologicalSorter({one.name: one.needs for one in group.resources}).static_order())
-    return {"group": group.name, "from": source, "to": target, "refusal": None, "others": [],
-            "stops": order[::-1] if stops else [], "starts": order if starts else [],
-            "stop_s": times.stop_s if stops else None, "start_s": times.start_s if starts else None,
-            "away_s": times.away_s if stops and starts else None, "samples": len(times.starts),
-            "obstacles": users[group.name] if stops else []}
+    return {
+        "group": group.name,
+        "from": source,
+        "to": target,
+        "refusal": None,
+        "others": [],
+        "stops": order[::-1] if stops else [],
+        "starts": order if starts else [],
+        "stop_s": times.stop_s if stops else None,
+        "start_s": times.start_s if starts else None,
+        "away_s": times.away_s if stops and starts else None,
+        "samples": len(times.starts),
+        "obstacles": users[group.name] if stops else [],
+    }
 
 
 async def _users(daemon: Daemon, cluster: Cluster, ledger: Ledger, names: Collection[str]) -> dict[str, list[str]]:
@@ -104,6 +131,7 @@ async def _users(daemon: Daemon, cluster: Cluster, ledger: Ledger, names: Collec
     async def of(name: str) -> list[str]:
         async with turns:
             return await obstacles_on(daemon, cluster.groups[name], owner(ledger, name))
+
     return dict(zip(names, await asyncio.gather(*map(of, names))))
 
 
@@ -121,8 +149,9 @@ async def obstacles_on(daemon: Daemon, group: Group, node: Optional[str], only: 
     if node is None or node == daemon.name:
         return await obstacles(daemon, group, only)
     try:
-        answer = await daemon.peers.ask(node, {"op": "obstacles", "group": group.name, "resources": list(only)},
-                                        2 * ANSWER_WITHIN_S)
+        answer = await daemon.peers.ask(
+            node, {"op": "obstacles", "group": group.name, "resources": list(only)}, 2 * ANSWER_WITHIN_S
+        )
     except SundogError as error:
         return [f"{node} could not be asked who uses the group: {error.what}"]
     return list(answer["obstacles"])

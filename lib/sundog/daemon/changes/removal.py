@@ -2,6 +2,7 @@
 
 The coordinator does this, so an operator's control-C or lost connection leaves no removal half done.
 """
+
 import asyncio
 from contextlib import suppress
 from typing import Optional, Sequence
@@ -63,7 +64,7 @@ class Removal:
     async def __aexit__(self, *_: object) -> None:
         if self._renewing is not None:
             self._renewing.cancel()
-            self._renewing = None       # before Python 3.12 wait_for may lose a cancellation
+            self._renewing = None  # before Python 3.12 wait_for may lose a cancellation
         if self._asked and self._daemon.node.ledger.config_digest != self._new.digest:
             self._daemon.begin(self._call_off())
 
@@ -98,8 +99,9 @@ class Removal:
             await asyncio.sleep(_ASK_S)
 
     async def _ask(self) -> str:
-        answer = await self._daemon.request(departure.DEPART, self._stopped, ",".join(self._new.nodes),
-                                            ",".join(self._going), voters.wanted(self._new))
+        answer = await self._daemon.request(
+            departure.DEPART, self._stopped, ",".join(self._new.nodes), ",".join(self._going), voters.wanted(self._new)
+        )
         return str(answer["text"])
 
     async def _renew(self) -> None:
@@ -110,5 +112,5 @@ class Removal:
                 await self._ask()
 
     async def _call_off(self) -> None:
-        with suppress(NotPermitted):    # the leader forgets the departure by itself, only later
+        with suppress(NotPermitted):  # the leader forgets the departure by itself, only later
             await self._daemon.request(departure.STAY, "", "", ",".join(self._going))

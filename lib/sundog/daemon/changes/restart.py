@@ -3,6 +3,7 @@
 The coordinator does this, so an operator's control-C or lost connection leaves no group offline. If the
 coordinator dies, the leader starts them (core/place/restarts.py).
 """
+
 import asyncio
 from contextlib import suppress
 from typing import Awaitable, Callable, Collection, Iterable, Mapping, Optional, Sequence
@@ -37,35 +38,50 @@ class Restart:
         # The leader refuses a node for a group while one that it runs after is not asked for.
         ordered = sorted(groups, key=lambda name: old.groups[name].rules.depth)
         self._before = {name: daemon.node.ledger.groups[name] for name in ordered}
-        self.homes = {name: homes.get(name) or entry.target or entry.owner or ""
-                      for name, entry in self._before.items()}
-        self._mended: dict[str, GroupEntry] = {}        # were down by failures of the resources that are replaced
+        self.homes = {
+            name: homes.get(name) or entry.target or entry.owner or "" for name, entry in self._before.items()
+        }
+        self._mended: dict[str, GroupEntry] = {}  # were down by failures of the resources that are replaced
         # The leader may clear such failures as soon as the configuration changes, before `applied` sees them.
         self._down = {name: entry for name, entry in daemon.node.ledger.groups.items() if _is_down_by_failures(entry)}
 
     async def stop(self) -> None:
         """Raises SundogError where a group does not stop."""
         daemon = self._daemon
-        failed = await self._ask_all("offline-each", dict.fromkeys(self._before, ""),
-                                     lambda name: daemon.request("offline", name, "", daemon.name)) \
-            or await self._wait(self._before, _stopped, all_or_none=True)
+        failed = await self._ask_all(
+            "offline-each",
+            dict.fromkeys(self._before, ""),
+            lambda name: daemon.request("offline", name, "", daemon.name),
+        ) or await self._wait(self._before, _stopped, all_or_none=True)
         wanted = [name for name in failed if daemon.node.ledger.groups[name].cause.code == codes.ONLINE_REQUESTED]
         if wanted:
-            raise SundogError(f"nothing was applied: group {', '.join(wanted)} was asked for meanwhile",
-                              "apply it again when the groups may stop")
+            raise SundogError(
+                f"nothing was applied: group {', '.join(wanted)} was asked for meanwhile",
+                "apply it again when the groups may stop",
+            )
         if failed:
-            raise SundogError("nothing was applied: " + "; ".join(
-                f"group {name} did not stop: {why}" for name, why in failed.items()),
-                f"see to that, or first run 'sundog group offline {min(failed)} --anyway'")
+            raise SundogError(
+                "nothing was applied: "
+                + "; ".join(f"group {name} did not stop: {why}" for name, why in failed.items()),
+                f"see to that, or first run 'sundog group offline {min(failed)} --anyway'",
+            )
 
     async def applied(self, version: int, replaced: Collection[str]) -> None:
         """Prepare the start by the new configuration. Failures of the old resources must not keep a group down."""
         entries = self._daemon.node.ledger.groups
-        failed = [name for name in replaced if name in entries and entries[name].failures
-                  and entries[name].state != STOP_FAILED]
+        failed = [
+            name
+            for name in replaced
+            if name in entries and entries[name].failures and entries[name].state != STOP_FAILED
+        ]
         down = {**{name: entries[name] for name in failed if _is_down_by_failures(entries[name])}, **self._down}
-        self._mended = {name: entry for name, entry in down.items() if name in replaced
-                        and entries[name].wanted == ONLINE and held(self._daemon.node.ledger.upkeep, name) is None}
+        self._mended = {
+            name: entry
+            for name, entry in down.items()
+            if name in replaced
+            and entries[name].wanted == ONLINE
+            and held(self._daemon.node.ledger.upkeep, name) is None
+        }
         await self._arrived(version)
         await self._ask_all("clear-each", dict.fromkeys(failed, ""), lambda name: self._daemon.request("clear", name))
 
@@ -76,8 +92,9 @@ class Restart:
         waiting = set(self.homes.values())
         while waiting and daemon.loop.time() < until:
             await asyncio.sleep(_ASK_S)
-            answers = await daemon.peers.ask_all({"op": "versions", "here": True},
-                                                 [*filter(waiting.__contains__, daemon.peers.up())])
+            answers = await daemon.peers.ask_all(
+                {"op": "versions", "here": True}, [*filter(waiting.__contains__, daemon.peers.up())]
+            )
             answers[daemon.name] = {"ok": True, "here": daemon.settlement.version}
             waiting = {node for node, answer in answers.items() if answer["ok"] and (answer["here"] or 0) < version}
 
@@ -92,12 +109,16 @@ class Restart:
 
     async def ask_back(self, removed: Sequence[str]) -> dict[str, str]:
         """Ask for the starts, without waiting for them. The refusals, by group."""
-        return await self._ask_all("online-each", {name: self.homes[name] for name in self._wanted(removed)},
-                                   self._online)
+        return await self._ask_all(
+            "online-each", {name: self.homes[name] for name in self._wanted(removed)}, self._online
+        )
 
     def _wanted(self, removed: Sequence[str]) -> list[str]:
-        return [name for name, entry in self._before.items()
-                if (entry.wanted == ONLINE or entry.restarter) and name not in removed]
+        return [
+            name
+            for name, entry in self._before.items()
+            if (entry.wanted == ONLINE or entry.restarter) and name not in removed
+        ]
 
     async def _online(self, name: str) -> None:
         daemon = self._daemon
@@ -121,8 +142,9 @@ class Restart:
                 return [name for name in nodes if name in said.get("verdicts", nodes)]
         return list(nodes)
 
-    async def _ask_all(self, op: str, nodes: Mapping[str, str],
-                       ask: Callable[[str], Awaitable[object]]) -> dict[str, str]:
+    async def _ask_all(
+        self, op: str, nodes: Mapping[str, str], ask: Callable[[str], Awaitable[object]]
+    ) -> dict[str, str]:
         """By one request `op`, then by `ask` for each group that is left. The refusals, by group."""
         refused = {}
         queue = iter(await self._ask_at_once(op, nodes))
@@ -133,6 +155,7 @@ class Restart:
                     await ask(name)
                 except NotPermitted as error:
                     refused[name] = error.what
+
         await asyncio.gather(*(work() for _ in range(_AT_ONCE)))
         return refused
 
@@ -149,11 +172,14 @@ class Restart:
                 left = {name: why for name, why in left.items() if why}
             if not all(left.values()):
                 moved_at = loop.time()
-            if all(self._failed_everywhere(name, entries[name]) and why for name, why in left.items()) \
-                    or loop.time() > moved_at + _LASTS * self._daemon.cluster.timing.timeout_s \
-                    or loop.time() > began_at + within_s:
-                return {name: why or f"it is still {entries[name].state} after {within_s:g} s"
-                        for name, why in left.items()}
+            if (
+                all(self._failed_everywhere(name, entries[name]) and why for name, why in left.items())
+                or loop.time() > moved_at + _LASTS * self._daemon.cluster.timing.timeout_s
+                or loop.time() > began_at + within_s
+            ):
+                return {
+                    name: why or f"it is still {entries[name].state} after {within_s:g} s" for name, why in left.items()
+                }
             await asyncio.sleep(_LOOK_S)
 
     def _failed_everywhere(self, name: str, entry: GroupEntry) -> bool:

@@ -2,6 +2,7 @@
 
 The coordinator does this, so it also happens when the operator's terminal is lost.
 """
+
 from sundog.daemon.changes.change import Answer, Change
 from sundog.daemon.changes.versions import Origin
 from sundog.errors import ConfigProblem, SundogError
@@ -18,14 +19,19 @@ async def undo(change: Change, version: int, author: str) -> Answer:
     try:
         answer = await _roll_back(change, version, origin)
     except SundogError as error:
-        daemon.tell("CHANGE-NOT-UNDONE", "error",
-                    f"configuration {version} was not rolled back: {error.what}; {causes}")
+        daemon.tell(
+            "CHANGE-NOT-UNDONE", "error", f"configuration {version} was not rolled back: {error.what}; {causes}"
+        )
         await change.give_up()
         return {"not_rolled_back": error.what}
     text = f"configuration {version} was rolled back: {causes}"
     daemon.tell("CHANGE-UNDONE", "warning", text, min(change.unhealthy))
-    return {"text": text, "version": answer["version"], "layout_failures": answer["layout_failures"],
-            "rolled_back": {"version": version, "restored": change.base, "failed": answer["failed"]}}
+    return {
+        "text": text,
+        "version": answer["version"],
+        "layout_failures": answer["layout_failures"],
+        "rolled_back": {"version": version, "restored": change.base, "failed": answer["failed"]},
+    }
 
 
 async def _roll_back(change: Change, version: int, origin: Origin) -> Answer:

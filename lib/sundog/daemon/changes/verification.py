@@ -2,6 +2,7 @@
 
 Meanwhile they are on probation (core/lead/probation.py): one that fails is neither restarted nor moved.
 """
+
 import asyncio
 from dataclasses import dataclass, field
 from typing import Any, Collection, Iterable, Mapping, Optional
@@ -32,10 +33,11 @@ _LASTS = 3
 @dataclass
 class Progress:
     """Of one group. Instants are of the loop's clock."""
-    ignored: set[str]                   # checks that could not tell before the change
-    failures: set[tuple[str, int]] = field(default_factory=set)     # that were there before its start
+
+    ignored: set[str]  # checks that could not tell before the change
+    failures: set[tuple[str, int]] = field(default_factory=set)  # that were there before its start
     pending: str = "it has not started"
-    troubled_at: Optional[float] = None         # since when it is ill, or no node can run it
+    troubled_at: Optional[float] = None  # since when it is ill, or no node can run it
     online_at: Optional[float] = None
     healthy_at: Optional[float] = None
 
@@ -52,13 +54,26 @@ class Verification:
     async def of_healthy(cls, daemon: Daemon, old: Cluster, new: Cluster, groups: Iterable[str]) -> "Verification":
         """For those of the groups that are healthy now."""
         ledger = daemon.node.ledger
-        online = [name for name in groups if ledger.groups.get(name, NEW).state == ONLINE
-                  and not ledger.groups[name].is_unhealthy and suspended(ledger.upkeep, name) is None]
+        online = [
+            name
+            for name in groups
+            if ledger.groups.get(name, NEW).state == ONLINE
+            and not ledger.groups[name].is_unhealthy
+            and suspended(ledger.upkeep, name) is None
+        ]
         seen = await _seen_by_owners(daemon, online)
-        edited = {name: {one.name for one in new.groups[name].monitors if one not in old.groups[name].monitors}
-                  for name in online}
-        return cls(daemon, {name: health.inconclusive(seen.get(name, {})) - edited[name] for name in online
-                            if health.is_healthy(seen.get(name, {}))})
+        edited = {
+            name: {one.name for one in new.groups[name].monitors if one not in old.groups[name].monitors}
+            for name in online
+        }
+        return cls(
+            daemon,
+            {
+                name: health.inconclusive(seen.get(name, {})) - edited[name]
+                for name in online
+                if health.is_healthy(seen.get(name, {}))
+            },
+        )
 
     async def begin(self, base_version: int) -> None:
         """In a cluster that is half upgraded recovery is not held back. Raises NotPermitted."""
@@ -114,7 +129,7 @@ class Verification:
             if (failure.node, failure.count) not in progress.failures:
                 return entry.why if entry.restarter else f"failed on {failure.node}: {failure.reason}"
         if entry.wanted != ONLINE and not entry.restarter:
-            del self._progress[name]    # an operator has taken it offline
+            del self._progress[name]  # an operator has taken it offline
             return ""
         if entry.state != ONLINE:
             progress.online_at = progress.healthy_at = None
@@ -156,5 +171,8 @@ async def _seen_by_owners(daemon: Daemon, groups: Iterable[str]) -> dict[str, he
     answers: dict[str, Any] = await daemon.peers.ask_all({"op": "status"}, sorted(set(owners.values())))
     if daemon.name in owners.values():
         answers[daemon.name] = {"ok": True, "status": daemon.status()}
-    return {name: answers[node].get("status", {}).get("groups", {}).get(name, {}) for name, node in owners.items()
-            if answers[node].get("ok") or answers[node].get("older")}
+    return {
+        name: answers[node].get("status", {}).get("groups", {}).get(name, {})
+        for name, node in owners.items()
+        if answers[node].get("ok") or answers[node].get("older")
+    }

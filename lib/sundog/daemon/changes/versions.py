@@ -1,4 +1,5 @@
 """The list of configuration versions, with author and comment, kept the same on all nodes."""
+
 import time
 from contextlib import suppress
 from functools import partial
@@ -13,15 +14,17 @@ _PEERS_WITHIN_S = 3.0
 
 class Origin(NamedTuple):
     """Who asked for a change, and why."""
+
     author: str = ""
     comment: str = ""
-    undoes: int = 0                     # as in Summary
+    undoes: int = 0  # as in Summary
 
 
 async def record(daemon: Daemon, version: int, digest: str, change: str, origin: Origin) -> None:
     """Write the summary of a version that this coordinator has applied, and send it to the other nodes."""
-    summary = Summary(version, int(time.time()), change, origin.author, origin.comment, digest, original=True,
-                      undoes=origin.undoes)
+    summary = Summary(
+        version, int(time.time()), change, origin.author, origin.comment, digest, original=True, undoes=origin.undoes
+    )
     await store(daemon, summary)
     await daemon.peers.ask_all({"op": "version-summary", **summary._asdict()}, daemon.peers.up(), _PEERS_WITHIN_S)
 
@@ -43,8 +46,9 @@ async def listing(daemon: Daemon, newest: int, here: bool) -> list[Record]:
     offered: list[Any] = [one for answer in answers.values() for one in answer.get("versions", ())]
     for summary in filter(None, map(summary_of, offered)):
         other = best.get(summary.version)
-        if newest - KEPT < summary.version <= newest \
-                and (other is None or summary.is_about(other.digest) and summary.supersedes(other)):
+        if newest - KEPT < summary.version <= newest and (
+            other is None or summary.is_about(other.digest) and summary.supersedes(other)
+        ):
             best[summary.version] = summary
     for version, summary in best.items():
         if summary != known.get(version):

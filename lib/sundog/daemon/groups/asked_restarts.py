@@ -2,6 +2,7 @@
 
 They go past the core, so they count as no failure. Each start method still needs the core's permit.
 """
+
 import asyncio
 from typing import Callable
 
@@ -15,7 +16,7 @@ class AskedRestarts:
     def __init__(self, execution: Execution, happen: Callable[[events.Event], None]) -> None:
         self._execution = execution
         self._happen = happen
-        self._running: "dict[str, tuple[str, asyncio.Future[str]]]" = {}        # by group: resource, what went wrong
+        self._running: "dict[str, tuple[str, asyncio.Future[str]]]" = {}  # by group: resource, what went wrong
 
     def begin(self, group: str, epoch: int, resource: str, why: str) -> "asyncio.Future[str]":
         """The result is what went wrong, or empty."""

@@ -2,6 +2,7 @@
 
 Each question is asked in a thread of its own, which may be lost to a device that hangs. None changes anything.
 """
+
 import asyncio
 from functools import partial
 from typing import Any, Callable, NamedTuple
@@ -58,8 +59,10 @@ class Attendant:
         await asyncio.sleep(FIRST_S)
         try:
             while stops():
-                asked = [self._ask(partial(self.questions.lost, group)),
-                         self._ask(partial(self.questions.lingering, group))]
+                asked = [
+                    self._ask(partial(self.questions.lost, group)),
+                    self._ask(partial(self.questions.lingering, group)),
+                ]
                 while stops() and not all(one.done() for one in asked):
                     await asyncio.wait(asked, timeout=EACH_S)
                 self.lingering[group.name] = _answer(asked[1], {})

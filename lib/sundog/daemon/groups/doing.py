@@ -1,13 +1,14 @@
 """What becomes of a resource while it starts or stops, in an operator's words, and how long a stop may take. Pure."""
+
 from sundog.config.model import Resource
 from sundog.resource import hook, trait
 
-_GOOD_STOP_S = 600.0                    # all that one takes, whatever more SMF gives it
+_GOOD_STOP_S = 600.0  # all that one takes, whatever more SMF gives it
 _MARGIN_S = 30.0
 
 
 def label(resource: Resource) -> str:
-    """"pool tank", "zone web1"; what has no thing of its own goes by its name."""
+    """ "pool tank", "zone web1"; what has no thing of its own goes by its name."""
     return ", ".join(resource.holds) or resource.name
 
 

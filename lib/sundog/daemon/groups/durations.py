@@ -1,4 +1,5 @@
 """How long each resource of a group took to start or to stop, for the journal's line about the group."""
+
 from typing import Any, Callable
 
 from sundog import fmris
@@ -34,5 +35,8 @@ class Durations:
             self._ended[group] = {}
             self._last[group] = now
         ended = self._ended.pop(group, {}) if code in _END else {}
-        return {"steps": {name: [round(now - begin, 3), round(now - end, 3)] for name, (begin, end) in ended.items()}} \
-            if ended else {}
+        return (
+            {"steps": {name: [round(now - begin, 3), round(now - end, 3)] for name, (begin, end) in ended.items()}}
+            if ended
+            else {}
+        )

@@ -5,6 +5,7 @@ A start is one svcadm for the whole group, a stop one for each layer (stopping.p
 A look is one svcs call over all our instances. It is made each second, and sooner when something is known to have
 changed: after an outcome, and in short bounded steps while a group stops.
 """
+
 import asyncio
 from concurrent.futures import Executor
 from functools import partial
@@ -39,8 +40,9 @@ Tell = Callable[..., None]
 
 def _finds_nothing(order: Sweep, resource: str, error: SundogError) -> bool:
     """Has a stop command failed because there is nothing that it could stop? One that was not run says nothing."""
-    return (isinstance(error, CommandRefused) and resource in order.unheard) \
-        or (isinstance(error, CommandAbsent) and resource in order.stranded)
+    return (isinstance(error, CommandRefused) and resource in order.unheard) or (
+        isinstance(error, CommandAbsent) and resource in order.stranded
+    )
 
 
 class Smf(Questions):
@@ -66,8 +68,9 @@ class Smf(Questions):
     def disable(self, fmris: tuple[str, ...], lasting: bool) -> None:
         raise NotImplementedError
 
-    def dry_start(self, cluster: Cluster, node: str, groups: Sequence[Group],
-                  known: Mapping[str, Mapping[str, str]]) -> dict[str, list[str]]:
+    def dry_start(
+        self, cluster: Cluster, node: str, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]]
+    ) -> dict[str, list[str]]:
         """By group, all that this host lacks to start and to monitor it. Nothing is changed."""
         return {}
 
@@ -86,8 +89,16 @@ class Smf(Questions):
 class Execution:
     """All groups of this node. `happen` takes events for the core; `sweep` stops one resource directly (blocking)."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, pool: Executor, smf: Smf, cluster: Cluster,
-                 happen: Callable[[Event], None], tell: Tell, sweep: Callable[[str, str], None]) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        pool: Executor,
+        smf: Smf,
+        cluster: Cluster,
+        happen: Callable[[Event], None],
+        tell: Tell,
+        sweep: Callable[[str, str], None],
+    ) -> None:
         self.loop = loop
         self.pool = pool
         self.smf = smf
@@ -95,26 +106,26 @@ class Execution:
         self.tell = tell
         self.sweep = sweep
         self.tracks = {name: Track(group) for name, group in cluster.groups.items()}
-        self._ready_at: dict[str, float] = {}           # looks begun before this instant say nothing about the group
-        self._pending: dict[str, int] = {}              # orders to svcadm that are not through
+        self._ready_at: dict[str, float] = {}  # looks begun before this instant say nothing about the group
+        self._pending: dict[str, int] = {}  # orders to svcadm that are not through
         self._locks: dict[str, asyncio.Lock] = {}
-        self._sweeps: dict[str, asyncio.Lock] = {}      # a stop that overtakes another waits for its direct stops
+        self._sweeps: dict[str, asyncio.Lock] = {}  # a stop that overtakes another waits for its direct stops
         self._look: Optional[asyncio.TimerHandle] = None
         self._looking = False
-        self._rested_at = 0.0                           # a pause as long as a look leaves the processor to methods
+        self._rested_at = 0.0  # a pause as long as a look leaves the processor to methods
         self._again = False
         self._step = 0
-        self._looked_at = float("-inf")                  # when the last look began that has ended
+        self._looked_at = float("-inf")  # when the last look began that has ended
         self._after_look: Optional[Callable[[], None]] = None
         self._wonder_until = 0.0
-        self.goes_down = asyncio.Event()                # the host does, or this daemon is disabled
+        self.goes_down = asyncio.Event()  # the host does, or this daemon is disabled
         self._tasks = Tasks(loop, "carrying out an order")
         self._trouble = ""
         self._attendant = Attendant(loop, smf)
-        self._attends: "dict[str, asyncio.Task[None]]" = {}     # by group: what is found out about its stop
-        self._preparations: "dict[str, asyncio.Task[None]]" = {}    # those of them that come before a stop
+        self._attends: "dict[str, asyncio.Task[None]]" = {}  # by group: what is found out about its stop
+        self._preparations: "dict[str, asyncio.Task[None]]" = {}  # those of them that come before a stop
         self._held: dict[str, Optional[Activate]] = {}  # groups whose instances are being changed: the order that waits
-        self._making_way: set[str] = set()              # instances whose waiting stop method has caused a restart
+        self._making_way: set[str] = set()  # instances whose waiting stop method has caused a restart
         self._further: "Optional[asyncio.Future[None]]" = None
         #: Given a group that SMF has stopped and whether that was gentle: see daemon/strays/confirm.py.
         self.confirmation: Callable[[Group, bool], Optional[Coroutine[Any, Any, str]]] = lambda group, gentle: None
@@ -166,7 +177,7 @@ class Execution:
     def _begin_restart(self, track: Track, epoch: int, resource: str) -> None:
         self._svcadm(track.group.name, self._disable, track.restart(epoch, resource))
         preparation = self._preparations.get(track.group.name)
-        if preparation is None or preparation.done():   # else that stop of the group would be lost
+        if preparation is None or preparation.done():  # else that stop of the group would be lost
             self._attend(track)
 
     def pause(self, group: str, resources: Sequence[str]) -> None:
@@ -196,7 +207,7 @@ class Execution:
         track = self.tracks[order.group]
         if order.group in self._held:
             self._held[order.group] = None
-            if track.phase == IDLE:                     # a group that runs is held too when svccfg has failed
+            if track.phase == IDLE:  # a group that runs is held too when svccfg has failed
                 self.happen(Deactivated(order.group, order.epoch, True))
                 return
         if track.phase == PAUSED and order.gentle:
@@ -233,8 +244,12 @@ class Execution:
         old = self._attends.pop(name, None)
         if old is not None and old is not asyncio.current_task():
             old.cancel()
-        self._attends[name] = self._tasks.begin(before or self._attendant.meanwhile(
-            track.group, lambda: track.stops, lambda why: self._found(track, track.hopeless(why))))
+        self._attends[name] = self._tasks.begin(
+            before
+            or self._attendant.meanwhile(
+                track.group, lambda: track.stops, lambda why: self._found(track, track.hopeless(why))
+            )
+        )
 
     def permitted(self, group: str, resource: str) -> None:
         """A start method is given its permit now."""
@@ -440,8 +455,12 @@ class Execution:
                 self._svcadm(track.group.name, self._enable, finding.fmris)
             elif isinstance(finding, Disable):
                 if finding.why:
-                    self.tell("DISABLED-HERE", "notice", f"svcadm disable {' '.join(finding.fmris)}: {finding.why}",
-                              group=track.group.name)
+                    self.tell(
+                        "DISABLED-HERE",
+                        "notice",
+                        f"svcadm disable {' '.join(finding.fmris)}: {finding.why}",
+                        group=track.group.name,
+                    )
                 call = self._disable_for_good if finding.lasting else self._disable
                 self._svcadm(track.group.name, call, finding.fmris)
             elif isinstance(finding, (Added, Resumed)):
@@ -513,7 +532,7 @@ class Execution:
         async with self._sweeps.setdefault(order.group, asyncio.Lock()):
             for resource in order.resources:
                 if failed & needing(track.group, resource):
-                    continue            # something that needs it is still there
+                    continue  # something that needs it is still there
                 try:
                     await self._stopped_directly(order.group, resource)
                 except SundogError as error:

@@ -1,4 +1,5 @@
 """What a group's track (track.py) is shown of its instances, and what it asks for. Pure."""
+
 from dataclasses import dataclass
 from graphlib import TopologicalSorter
 from typing import Mapping, Union
@@ -16,8 +17,9 @@ MAINTENANCE = "maintenance"
 @dataclass(frozen=True)
 class Seen:
     """One instance as svcs(1) shows it."""
+
     state: str
-    moving: bool                        # a method runs: the state has a `*`
+    moving: bool  # a method runs: the state has a `*`
 
     @property
     def is_enabled(self) -> bool:
@@ -31,6 +33,7 @@ States = Mapping[str, Seen]
 @dataclass(frozen=True)
 class Disable:
     """Take these instances down; `lasting` removes a persistent enable too. `why` empty: nothing to tell."""
+
     fmris: tuple[str, ...]
     why: str
     lasting: bool = False
@@ -39,22 +42,25 @@ class Disable:
 @dataclass(frozen=True)
 class Enable:
     """Bring these instances up again, after a restart or a stop that was given up."""
+
     fmris: tuple[str, ...]
 
 
 @dataclass(frozen=True)
 class Sweep:
     """Run the stop of these resources directly: SMF runs no stop method for an instance whose start failed."""
+
     group: str
     epoch: int
     resources: tuple[str, ...]
-    unheard: tuple[str, ...] = ()       # of these: commands that no start is known of, whose stop may find nothing
-    stranded: tuple[str, ...] = ()      # and those whose start failed: they may have lain on a pool that is gone by now
+    unheard: tuple[str, ...] = ()  # of these: commands that no start is known of, whose stop may find nothing
+    stranded: tuple[str, ...] = ()  # and those whose start failed: they may have lain on a pool that is gone by now
 
 
 @dataclass(frozen=True)
 class Added:
     """A resource that was added to the running group has started, or has failed with `error`."""
+
     resource: str
     error: str = ""
 
@@ -68,6 +74,7 @@ class Added:
 @dataclass(frozen=True)
 class Resumed:
     """The resources that were stopped for a change of the configuration run again, unless there is an `error`."""
+
     error: str = ""
 
     def line(self, group: str) -> tuple[str, str, str]:

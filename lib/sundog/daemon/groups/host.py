@@ -1,4 +1,5 @@
 """What the daemon wants of this host, over the adapters of solaris/ and the modules of resource/. All calls block."""
+
 import contextlib
 import threading
 import time
@@ -27,7 +28,7 @@ from sundog.solaris.storage import zfs, zpool
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 MONITOR = "svc:/system/sundog/monitor:default"
 _ENDED_WITHIN_S = 0.2
-_GO_ON_AFTER_S = 1.0                    # what is to end, and a signal has stopped: most ends at once
+_GO_ON_AFTER_S = 1.0  # what is to end, and a signal has stopped: most ends at once
 _SHARED_S = 1.0
 _ASKED_AT_ONCE = 16
 
@@ -65,8 +66,9 @@ class Surroundings(Smf):
         """Stop a resource without SMF: what a failed start left behind."""
         raise NotImplementedError
 
-    def unfit(self, cluster: Cluster, node: str, active: tuple[str, ...],
-              known: Mapping[str, Mapping[str, str]] = {}) -> dict[str, str]:
+    def unfit(
+        self, cluster: Cluster, node: str, active: tuple[str, ...], known: Mapping[str, Mapping[str, str]] = {}
+    ) -> dict[str, str]:
         """Which groups this node could not run now, and why. Groups that are active here are not asked.
 
         `known`: by group, what its things are told by from others of their names.
@@ -77,8 +79,9 @@ class Surroundings(Smf):
         """The same for want of a network alone, and soon: `unfit` may read every disk of the host."""
         return {}
 
-    def failing(self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]],
-                known: Mapping[str, Mapping[str, str]]) -> set[str]:
+    def failing(
+        self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]], known: Mapping[str, Mapping[str, str]]
+    ) -> set[str]:
         """The groups for which the preflight of one of the asked resources fails, or a link that it is on is down."""
         return set()
 
@@ -107,7 +110,7 @@ class ThisHost(Surroundings):
         self._over = threading.Event()
         self._layout = layout.Layout()
         self._explaining = threading.Lock()
-        self._ending: set[str] = set()                  # instances that SMF was to kill, and has not started since
+        self._ending: set[str] = set()  # instances that SMF was to kill, and has not started since
         self._shared = self.host
         self._shared_until = float("-inf")
 
@@ -125,11 +128,13 @@ class ThisHost(Surroundings):
 
     def states(self) -> Mapping[str, Seen]:
         # svc.startd has not taken an unfinished instance up, so nothing of it runs.
-        return {fmri: Seen(smf.DISABLED if seen.state in smf.UNFINISHED else seen.state, seen.moving)
-                for fmri, seen in smf.states(self.host.run, *layout.OURS).items()}
+        return {
+            fmri: Seen(smf.DISABLED if seen.state in smf.UNFINISHED else seen.state, seen.moving)
+            for fmri, seen in smf.states(self.host.run, *layout.OURS).items()
+        }
 
     def explanation(self, fmris: list[str]) -> str:
-        with self._explaining:          # any reader may ask, and must not fill the host with processes
+        with self._explaining:  # any reader may ask, and must not fill the host with processes
             return smf.explanation(self.host.run, fmris)
 
     def restarter(self, fmris: Sequence[str]) -> Mapping[str, smf.Restarter]:
@@ -149,7 +154,7 @@ class ThisHost(Surroundings):
             self._ending.update(killed)
             later = threading.Timer(_GO_ON_AFTER_S, self._go_on, (killed,))
             later.daemon = True
-            with contextlib.suppress(RuntimeError):     # no memory for a thread
+            with contextlib.suppress(RuntimeError):  # no memory for a thread
                 later.start()
 
     def _go_on(self, killed: Sequence[str]) -> None:
@@ -178,8 +183,12 @@ class ThisHost(Surroundings):
         self._layout.stretch(self.host.run, cluster, factors)
 
     def came_up(self, cluster: Cluster) -> tuple[str, ...]:
-        asked = [(group.name, one) for group in cluster.groups.values() for one in group.resources
-                 if resource.hook(one.type, "came_up") is not None]
+        asked = [
+            (group.name, one)
+            for group in cluster.groups.values()
+            for one in group.resources
+            if resource.hook(one.type, "came_up") is not None
+        ]
         if not asked:
             return ()
         looks = Host(once(self.host.run, lambda: False))
@@ -193,8 +202,10 @@ class ThisHost(Surroundings):
         try:
             _stop(self.host, found, found.instance(group.name))
         except OSError as error:
-            raise SundogError(f"{name} cannot be stopped: {error.strerror}", "sundog status tells whether this host "
-                              f"is well; stop {name} by hand") from error
+            raise SundogError(
+                f"{name} cannot be stopped: {error.strerror}",
+                f"sundog status tells whether this host is well; stop {name} by hand",
+            ) from error
         except SundogError:
             raise
         except Exception as error:
@@ -209,48 +220,63 @@ class ThisHost(Surroundings):
     def lingering(self, group: Group) -> dict[str, str]:
         return obstacles.lingering(self._sharing(), group)
 
-    def unfit(self, cluster: Cluster, node: str, active: tuple[str, ...],
-              known: Mapping[str, Mapping[str, str]] = {}) -> dict[str, str]:
+    def unfit(
+        self, cluster: Cluster, node: str, active: tuple[str, ...], known: Mapping[str, Mapping[str, str]] = {}
+    ) -> dict[str, str]:
         waiting = [group for group in cluster.groups.values() if node in group.nodes and group.name not in active]
         with self._looking:
             tidy(self._looks, waiting)
         found = self._problems(cluster, node, waiting, known)
         return {name: "; ".join(problems) for name, problems in found.items() if problems}
 
-    def dry_start(self, cluster: Cluster, node: str, groups: Sequence[Group],
-                  known: Mapping[str, Mapping[str, str]]) -> dict[str, list[str]]:
+    def dry_start(
+        self, cluster: Cluster, node: str, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]]
+    ) -> dict[str, list[str]]:
         found = self._problems(cluster, node, groups, known) if groups else {}
         return {group.name: list(dict.fromkeys([*found[group.name], *_lacks(cluster, group)])) for group in groups}
 
     def precheck(self, plans: Sequence[Planned], files: Mapping[str, str]) -> list[Finding]:
         return findings(Host(once(self._looks.run, self._over.is_set)), plans, files)
 
-    def _problems(self, cluster: Cluster, node: str, groups: Sequence[Group],
-                  known: Mapping[str, Mapping[str, str]]) -> dict[str, list[str]]:
+    def _problems(
+        self, cluster: Cluster, node: str, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]]
+    ) -> dict[str, list[str]]:
         looks = Host(once(self._looks.run, self._over.is_set))
         with self._looking:
             unguarded = _unguarded(looks, cluster, node, groups)
-            return {group.name: [f"{name}: {text}" for name, text in (
-                *problems_of(looks, group, known.get(group.name, {})), *unguarded[group.name])] for group in groups}
+            return {
+                group.name: [
+                    f"{name}: {text}"
+                    for name, text in (*problems_of(looks, group, known.get(group.name, {})), *unguarded[group.name])
+                ]
+                for group in groups
+            }
 
     def cut_off(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
         looks = Host(once(self._looks.run, self._over.is_set))
         found: dict[str, str] = {}
         for group in cluster.groups.values():
-            addresses = tuple(one for one in group.resources if any(
-                isinstance(word, Cidr) or getattr(word, "exclusive", "") == "vnic" for word in one.words))
+            addresses = tuple(
+                one
+                for one in group.resources
+                if any(isinstance(word, Cidr) or getattr(word, "exclusive", "") == "vnic" for word in one.words)
+            )
             if node in group.nodes and group.name not in active:
                 for name, text in problems_of(looks, group, only=addresses)[:1]:
                     found[group.name] = f"{name}: {text}"
         return found
 
-    def failing(self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]],
-                known: Mapping[str, Mapping[str, str]]) -> set[str]:
+    def failing(
+        self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]], known: Mapping[str, Mapping[str, str]]
+    ) -> set[str]:
         looks = Host(once(self._looks.run, self._over.is_set))
         with self._looking:
-            return {name for name, resources in asked.items()
-                    if problems_of(looks, cluster.groups[name], known[name], only=resources)
-                    or obstacles.has_link_down(looks, resources)}
+            return {
+                name
+                for name, resources in asked.items()
+                if problems_of(looks, cluster.groups[name], known[name], only=resources)
+                or obstacles.has_link_down(looks, resources)
+            }
 
     def check_activity(self, questions: Sequence[activity.Question]) -> dict[int, Optional[Activity]]:
         return activity.check_resources(Host(once(self._looks.run, self._over.is_set)), questions)
@@ -275,10 +301,13 @@ class ThisHost(Surroundings):
 def _lacks(cluster: Cluster, group: Group) -> list[str]:
     """Commands, packages and password files that its resources and monitors need."""
     from sundog import monitor
+
     hooks = ((one, resource.hook(one.type, "lacks")) for one in group.resources)
     try:
-        return [*(f"{one.name}: {text}" for one, lacks in hooks if lacks for text in lacks(one.params, cluster.files)),
-                *(text for one in group.monitors for text in monitor.lacks(one))]
+        return [
+            *(f"{one.name}: {text}" for one, lacks in hooks if lacks for text in lacks(one.params, cluster.files)),
+            *(text for one in group.monitors for text in monitor.lacks(one)),
+        ]
     except OSError as error:
         return [f"{error.filename or group.name}: {error.strerror}"]
 
@@ -314,13 +343,19 @@ def _unguarded(host: Host, cluster: Cluster, node: str, groups: Sequence[Group])
     problems: dict[str, list[tuple[str, str]]] = {group.name: [] for group in groups}
     if not scsi.disks_of(cluster, node):
         return problems
-    fragile = [(group.name, one, word) for group in groups for one in group.resources for word in one.words
-               if getattr(word, "fragile", False)]
+    fragile = [
+        (group.name, one, word)
+        for group in groups
+        for one in group.resources
+        for word in one.words
+        if getattr(word, "fragile", False)
+    ]
     pools = [held for held in fragile if isinstance(held[2], PoolName)]
     for group, one, disk in fragile:
         if not isinstance(disk, PoolName) and scsi.unnamed(cluster, node, (disk,)):
-            problems[group].append((one.name, f"the fence of {node} by scsi does not name {disk}; add it to "
-                                    f"fence.{node}"))
+            problems[group].append(
+                (one.name, f"the fence of {node} by scsi does not name {disk}; add it to fence.{node}")
+            )
     if not pools:
         return problems
     try:
@@ -332,6 +367,11 @@ def _unguarded(host: Host, cluster: Cluster, node: str, groups: Sequence[Group])
     for group, one, pool in pools:
         disks = scsi.unnamed(cluster, node, listed[pool].disks if pool in listed else ())
         if disks:
-            problems[group].append((one.name, f"pool {pool} is on {', '.join(disks)}, which the fence of "
-                                    f"{node} by scsi does not name; add it to fence.{node}"))
+            problems[group].append(
+                (
+                    one.name,
+                    f"pool {pool} is on {', '.join(disks)}, which the fence of "
+                    f"{node} by scsi does not name; add it to fence.{node}",
+                )
+            )
     return problems

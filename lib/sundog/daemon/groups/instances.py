@@ -1,4 +1,5 @@
 """The SMF instances of one group on this host as svcs showed them last, and what that alone tells. Pure."""
+
 from typing import Mapping, Optional
 
 from sundog.config.model import Group
@@ -10,9 +11,9 @@ class Instances:
     """Instants are seconds of the clock that `look` is given."""
 
     def __init__(self, group: Group) -> None:
-        self.stretch = 1.0                              # of time limits, as the operator wants it now
+        self.stretch = 1.0  # of time limits, as the operator wants it now
         self.states: dict[str, Seen] = {}
-        self.enabling: set[str] = set()                 # we have enabled them, and svcs has not shown it yet
+        self.enabling: set[str] = set()  # we have enabled them, and svcs has not shown it yet
         self._name(group)
         self._measure_anew()
 
@@ -23,7 +24,7 @@ class Instances:
 
     def _measure_anew(self) -> None:
         """Something was ordered: how long anything has moved, or stood still, counts from now on."""
-        self._stretched = self.stretch                  # a method keeps the limit that it began with
+        self._stretched = self.stretch  # a method keeps the limit that it began with
         self.still_since: Optional[float] = None
         self._moving_since: dict[str, float] = {}
 
@@ -31,8 +32,9 @@ class Instances:
         self.states = self._mine(states)
         self.enabling = {fmri for fmri in self.enabling if fmri in self.states and not self.states[fmri].is_enabled}
         self._stretched = max(self._stretched, self.stretch)
-        self._moving_since = {fmri: self._moving_since.get(fmri, now)
-                              for fmri, seen in self.states.items() if seen.moving}
+        self._moving_since = {
+            fmri: self._moving_since.get(fmri, now) for fmri, seen in self.states.items() if seen.moving
+        }
         self.still_since = None if self._moving_since else now if self.still_since is None else self.still_since
 
     def _mine(self, states: States) -> dict[str, Seen]:
@@ -51,8 +53,11 @@ class Instances:
 
     def others(self, state: str) -> str:
         """Those that are not there yet."""
-        return ", ".join(f"{self.names.get(fmri, 'the group')} {seen.state}"
-                         for fmri, seen in self.states.items() if seen.state != state)
+        return ", ".join(
+            f"{self.names.get(fmri, 'the group')} {seen.state}"
+            for fmri, seen in self.states.items()
+            if seen.state != state
+        )
 
     def overdue(self, now: float) -> str:
         """Which stop method runs for longer than any good one; empty: none."""
@@ -74,11 +79,17 @@ class Instances:
 
     def resource_states(self) -> dict[str, str]:
         """Resource -> state as svcs prints it, `*` included."""
-        return {name: self.states[fmri].state + ("*" if self.states[fmri].moving else "")
-                for fmri, name in self.names.items() if fmri in self.states}
+        return {
+            name: self.states[fmri].state + ("*" if self.states[fmri].moving else "")
+            for fmri, name in self.names.items()
+            if fmri in self.states
+        }
 
     def waits_for(self) -> str:
         """What SMF does with it at present, for the operator; empty: nothing."""
         resources = {one.instance(self.group.name): one for one in self.group.resources}
-        return ", ".join((doing.starting if seen.state == OFFLINE else doing.stopping)(resources[fmri])
-                         for fmri, seen in self.states.items() if seen.moving and fmri in resources)
+        return ", ".join(
+            (doing.starting if seen.state == OFFLINE else doing.stopping)(resources[fmri])
+            for fmri, seen in self.states.items()
+            if seen.moving and fmri in resources
+        )

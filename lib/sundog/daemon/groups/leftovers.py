@@ -1,4 +1,5 @@
 """What may be here of a group though SMF shows it disabled, and why: that is stopped directly. Pure."""
+
 from typing import Mapping
 
 from sundog.config.model import Group, Resource
@@ -31,7 +32,12 @@ def sweep(group: Group, epoch: int, left: Mapping[str, str]) -> Sweep:
     # The stop command of a one-shot may fail because its failed start has done nothing.
     oneshots = {one.name for one in commands_of(group) if getattr(one.params, "oneshot", None) == "true"}
     tried = (UNHEARD, LEFT, KILLED)
-    return Sweep(group.name, epoch, tuple(name for name in stop_order(group) if name in left),
-                 unheard=tuple(name for name in commands if left[name] == UNHEARD
-                               or name in oneshots and left[name] not in tried),
-                 stranded=tuple(name for name in commands if left[name] not in tried and name in moored))
+    return Sweep(
+        group.name,
+        epoch,
+        tuple(name for name in stop_order(group) if name in left),
+        unheard=tuple(
+            name for name in commands if left[name] == UNHEARD or name in oneshots and left[name] not in tried
+        ),
+        stranded=tuple(name for name in commands if left[name] not in tried and name in moored),
+    )

@@ -1,4 +1,5 @@
 """What keeps a group from stopping on this host, asked of its types and of SMF's contracts. All calls block."""
+
 from typing import Any, Mapping, Sequence
 
 from sundog.config.model import Group, Resource
@@ -9,9 +10,9 @@ from sundog.solaris.contract import contracts
 from sundog.solaris.host import Host
 from sundog.solaris.storage import users
 
-ANSWER_S = 10.0                         # of a command that tells of a pool: all wait while one of them hangs
+ANSWER_S = 10.0  # of a command that tells of a pool: all wait while one of them hangs
 _OURS = "svc:/system/sundog/resource/"
-_MOST = 5                               # processes that are named; the others are counted
+_MOST = 5  # processes that are named; the others are counted
 
 
 def holders(host: Host, group: Group, name: str) -> list[str]:
@@ -52,8 +53,11 @@ def lost(host: Host, group: Group) -> str:
 def lingering(host: Host, group: Group) -> dict[str, str]:
     """The processes of the group's commands that run yet, without the stop methods themselves. Raises SundogError."""
     begun = [one for one in contracts(host.run) if not one.zone and one.method != "stop"]
-    pids = {one.name: [pid for contract in begun if contract.fmri == one.instance(group.name)
-                       for pid in contract.members] for one in group.resources if trait(one.type, "IN_CONTRACT")}
+    pids = {
+        one.name: [pid for contract in begun if contract.fmri == one.instance(group.name) for pid in contract.members]
+        for one in group.resources
+        if trait(one.type, "IN_CONTRACT")
+    }
     if not any(pids.values()):
         return {}
     # Every group asks ps the same, so those that stop at the same time share its answer.
@@ -62,7 +66,7 @@ def lingering(host: Host, group: Group) -> dict[str, str]:
 
 
 def named(words: Mapping[int, str], pids: Sequence[int]) -> str:
-    """"process 312 (postgres)", "processes 312 (postgres), 313 (postgres)"; by their numbers where ps fails."""
+    """ "process 312 (postgres)", "processes 312 (postgres), 313 (postgres)"; by their numbers where ps fails."""
     names = [f"{pid} ({words[pid]})" if pid in words else str(pid) for pid in pids[:_MOST]]
     more = f" and {len(pids) - _MOST} more" if len(pids) > _MOST else ""
     return f"process{'es' if len(pids) > 1 else ''} {', '.join(names)}{more}"

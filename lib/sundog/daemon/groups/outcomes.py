@@ -1,4 +1,5 @@
 """What the methods of one group have reported on this host, and what they may have left behind. Pure."""
+
 from typing import Iterable, Mapping
 
 from sundog.daemon.groups.leftovers import LEFT
@@ -10,7 +11,7 @@ class Outcomes:
     def __init__(self, fmris: Iterable[str]) -> None:
         # Instances whose start has had a permit, with no good stop since; perhaps from an earlier run of the daemon.
         self.permitted: set[str] = set(fmris)
-        self.refusals: dict[str, str] = {}              # of starts without a permit, which have left nothing
+        self.refusals: dict[str, str] = {}  # of starts without a permit, which have left nothing
         self.start_errors: dict[str, str] = {}
         self.stop_errors: dict[str, str] = {}
 

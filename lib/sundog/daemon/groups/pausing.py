@@ -2,6 +2,7 @@
 
 They are stopped by their old SMF instances. Execution.reconfigure starts them again by the new ones.
 """
+
 import asyncio
 from typing import Collection, Mapping, Optional, Sequence
 
@@ -16,15 +17,17 @@ class StopFailed(ConfigProblem):
     """A resource that changes does not stop. Its group runs on by the previous configuration."""
 
     def __init__(self, group: str, reason: str) -> None:
-        super().__init__(f"group {group} cannot stop the resources that change: {reason}",
-                         f"run 'sundog rollback', or 'sundog group restart {group}'")
+        super().__init__(
+            f"group {group} cannot stop the resources that change: {reason}",
+            f"run 'sundog rollback', or 'sundog group restart {group}'",
+        )
         self.group = group
 
 
 class Pauses:
     def __init__(self, execution: Execution) -> None:
         self._execution = execution
-        self._failure: Optional[tuple[int, StopFailed]] = None      # with the configuration's version
+        self._failure: Optional[tuple[int, StopFailed]] = None  # with the configuration's version
 
     async def stop(self, version: int, resources: Mapping[str, Sequence[str]]) -> None:
         """Return when each group has these resources stopped, or has left this host. Raises StopFailed.

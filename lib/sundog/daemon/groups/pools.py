@@ -2,6 +2,7 @@
 
 It is part of the coordinator, so it works without the monitor, with `watch: off`, and while a group is suspended.
 """
+
 import asyncio
 import time
 from functools import partial
@@ -47,16 +48,23 @@ class WatchedPool:
 class PoolWatch:
     """`run` is None where there is no ZFS to ask."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, run: Optional[Run], execution: Execution,
-                 ledger: Callable[[], Ledger], happen: Callable[[Event], None], tell: Callable[..., None]) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        run: Optional[Run],
+        execution: Execution,
+        ledger: Callable[[], Ledger],
+        happen: Callable[[Event], None],
+        tell: Callable[..., None],
+    ) -> None:
         self._loop = loop
         self.run = run
         self._execution = execution
         self._ledger = ledger
         self._happen = happen
         self._tell = tell
-        self._pools: dict[str, WatchedPool] = {}        # by FMRI
-        self._turn = asyncio.Lock()                     # an older result must not overtake a newer one
+        self._pools: dict[str, WatchedPool] = {}  # by FMRI
+        self._turn = asyncio.Lock()  # an older result must not overtake a newer one
         self._checked_at = loop.time()
 
     async def watch(self) -> None:
@@ -84,8 +92,11 @@ class PoolWatch:
 
     def _is_pending(self, pool: WatchedPool) -> bool:
         entry = self._entry(pool.group)
-        return pool.found not in (None, entry.devices.get(pool.thing)) and entry.epoch == pool.epoch \
+        return (
+            pool.found not in (None, entry.devices.get(pool.thing))
+            and entry.epoch == pool.epoch
             and entry.state != OFFLINE
+        )
 
     def _imported(self, forced: Collection[str]) -> Iterator[tuple[str, str, str]]:
         """FMRI, group and name of each pool whose start has succeeded. One that a start refuses is not recorded."""
@@ -94,8 +105,11 @@ class PoolWatch:
             for resource in track.group.resources:
                 fmri = resource.instance(group)
                 if fmri in forced or fmri in track.states and track.states[fmri].state == ONLINE:
-                    yield from ((fmri, group, thing.removeprefix("pool ")) for thing in resource.holds
-                                if thing.startswith("pool "))
+                    yield from (
+                        (fmri, group, thing.removeprefix("pool "))
+                        for thing in resource.holds
+                        if thing.startswith("pool ")
+                    )
 
     async def _check(self, forced: Collection[str] = ()) -> dict[str, WatchedPool]:
         """Return the pools that were checked, by FMRI."""
@@ -156,14 +170,28 @@ class PoolWatch:
         elif pool.stale != pool.logged_stale:
             pool.logged_stale = pool.stale
             if pool.stale:
-                self._tell("POOL-STALE", "warning", f"{pool.thing} of group {pool.group} has stale devices: "
-                           f"{', '.join(pool.stale)}; no node starts the group on them alone", pool.group)
+                self._tell(
+                    "POOL-STALE",
+                    "warning",
+                    f"{pool.thing} of group {pool.group} has stale devices: "
+                    f"{', '.join(pool.stale)}; no node starts the group on them alone",
+                    pool.group,
+                )
             else:
-                self._tell("POOL-CURRENT", "notice", f"all devices of {pool.thing} of group {pool.group} are current",
-                           pool.group)
+                self._tell(
+                    "POOL-CURRENT",
+                    "notice",
+                    f"all devices of {pool.thing} of group {pool.group} are current",
+                    pool.group,
+                )
 
     def _warn(self, pool: WatchedPool, cause: str) -> None:
         if not pool.is_warned:
             pool.is_warned = True
-            self._tell("POOL-UNRECORDED", "warning", f"the current devices of {pool.thing} of group {pool.group} "
-                       f"cannot be recorded, so a failover could import a stale one: {cause}", pool.group)
+            self._tell(
+                "POOL-UNRECORDED",
+                "warning",
+                f"the current devices of {pool.thing} of group {pool.group} "
+                f"cannot be recorded, so a failover could import a stale one: {cause}",
+                pool.group,
+            )

@@ -2,6 +2,7 @@
 
 The first check follows the group's stop at once. More follow while they can change anything (core/lead/repairs.py).
 """
+
 import asyncio
 import contextlib
 from functools import partial
@@ -26,9 +27,17 @@ Failing = Callable[[Cluster, Mapping[str, Sequence[Resource]], Mapping[str, Mapp
 class Rechecks:
     """`failing` blocks, and gives the groups whose preflight fails. `passes` hears of those that begin to pass."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, node: str, cluster: Callable[[], Cluster],
-                 ledger: Callable[[], Ledger], failing: Failing, bad_monitors: Callable[[], tuple[str, ...]],
-                 happen: Callable[[Event], None], passes: Callable[[set[str]], None]) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        node: str,
+        cluster: Callable[[], Cluster],
+        ledger: Callable[[], Ledger],
+        failing: Failing,
+        bad_monitors: Callable[[], tuple[str, ...]],
+        happen: Callable[[Event], None],
+        passes: Callable[[set[str]], None],
+    ) -> None:
         self._loop = loop
         self._node = node
         self._cluster = cluster
@@ -57,7 +66,7 @@ class Rechecks:
             if due and self._loop.time() >= self._next_at:
                 began_at = self._loop.time()
                 self._next_at = float("inf")
-                with contextlib.suppress(SundogError):      # no result is no evidence
+                with contextlib.suppress(SundogError):  # no result is no evidence
                     await self._check(due)
                 now = self._loop.time()
                 self._next_at = min(self._next_at, now + max(EACH_S, _REST * (now - began_at)))
@@ -67,8 +76,11 @@ class Rechecks:
         cluster = self._cluster()
         entries = self._ledger().groups
         bad_monitors = self._bad_monitors()
-        asked = {name: rechecks.covered(cluster.groups[name], failure.resource) for name, failure in due.items()
-                 if name in cluster.groups}
+        asked = {
+            name: rechecks.covered(cluster.groups[name], failure.resource)
+            for name, failure in due.items()
+            if name in cluster.groups
+        }
         known = {name: mirrors.known(entries[name]) for name in asked}
         failing = await in_thread(self._loop, partial(self._failing, cluster, asked, known))
         before = self._results

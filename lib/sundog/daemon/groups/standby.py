@@ -1,4 +1,5 @@
 """Tells when this host could not take a group that runs elsewhere, so that nobody learns it from a failover."""
+
 from typing import Callable, Mapping
 
 Tell = Callable[[str, str, str, str], None]

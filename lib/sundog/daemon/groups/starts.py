@@ -2,6 +2,7 @@
 
 Everything is by the name of the resource.
 """
+
 from typing import AbstractSet, Iterable
 
 from sundog.config.model import Group
@@ -15,9 +16,9 @@ RESTARTS_USED_UP = "it has stopped again, and its restarts are used up (recovery
 class Starts:
     def __init__(self) -> None:
         self.suspended: AbstractSet[str] = frozenset()  # by the ledger, while the group is online on this node
-        self.withheld: dict[str, str] = {}              # SMF was refused its restart: why
-        self._started: set[str] = set()                 # since the coordinator last enabled them
-        self._following: set[str] = set()               # SMF restarts these because something that they need restarts
+        self.withheld: dict[str, str] = {}  # SMF was refused its restart: why
+        self._started: set[str] = set()  # since the coordinator last enabled them
+        self._following: set[str] = set()  # SMF restarts these because something that they need restarts
 
     def ordered(self, names: Iterable[str]) -> None:
         """The coordinator enables these resources, which were disabled."""

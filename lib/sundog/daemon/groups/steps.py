@@ -1,4 +1,5 @@
 """Runs the operator's own script before each step that is taken against an ill resource (`recovery: script`)."""
+
 import asyncio
 from functools import partial
 from typing import Callable, NamedTuple, Optional
@@ -25,6 +26,7 @@ Tell = Callable[..., None]
 
 class Step(NamedTuple):
     """A step against an ill resource, for a script that is to hear of it first."""
+
     name: str
     group: str
     resource: str
@@ -60,8 +62,12 @@ async def before(loop: asyncio.AbstractEventLoop, tell: Tell, step: Optional[Ste
     except SundogError as error:
         wrong = str(error)
     if wrong:
-        tell("SCRIPT-FAILED", "warning", f"{step.script}, before the step '{step.name}' of {step.resource}: {wrong}",
-             group=step.group)
+        tell(
+            "SCRIPT-FAILED",
+            "warning",
+            f"{step.script}, before the step '{step.name}' of {step.resource}: {wrong}",
+            group=step.group,
+        )
 
 
 def _trouble(done: Done) -> str:

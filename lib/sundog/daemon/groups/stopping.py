@@ -8,6 +8,7 @@ does not call off a disable that waits. With layers, nothing below a resource th
 A dependent that is merely offline does not count as down: svc.startd may start it between a look and the next order.
 The group's own instance holds nothing, and goes with the first layer.
 """
+
 from typing import NamedTuple, Optional, Union
 
 from sundog.daemon.groups.findings import DISABLED, MAINTENANCE, OFFLINE, Disable, Seen, stop_order
@@ -28,6 +29,7 @@ REFUSED_S = 30.0
 
 class Ended(NamedTuple):
     """`final`: nothing can be started here again."""
+
     ok: bool
     reason: str = ""
     final: bool = False
@@ -35,6 +37,7 @@ class Ended(NamedTuple):
 
 class Leftovers(NamedTuple):
     """These instances are disabled, and must be stopped directly before the stop goes on."""
+
     fmris: tuple[str, ...]
 
 
@@ -52,12 +55,13 @@ class Stopping:
             for name in one.needs:
                 if fmri_of[name] in self._dependents:
                     self._dependents[fmri_of[name]].append(fmri_of[one.name])
-        self._top_down = [fmri for fmri in (group.instance, *map(fmri_of.__getitem__, stop_order(group)))
-                          if fmri in self._dependents]
-        self.ordered: set[str] = set()                  # given to svcadm disable
-        self._cleared: set[str] = set()                 # given to it once more, to leave an older maintenance
+        self._top_down = [
+            fmri for fmri in (group.instance, *map(fmri_of.__getitem__, stop_order(group))) if fmri in self._dependents
+        ]
+        self.ordered: set[str] = set()  # given to svcadm disable
+        self._cleared: set[str] = set()  # given to it once more, to leave an older maintenance
         self._maintenance_since: Optional[float] = None
-        self._refused_since: Optional[float] = None     # when svcadm failed first
+        self._refused_since: Optional[float] = None  # when svcadm failed first
         self._order_again = False
         self._reminders = 0
 
@@ -86,8 +90,13 @@ class Stopping:
         if due:
             return self._order(due)
         if any(fmri in left and fmri in instances.names and self._is_down(fmri) for fmri in exposed):
-            return Leftovers(tuple(fmri for fmri in self._exposed(set())
-                                   if fmri in left and fmri in instances.names and self._is_down(fmri)))
+            return Leftovers(
+                tuple(
+                    fmri
+                    for fmri in self._exposed(set())
+                    if fmri in left and fmri in instances.names and self._is_down(fmri)
+                )
+            )
         if all(map(self._is_down, self._scope)):
             return Ended(True)
         return self._judge_maintenance(now, exposed) or self._remind(now, exposed)
@@ -136,7 +145,8 @@ class Stopping:
         older = [fmri for fmri in maintenance if fmri in self._outcomes.start_errors and fmri not in self._cleared]
         self._cleared.update(maintenance)
         return self._end_killed(maintenance) or (
-            self._order(older) if older else Ended(False, instances.reason(maintenance[0], {})))
+            self._order(older) if older else Ended(False, instances.reason(maintenance[0], {}))
+        )
 
     def _remind(self, now: float, exposed: list[str]) -> Union[Ended, Disable, None]:
         instances = self._instances
@@ -153,8 +163,9 @@ class Stopping:
         self._order_again = False
         instances.still_since = now
         self._reminders += stuck
-        return Disable(tuple(fmri for fmri in exposed if not self._is_down(fmri)),
-                       "still enabled while the group is stopping")
+        return Disable(
+            tuple(fmri for fmri in exposed if not self._is_down(fmri)), "still enabled while the group is stopping"
+        )
 
     def _end_killed(self, maintenance: list[str]) -> Optional[Disable]:
         """Commands that took no notice of SIGTERM: SMF has killed them, and the direct stop sees to the rest."""

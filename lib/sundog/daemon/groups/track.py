@@ -3,6 +3,7 @@
 The methods report their outcome at once; a look at all states (execute.py) tells the rest: what cannot report, what an
 operator did, and that everything is really disabled.
 """
+
 from dataclasses import replace
 from typing import Collection, Mapping, Optional
 
@@ -51,12 +52,12 @@ class Track(Instances):
         self.phase = IDLE
         self.epoch = 0
         self._outcomes = Outcomes(self.names)
-        self._scope = self._fmris                       # what the last stop was, or is, about
-        self._restarts = ""                             # the resource that is restarted
-        self._gentle = False                            # the stop is given up where it fails
-        self._given_up = ""                             # why the stop before this start has not been carried out
-        self._pausing = False                           # the restart under way ends in PAUSED
-        self.pause_failure = ""                         # why the last pause was given up
+        self._scope = self._fmris  # what the last stop was, or is, about
+        self._restarts = ""  # the resource that is restarted
+        self._gentle = False  # the stop is given up where it fails
+        self._given_up = ""  # why the stop before this start has not been carried out
+        self._pausing = False  # the restart under way ends in PAUSED
+        self.pause_failure = ""  # why the last pause was given up
         self._looked_at = 0.0
         self.starts = Starts()
         self._forget_absent()
@@ -67,14 +68,14 @@ class Track(Instances):
         self._stopping = Stopping(self, self._outcomes, self._scope)
         self._told: set[str] = set()
         self._enabled_seen = False
-        self._is_requested = False                      # by svcadm enable, and not yet passed on to the cluster
+        self._is_requested = False  # by svcadm enable, and not yet passed on to the cluster
         self._measure_anew()
-        self.sweeping: Optional[Sweep] = None           # the direct stops that are waited for
-        self._mending: tuple[str, ...] = ()             # on their way out of maintenance, to be started again
+        self.sweeping: Optional[Sweep] = None  # the direct stops that are waited for
+        self._mending: tuple[str, ...] = ()  # on their way out of maintenance, to be started again
 
     def _forget_absent(self) -> None:
         """The next start is one of the whole group."""
-        self._not_added: set[str] = set()               # added instances whose start has failed
+        self._not_added: set[str] = set()  # added instances whose start has failed
         self.starts.withheld.clear()
         self._await(())
 
@@ -118,9 +119,15 @@ class Track(Instances):
         """An added resource is not watched until it has started: a mistake in it must not restart or move the group."""
         self._adding, group = adding, self.group
         absent = {self.names[fmri] for fmri in adding}
-        self.watched = group if not absent else replace(
-            group, resources=tuple(one for one in group.resources if one.name not in absent),
-            monitors=tuple(one for one in group.monitors if one.resource not in absent))
+        self.watched = (
+            group
+            if not absent
+            else replace(
+                group,
+                resources=tuple(one for one in group.resources if one.name not in absent),
+                monitors=tuple(one for one in group.monitors if one.resource not in absent),
+            )
+        )
 
     def is_being_added(self, resource: str) -> bool:
         """Was it added to the running group, and has never started?"""
@@ -130,7 +137,8 @@ class Track(Instances):
         """Is it suspended and stopped, while the group is online here?"""
         is_down = resource in self.starts.withheld or any(
             self.names.get(fmri) == resource and seen.state != ONLINE and not seen.moving
-            for fmri, seen in self.states.items())
+            for fmri, seen in self.states.items()
+        )
         return self.phase == ACTIVE and resource in self.starts.suspended and is_down
 
     def _kept_stopped(self) -> set[str]:
@@ -140,8 +148,9 @@ class Track(Instances):
     def _not_awaited(self) -> set[str]:
         """The instances without which the group is online again: those kept stopped or being added, and all above."""
         absent = {self.names[fmri] for fmri in self._adding if self.names[fmri] != self._restarts}
-        names = set().union(*(needing(self.group, name) for name in absent.union(self.starts.withheld)
-                              if self.knows(name)))
+        names = set().union(
+            *(needing(self.group, name) for name in absent.union(self.starts.withheld) if self.knows(name))
+        )
         return {fmri for fmri in self._fmris if self.names.get(fmri) in names or names and fmri not in self.names}
 
     def _release(self, restarted: Collection[str], retried: Collection[str]) -> None:
@@ -165,8 +174,11 @@ class Track(Instances):
         if assigned == "stop-failed":
             self._outcomes.start_errors = {fmri: LEFT for fmri in self.names if self.states[fmri].state != ONLINE}
         self.starts.succeeded(name for fmri, name in self.names.items() if self.states[fmri].state == ONLINE)
-        if all(seen.state == ONLINE for seen in self.states.values()) \
-                or assigned != "stop-failed" and self._adopt_suspended():
+        if (
+            all(seen.state == ONLINE for seen in self.states.values())
+            or assigned != "stop-failed"
+            and self._adopt_suspended()
+        ):
             self.phase = ACTIVE
             return "online"
         if not any(seen.is_enabled or seen.moving for seen in resources):
@@ -218,10 +230,12 @@ class Track(Instances):
         self._gentle = False
         broken = self._broken()
         names = needing(self.group, resource).union(
-            *(needing(self.group, self.names[fmri]) for fmri in broken if fmri in self.names))
+            *(needing(self.group, self.names[fmri]) for fmri in broken if fmri in self.names)
+        )
         self._release(names, (resource,))
-        return self._take_down(RESTARTING, tuple(fmri for fmri in self._fmris
-                                                 if self.names.get(fmri) in names or fmri in broken))
+        return self._take_down(
+            RESTARTING, tuple(fmri for fmri in self._fmris if self.names.get(fmri) in names or fmri in broken)
+        )
 
     def pause(self, resources: Collection[str]) -> tuple[str, ...]:
         """The instances to disable first. `resources` include all their dependents, and stay down until `resume`."""
@@ -314,7 +328,7 @@ class Track(Instances):
     def kept(self, epoch: int, why: str) -> list[Finding]:
         """A stop is not begun. What was found meanwhile has not been listened to: it is told again."""
         self._told.clear()
-        if self.states[self.group.instance].state == DISABLED:      # by the operator who wanted it so
+        if self.states[self.group.instance].state == DISABLED:  # by the operator who wanted it so
             self.epoch, self._restarts, self._scope = epoch, "", self._fmris
             return self._return(why)
         return [events.Deactivated(self.group.name, epoch, False, why, kept=True)]
@@ -392,7 +406,7 @@ class Track(Instances):
             return [events.Activated(name, epoch, ok, reason, resource)]
         self.phase = ACTIVE
         if self._restarts == _CHANGE:
-            return [Resumed(given_up or reason)]        # the next look reports what has not started
+            return [Resumed(given_up or reason)]  # the next look reports what has not started
         if self._restarts:
             self._told.update(() if ok else ("failed",))
             return [events.Restarted(name, epoch, self._restarts, ok and not given_up, given_up or reason)]
@@ -449,8 +463,7 @@ class Track(Instances):
     def _look_idle(self) -> list[Finding]:
         """Nothing of the group may be enabled here: whoever enabled it meant the cluster, or went around it."""
         own = self.states[self.group.instance]
-        astray = tuple(fmri for fmri in self.names
-                       if self.states[fmri].is_enabled and not self.states[fmri].moving)
+        astray = tuple(fmri for fmri in self.names if self.states[fmri].is_enabled and not self.states[fmri].moving)
         findings: list[Finding] = []
         if own.is_enabled and not own.moving:
             # Lasting: the wish goes to the cluster now, and must not come up again at the next boot.
@@ -485,7 +498,7 @@ class Track(Instances):
         left = {} if ok else self._outcomes.left()
         self.phase = IDLE if ok else HELD
         self._forget_absent()
-        self._begin(left)               # the stop may be tried again
+        self._begin(left)  # the stop may be tried again
         return [events.Deactivated(self.group.name, epoch, ok, reason)]
 
     # ---- starting again
@@ -512,8 +525,7 @@ class Track(Instances):
                 return []
             self.still_since = now
             return [Disable(self._mending, "")]
-        commands = tuple(one.name for one in commands_of(self.group)
-                         if one.instance(self.group.name) in self._mending)
+        commands = tuple(one.name for one in commands_of(self.group) if one.instance(self.group.name) in self._mending)
         if commands:
             self.sweeping = Sweep(self.group.name, self.epoch, commands)
             return [self.sweeping]
@@ -529,8 +541,13 @@ class Track(Instances):
 
     def _enable(self, fmris: tuple[str, ...]) -> Enable:
         self.enabling.update(fmris)
-        self.starts.ordered([name for fmri, name in self.names.items()
-                             if fmri in fmris and not self.states.get(fmri, Seen(DISABLED, False)).is_enabled])
+        self.starts.ordered(
+            [
+                name
+                for fmri, name in self.names.items()
+                if fmri in fmris and not self.states.get(fmri, Seen(DISABLED, False)).is_enabled
+            ]
+        )
         return Enable(fmris)
 
     def _once(self, what: str, finding: Finding) -> list[Finding]:

@@ -14,5 +14,11 @@ _NOT_RUNNING = (DISABLED, OFFLINE, MAINTENANCE, *UNFINISHED)
 def running_above(instances: Instances, fmri: str, states: States) -> tuple[str, ...]:
     """The resources that need this instance, and that run, start or stop."""
     above = needing(instances.group, instances.names[fmri])
-    return tuple(name for other, name in instances.names.items() if name in above and other != fmri and other in states
-                 and (states[other].moving or states[other].state not in _NOT_RUNNING))
+    return tuple(
+        name
+        for other, name in instances.names.items()
+        if name in above
+        and other != fmri
+        and other in states
+        and (states[other].moving or states[other].state not in _NOT_RUNNING)
+    )

@@ -1,4 +1,5 @@
 """The clock of the daemon's event loop: the one that failfast's deadlines are on (rule 12)."""
+
 import asyncio
 
 from sundog.failfast.server import now

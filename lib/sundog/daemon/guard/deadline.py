@@ -1,4 +1,5 @@
 """The daemon's side of failfast: tells it the deadline, and knows whether it has acknowledged the current one."""
+
 import asyncio
 from typing import Callable, Optional
 
@@ -18,8 +19,15 @@ class DeadlineKeeper:
     finds it there.
     """
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, own: str, peer: str, first_id: int, tell: Tell,
-                 expire: Callable[[], None] = reset) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        own: str,
+        peer: str,
+        first_id: int,
+        tell: Tell,
+        expire: Callable[[], None] = reset,
+    ) -> None:
         self.loop = loop
         self.own = own
         self.peer = peer
@@ -34,7 +42,7 @@ class DeadlineKeeper:
         self._retry: Optional[asyncio.TimerHandle] = None
         self._waiting: list["asyncio.Future[bool]"] = []
         self._sock, _ = sockets.bind_privately(own)
-        sockets.remove(own)             # where an earlier release has bound it
+        sockets.remove(own)  # where an earlier release has bound it
         sockets.hide_earlier(peer)
 
     def set(self, at: Optional[float]) -> None:
@@ -110,8 +118,12 @@ class DeadlineKeeper:
     def _say_silent(self, why: str) -> None:
         if not self._silent:
             self._silent = True
-            self.tell("FAILFAST-SILENT", "error", f"failfast does not answer ({why}): nothing may be started here "
-                      "until it does; svcs -x svc:/system/sundog/failfast:default")
+            self.tell(
+                "FAILFAST-SILENT",
+                "error",
+                f"failfast does not answer ({why}): nothing may be started here "
+                "until it does; svcs -x svc:/system/sundog/failfast:default",
+            )
 
     def _listen(self) -> None:
         self.loop.add_reader(self._sock.fileno(), self._look)

@@ -2,6 +2,7 @@
 
 A host that runs something resets itself once a trouble has lasted its time; one that runs nothing is not placed upon.
 """
+
 import asyncio
 from typing import Callable, Optional
 
@@ -21,7 +22,7 @@ class Trouble:
 
     def __init__(self, name: str) -> None:
         self.name = name
-        self.text = ""                  # "": it is well
+        self.text = ""  # "": it is well
         self.since = 0.0
 
     def found(self, began_at: float, said: str) -> bool:
@@ -39,8 +40,16 @@ class Trouble:
 class Health:
     """`active`: does anything run here? `condemn` ends the host now. `changed`: who is placed here may change."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, protection: Callable[[], Protection], folder: str, tell: Tell,
-                 active: Callable[[], bool], condemn: Callable[[], None], changed: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        protection: Callable[[], Protection],
+        folder: str,
+        tell: Tell,
+        active: Callable[[], bool],
+        condemn: Callable[[], None],
+        changed: Callable[[], None],
+    ) -> None:
         self.loop = loop
         self.protection = protection
         self.tell = tell
@@ -48,8 +57,10 @@ class Health:
         self.condemn = condemn
         self.changed = changed
         checks: dict[str, Check] = {
-            "processes": can_start, "memory": lambda: can_have(self.protection().reserve_bytes),
-            ROOT_DISK: lambda: can_write(f"{folder}/probe")}
+            "processes": can_start,
+            "memory": lambda: can_have(self.protection().reserve_bytes),
+            ROOT_DISK: lambda: can_write(f"{folder}/probe"),
+        }
         self.troubles = {name: Trouble(name) for name in checks}
         self._probers = {name: Prober(loop, name, check) for name, check in checks.items()}
         self._tasks = Tasks(loop, "a probe of this host")
@@ -70,8 +81,11 @@ class Health:
         return "; ".join(self.sick())
 
     def sick(self) -> list[str]:
-        return [trouble.text for name, trouble in self.troubles.items()
-                if trouble.text and self._spec(name).action != "ignore"]
+        return [
+            trouble.text
+            for name, trouble in self.troubles.items()
+            if trouble.text and self._spec(name).action != "ignore"
+        ]
 
     def said(self) -> dict[str, str]:
         """Probe -> "well", or what is wrong, for the status."""
@@ -94,8 +108,12 @@ class Health:
         trouble = self.troubles[name]
         spec = self._spec(name)
         changed = trouble.found(began_at, f"{name}: no answer from the host" if said is None else said)
-        if spec.action == "reset" and not isinstance(said, Incurable) \
-                and trouble.lasts(self.loop.time(), spec.within_s) and self.active():
+        if (
+            spec.action == "reset"
+            and not isinstance(said, Incurable)
+            and trouble.lasts(self.loop.time(), spec.within_s)
+            and self.active()
+        ):
             self._end(trouble)
         elif changed:
             self._say(trouble)
@@ -112,6 +130,9 @@ class Health:
     def _end(self, trouble: Trouble) -> None:
         self.condemn()
         if not self._condemned and trouble.name != ROOT_DISK:
-            self.tell("HOST-RESET", "error", f"{trouble.text}, for {self.loop.time() - trouble.since:.0f} s: "
-                      "this host resets itself")
+            self.tell(
+                "HOST-RESET",
+                "error",
+                f"{trouble.text}, for {self.loop.time() - trouble.since:.0f} s: this host resets itself",
+            )
         self._condemned = True

@@ -2,6 +2,7 @@
 
 A reset writes nothing to disk, so the host's own journal loses them. They go out as datagrams: nothing is waited for.
 """
+
 import asyncio
 import json
 import os
@@ -32,8 +33,9 @@ class LastWords:
         self._lan = lan
         self._journal = journal
         self._understood = understood
-        self._kept = Journal(os.path.join(os.path.dirname(journal.path), LAST_WORDS), journal.say, _KEPT_BYTES,
-                             _KEPT_LINES)
+        self._kept = Journal(
+            os.path.join(os.path.dirname(journal.path), LAST_WORDS), journal.say, _KEPT_BYTES, _KEPT_LINES
+        )
         self._final = False
         lan.last_words = self._heard
         journal.follow(self._follow)
@@ -43,11 +45,13 @@ class LastWords:
 
     def before(self, condemn: Callable[[], None], why: Callable[[], str]) -> Callable[[], None]:
         """`condemn`, announced first: failfast ends the host before the next line runs."""
+
         def announced() -> None:
             try:
                 self._say(f"{self._lan.name} resets itself: {why()}")
             finally:
                 condemn()
+
         return announced
 
     async def watch(self, deadline: Callable[[], Optional[float]]) -> None:
@@ -60,8 +64,10 @@ class LastWords:
                 if left_s > _AHEAD * timeout_s:
                     await asyncio.sleep(min(left_s - _AHEAD * timeout_s, timeout_s / 2))
                     continue
-                self._say(f"{self._lan.name} resets itself in {max(left_s, 0):.2f} s unless a leader renews its lease",
-                          final=False)
+                self._say(
+                    f"{self._lan.name} resets itself in {max(left_s, 0):.2f} s unless a leader renews its lease",
+                    final=False,
+                )
                 await asyncio.sleep(timeout_s)
         finally:
             self._kept.close()
@@ -93,8 +99,9 @@ class LastWords:
 
 def _datagram(lines: list[Entry]) -> bytes:
     """As many of the last lines as fit."""
-    short = [{**{key: shorten_message(one[key], LONGEST_TEXT) for key in _FIELDS}, "at": one.get("at")}
-             for one in lines]
+    short = [
+        {**{key: shorten_message(one[key], LONGEST_TEXT) for key in _FIELDS}, "at": one.get("at")} for one in lines
+    ]
     packed = zlib.compress(json.dumps(short).encode())
     return packed if len(packed) < ROOM else _datagram(lines[1:])
 

@@ -3,6 +3,7 @@
 How a host ends (reset or panic), the watchdog, and the deadline of the node's orderly end. A failfast of an earlier
 version refuses these words and goes on holding the lease's deadline; that is told once.
 """
+
 import asyncio
 from typing import Callable, Optional
 
@@ -27,11 +28,11 @@ class Orders:
         self.node = node
         self._send = send
         self.tell = tell
-        self.state: dict[str, str] = {}                 # what failfast said of itself last
-        self.heard_at: Optional[float] = None           # when it last answered
+        self.state: dict[str, str] = {}  # what failfast said of itself last
+        self.heard_at: Optional[float] = None  # when it last answered
         self._wanted: dict[str, str] = {"expiry": Protection().expiry, "watchdog": "off", "stop": "none"}
-        self._known: dict[str, str] = {}                # what it has acknowledged
-        self._asked: dict[str, tuple[str, str]] = {}    # id -> verb, value
+        self._known: dict[str, str] = {}  # what it has acknowledged
+        self._asked: dict[str, tuple[str, str]] = {}  # id -> verb, value
         self._old = False
         self._count = 0
         self._timer: Optional[asyncio.TimerHandle] = None
@@ -54,7 +55,7 @@ class Orders:
             self._changed.append(changed)
             await asyncio.wait({changed}, timeout=min(0.1, until - self.loop.time()))
             if not changed.done():
-                self._say_again()       # a word may be lost while failfast is restarted
+                self._say_again()  # a word may be lost while failfast is restarted
         return self._known == self._wanted
 
     def ask(self) -> None:
@@ -114,8 +115,12 @@ class Orders:
     def _refused(self, name: str) -> None:
         if self._asked.pop(name, None) is not None and not self._old:
             self._old = True
-            self.tell("FAILFAST-OLD", "warning", "failfast is of an earlier version: it holds the lease's deadline, "
-                      "but knows of no panic, no watchdog and no time for a shutdown; svcadm restart failfast")
+            self.tell(
+                "FAILFAST-OLD",
+                "warning",
+                "failfast is of an earlier version: it holds the lease's deadline, "
+                "but knows of no panic, no watchdog and no time for a shutdown; svcadm restart failfast",
+            )
 
     def _hear(self, state: dict[str, str]) -> None:
         before = self.state
@@ -131,8 +136,12 @@ class Orders:
         was = before.get("watchdog", "")
         now = state.get("watchdog", "")
         if now == "failing" and was != "failing":
-            self.tell("WATCHDOG-FAILED", "error", "the controller's watchdog does not take its commands: ipmitool "
-                      "fails; if it counts already, this host is reset when its time is over; protection.watchdog says "
-                      "how it is called")
+            self.tell(
+                "WATCHDOG-FAILED",
+                "error",
+                "the controller's watchdog does not take its commands: ipmitool "
+                "fails; if it counts already, this host is reset when its time is over; protection.watchdog says "
+                "how it is called",
+            )
         elif was == "failing" and now != "failing":
             self.tell("WATCHDOG-BACK", "notice", f"the controller's watchdog takes its commands again: it is {now}")

@@ -3,6 +3,7 @@
 One raw socket for each family (icmp(4P), icmp6(4P); RFC 792, RFC 4443), read on the loop; no process. Instants are
 seconds of the loop's clock. What is kept is bounded: a few rounds, and one instant for each address.
 """
+
 import asyncio
 import ipaddress
 import os
@@ -14,10 +15,10 @@ from sundog.config.fields import Cidr
 from sundog.config.model import Cluster
 from sundog.core.ledger.events import Arbitrated
 
-_ROUNDS = 8                             # whose answers still count
-_ANSWERED_BEATS = 5                     # an address that answered so lately answers
+_ROUNDS = 8  # whose answers still count
+_ANSWERED_BEATS = 5  # an address that answered so lately answers
 _MOST_AT_ONCE = 64
-_HEAD = struct.Struct(">BBHHH")         # type, code, checksum, identifier, sequence
+_HEAD = struct.Struct(">BBHHH")  # type, code, checksum, identifier, sequence
 _NONCE = 8
 #: family -> protocol, type of the request, type of the reply
 _FAMILIES = {socket.AF_INET: (socket.IPPROTO_ICMP, 8, 0), socket.AF_INET6: (socket.IPPROTO_ICMPV6, 128, 129)}
@@ -46,36 +47,48 @@ def reply_in(family: int, packet: bytes) -> Optional[tuple[int, int, bytes]]:
     IPv4 comes with its header, of a length that it says itself; IPv6 without (RFC 3542).
     """
     if family == socket.AF_INET:
-        packet = packet[(packet[0] & 0x0F) * 4:] if packet else b""
+        packet = packet[(packet[0] & 0x0F) * 4 :] if packet else b""
     if len(packet) < _HEAD.size + _NONCE or packet[0] != _FAMILIES[socket.AddressFamily(family)][2]:
         return None
     _, _, _, identifier, sequence = _HEAD.unpack_from(packet)
-    return identifier, sequence, packet[_HEAD.size:_HEAD.size + _NONCE]
+    return identifier, sequence, packet[_HEAD.size : _HEAD.size + _NONCE]
 
 
 def addresses_of(cluster: Cluster) -> dict[str, str]:
     """Floating address -> its group."""
-    return {word.address: group.name for group in cluster.groups.values()
-            for resource in group.resources for word in resource.words if isinstance(word, Cidr)}
+    return {
+        word.address: group.name
+        for group in cluster.groups.values()
+        for resource in group.resources
+        for word in resource.words
+        if isinstance(word, Cidr)
+    }
 
 
 class Pinger:
     """`silent` says whether the other node is; `here` which groups are active on this one."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, cluster: Cluster, happen: Callable[[Arbitrated], None],
-                 tell: Tell, silent: Callable[[], bool], here: Callable[[], Iterable[str]]) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        cluster: Cluster,
+        happen: Callable[[Arbitrated], None],
+        tell: Tell,
+        silent: Callable[[], bool],
+        here: Callable[[], Iterable[str]],
+    ) -> None:
         self.loop = loop
         self.happen = happen
         self.tell = tell
         self._silent = silent
         self._here = here
-        self.answered: dict[str, float] = {}            # address -> when it last did
-        self.reached_at: Optional[float] = None         # the newest round that reached enough targets
+        self.answered: dict[str, float] = {}  # address -> when it last did
+        self.reached_at: Optional[float] = None  # the newest round that reached enough targets
         self._sockets: dict[int, socket.socket] = {}
         self._identifier = struct.unpack(">H", os.urandom(2))[0]
         self._nonce = os.urandom(_NONCE)
         self._sequence = 0
-        self._rounds: dict[int, tuple[float, set[str]]] = {}    # sequence -> begun at, targets that answered
+        self._rounds: dict[int, tuple[float, set[str]]] = {}  # sequence -> begun at, targets that answered
         self._timer: Optional[asyncio.TimerHandle] = None
         self._since = loop.time()
         self._lost = False
@@ -129,7 +142,7 @@ class Pinger:
             try:
                 sock.sendto(echo(_FAMILIES[family][1], self._identifier, self._sequence, self._nonce), (address, 0))
             except OSError:
-                return                  # no route, or the interface is down: as good as no answer
+                return  # no route, or the interface is down: as good as no answer
 
     def _open(self, family: socket.AddressFamily) -> Optional[socket.socket]:
         try:
@@ -151,8 +164,12 @@ class Pinger:
         if lost != self._lost:
             self._lost = lost
             if lost:
-                self.tell("TARGETS-LOST", "warning", f"too few of the arbiter's targets answer ({self.line()}): if the "
-                          "other node is lost now, this one resets itself")
+                self.tell(
+                    "TARGETS-LOST",
+                    "warning",
+                    f"too few of the arbiter's targets answer ({self.line()}): if the "
+                    "other node is lost now, this one resets itself",
+                )
             else:
                 self.tell("TARGETS-REACHED", "notice", f"the arbiter's targets answer again: {self.line()}")
 
@@ -165,7 +182,7 @@ class Pinger:
             except (BlockingIOError, InterruptedError):
                 return
             except OSError:
-                return                  # an ICMP error came back for what was sent
+                return  # an ICMP error came back for what was sent
             found = reply_in(family, packet)
             if found is not None and found[0] == self._identifier and found[2] == self._nonce:
                 self._replied(str(ipaddress.ip_address(source[0].split("%")[0])), found[1])
@@ -191,12 +208,17 @@ class Pinger:
         """Group that is not active here -> its address, which answered lately."""
         here = set(self._here())
         since = self.loop.time() - _ANSWERED_BEATS * self.cluster.timing.beat_s
-        return {group: address for address, group in self._addresses.items()
-                if group not in here and self.answered.get(str(ipaddress.ip_address(address)), float("-inf")) >= since}
+        return {
+            group: address
+            for address, group in self._addresses.items()
+            if group not in here and self.answered.get(str(ipaddress.ip_address(address)), float("-inf")) >= since
+        }
 
     def line(self) -> str:
-        return ", ".join(f"{target} {'answers' if state['answers'] else 'is silent'}"
-                         for target, state in self.state()["targets"].items())
+        return ", ".join(
+            f"{target} {'answers' if state['answers'] else 'is silent'}"
+            for target, state in self.state()["targets"].items()
+        )
 
     def state(self) -> dict[str, Any]:
         """For status and JSON. Ages are seconds; null: never."""
@@ -205,8 +227,15 @@ class Pinger:
         timeout_s = self.cluster.timing.timeout_s
         if arbiter is None:
             return {}
-        ages = {target: None if at is None else round(now - at, 3) for target, at in
-                ((one, self.answered.get(str(ipaddress.ip_address(one)))) for one in arbiter.targets)}
-        return {"threshold": arbiter.threshold, "reached": not self._lost and self.reached_at is not None,
-                "targets": {target: {"answers": age is not None and age <= timeout_s, "answered_s": age}
-                            for target, age in ages.items()}}
+        ages = {
+            target: None if at is None else round(now - at, 3)
+            for target, at in ((one, self.answered.get(str(ipaddress.ip_address(one)))) for one in arbiter.targets)
+        }
+        return {
+            "threshold": arbiter.threshold,
+            "reached": not self._lost and self.reached_at is not None,
+            "targets": {
+                target: {"answers": age is not None and age <= timeout_s, "answered_s": age}
+                for target, age in ages.items()
+            },
+        }

@@ -3,6 +3,7 @@
 Each has a thread of its own, made when the daemon starts, as none may be had later, and because what hangs must not
 hold up anybody else. A check returns "" or what is wrong, as a sentence.
 """
+
 import asyncio
 import errno
 import mmap
@@ -97,7 +98,7 @@ class Prober:
             try:
                 self._loop.call_soon_threadsafe(self._answer, order, said)
             except RuntimeError:
-                return                  # the loop is closed: the daemon has ended
+                return  # the loop is closed: the daemon has ended
 
     @staticmethod
     def _answer(order: "asyncio.Future[str]", said: str) -> None:

@@ -2,6 +2,7 @@
 
 A holder that the configuration names no more still votes until the ledger has another set, over a restart too.
 """
+
 import dataclasses
 import json
 from dataclasses import replace
@@ -27,13 +28,17 @@ class Racks:
         except FileNotFoundError:
             pass
         except (ValueError, AttributeError, TypeError, KeyError):
-            raise ConfigProblem(f"{path}: damaged", f"remove {path}: it is written anew from the configuration"
-                                ) from None
+            raise ConfigProblem(
+                f"{path}: damaged", f"remove {path}: it is written anew from the configuration"
+            ) from None
 
     def with_retired(self, cluster: Cluster) -> Cluster:
         """The configuration that this node starts with, and what it knows of those before."""
-        earlier = {name: holder for name, holder in self.known.items()
-                   if name not in cluster.holders and name not in cluster.beating}
+        earlier = {
+            name: holder
+            for name, holder in self.known.items()
+            if name not in cluster.holders and name not in cluster.beating
+        }
         self.follow(cluster, earlier)
         return replace(cluster, retired=earlier)
 
@@ -52,6 +57,7 @@ def _spec(holder: PassiveHolder) -> dict[str, Any]:
 
 
 def _holder(kind: str, **values: Any) -> PassiveHolder:
-    found: PassiveHolder = _KINDS[kind](**{key: tuple(value) if isinstance(value, list) else value
-                                           for key, value in values.items()})
+    found: PassiveHolder = _KINDS[kind](
+        **{key: tuple(value) if isinstance(value, list) else value for key, value in values.items()}
+    )
     return found

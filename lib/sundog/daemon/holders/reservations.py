@@ -3,6 +3,7 @@
 A node that has come into the cluster claims the disks of all nodes, before anything starts here: no start method gets
 a permit while a disk of this node's answers and has not its key. From then on it looks every 10 s.
 """
+
 import asyncio
 from typing import Callable, Collection, Mapping, Optional, Sequence, Union
 
@@ -31,11 +32,20 @@ class Reservations:
     `running`: groups that are, or may be, active here. `condemn` ends the host now. `changed`: the disks are other than
     they were last. `leased_from`: when the heartbeat left that the lease answers."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, name: str, cluster: Callable[[], Cluster],
-                 lease: Callable[[], Optional[float]], leased_from: Callable[[], float],
-                 members: Callable[[], Collection[str]],
-                 running: Callable[[], Collection[str]], condemn: Callable[[], None], changed: Callable[[], None],
-                 tell: Tell, run: Run = run) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        name: str,
+        cluster: Callable[[], Cluster],
+        lease: Callable[[], Optional[float]],
+        leased_from: Callable[[], float],
+        members: Callable[[], Collection[str]],
+        running: Callable[[], Collection[str]],
+        condemn: Callable[[], None],
+        changed: Callable[[], None],
+        tell: Tell,
+        run: Run = run,
+    ) -> None:
         self.loop = loop
         self.name = name
         self.cluster = cluster
@@ -47,9 +57,9 @@ class Reservations:
         self.tell = tell
         self.run = run
         self.leased_from = leased_from
-        self._states: dict[str, tuple[str, str]] = {}   # disk -> how it is, and what was said of it
-        self._writers: set[str] = set()                 # groups that had their permit, or were found running
-        self._keyed: set[str] = set()                   # disks on which our key has been seen
+        self._states: dict[str, tuple[str, str]] = {}  # disk -> how it is, and what was said of it
+        self._writers: set[str] = set()  # groups that had their permit, or were found running
+        self._keyed: set[str] = set()  # disks on which our key has been seen
         self._had_right = False
         self._renewals: list[tuple[float, "asyncio.Future[None]"]] = []
         self._condemned = False
@@ -131,8 +141,10 @@ class Reservations:
         try:
             await asyncio.wait_for(renewal[1], timing.timeout_s)
         except asyncio.TimeoutError:
-            raise NotPermitted(f"group {group}: this node has had no new lease since its key is on the disks",
-                               "sundog status tells whether it hears the leader") from None
+            raise NotPermitted(
+                f"group {group}: this node has had no new lease since its key is on the disks",
+                "sundog status tells whether it hears the leader",
+            ) from None
         finally:
             self._renewals.remove(renewal)
 
@@ -150,15 +162,22 @@ class Reservations:
 
     async def _claimed(self, disks: Sequence[str]) -> dict[str, Claim]:
         name = self.cluster().name
-        by = Claimant(name, scsi.key(name, self.name), {node: scsi.key(name, node) for node in self.members()},
-                      lambda: self.right and not self._writers, frozenset(self._keyed))
+        by = Claimant(
+            name,
+            scsi.key(name, self.name),
+            {node: scsi.key(name, node) for node in self.members()},
+            lambda: self.right and not self._writers,
+            frozenset(self._keyed),
+        )
         outcomes: Mapping[str, Union[Claim, FenceFailed]]
         try:
             outcomes = await in_thread(self.loop, lambda: claim_all(disks, by, WITHIN_S, self.run))
         except NoThread as error:
             outcomes = dict.fromkeys(disks, FenceFailed(error.what, error.remedy, error.said))
-        return {disk: one if isinstance(one, Claim)
-                else Claim(SILENT if isinstance(one, NoAnswer) else FAILED, str(one)) for disk, one in outcomes.items()}
+        return {
+            disk: one if isinstance(one, Claim) else Claim(SILENT if isinstance(one, NoAnswer) else FAILED, str(one))
+            for disk, one in outcomes.items()
+        }
 
     def _say(self, disk: str, one: Claim) -> None:
         before = self._states.get(disk)
@@ -178,5 +197,8 @@ class Reservations:
         self.condemn()
         if not self._condemned:
             self._condemned = True
-            self.tell("SCSI-BARRED", "error", f"the key of this node was taken off disk {disk}: it was fenced, and "
-                      "resets itself")
+            self.tell(
+                "SCSI-BARRED",
+                "error",
+                f"the key of this node was taken off disk {disk}: it was fenced, and resets itself",
+            )

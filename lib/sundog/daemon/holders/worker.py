@@ -5,6 +5,7 @@ over in time is answered as failed, and what it gives later is dropped. The thre
 unless the kernel holds one in a read or write of a raw disk that hangs.
 What a holder has of ours from before is read before the first write, and never overwritten by less (paxos.merged).
 """
+
 import asyncio
 import queue
 import threading
@@ -26,8 +27,18 @@ Outcome = tuple[Optional[tuple[Block, ...]], Optional[SundogError]]
 class HolderWorker:
     """One passive holder of the node `me`. `kind`: "disk", "witness" or "zookeeper"; `within_s`: its deadline."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, me: str, holder: str, kind: str, passive: Passive,
-                 within_s: float, aliases: Aliases, answer: Answer, tell: Tell) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        me: str,
+        holder: str,
+        kind: str,
+        passive: Passive,
+        within_s: float,
+        aliases: Aliases,
+        answer: Answer,
+        tell: Tell,
+    ) -> None:
         self.loop = loop
         self.me = me
         self.holder = holder
@@ -37,11 +48,11 @@ class HolderWorker:
         self.aliases = aliases
         self.answer = answer
         self.tell = tell
-        self._kept: Optional[Block] = None              # what the holder has of us
+        self._kept: Optional[Block] = None  # what the holder has of us
         self._known = False
         self._orders: "queue.SimpleQueue[Optional[WriteDisk]]" = queue.SimpleQueue()
-        self._running: Optional[WriteDisk] = None       # in the thread now
-        self._answered = False                          # the one in the thread was answered as late
+        self._running: Optional[WriteDisk] = None  # in the thread now
+        self._answered = False  # the one in the thread was answered as late
         self._late: Optional[asyncio.TimerHandle] = None
         self._next: Optional[WriteDisk] = None
         self._trouble = self._life = ""
@@ -82,7 +93,7 @@ class HolderWorker:
                 outcome = self._exchange(order.block), None
             except SundogError as error:
                 outcome = None, error
-            except Exception as defect:                 # noqa: BLE001 (handed to the loop, where it ends the daemon)
+            except Exception as defect:  # noqa: BLE001 (handed to the loop, where it ends the daemon)
                 self._hand_over(self._broken, defect)
                 return
             if not self._hand_over(self._ended, order, outcome, self.passive.life):
@@ -95,7 +106,7 @@ class HolderWorker:
         blocks: tuple[Block, ...] = ()
         if block is None or not self._known:
             blocks = self._learned(self.passive.exchange(None))
-        self._known = False                             # who may not write now has to read again before it does
+        self._known = False  # who may not write now has to read again before it does
         with self.aliases.using(self.holder, self.passive.life):
             self._known = True
             return blocks if block is None else self._learned(self.passive.exchange(paxos.merged(self._kept, block)))
@@ -153,14 +164,21 @@ class HolderWorker:
         code = "DISK" if self.kind == "disk" else "HOLDER"
         if trouble and trouble != self._trouble:
             refused = isinstance(error, HolderRefused)
-            self.tell("HOLDER-REFUSED" if refused else f"{code}-FAILED", "error",
-                      f"{self.kind} holder {self.holder}: {trouble}")
+            self.tell(
+                "HOLDER-REFUSED" if refused else f"{code}-FAILED",
+                "error",
+                f"{self.kind} holder {self.holder}: {trouble}",
+            )
         elif self._trouble and not trouble:
             self.tell(f"{code}-BACK", "notice", f"{self.kind} holder {self.holder} works again")
         self._trouble = trouble
 
     def _look_at(self, life: str) -> None:
         if self._life and life and life != self._life:
-            self.tell("HOLDER-FORGOT", "warning", f"{self.kind} holder {self.holder} has another life ({life}) than "
-                      f"before ({self._life}): its files were lost or replaced, and what it had acknowledged with them")
+            self.tell(
+                "HOLDER-FORGOT",
+                "warning",
+                f"{self.kind} holder {self.holder} has another life ({life}) than "
+                f"before ({self._life}): its files were lost or replaced, and what it had acknowledged with them",
+            )
         self._life = life or self._life

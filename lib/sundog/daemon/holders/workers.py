@@ -1,4 +1,5 @@
 """The passive holders that this node writes to, each with its worker."""
+
 import asyncio
 from dataclasses import replace
 from typing import Callable, Collection
@@ -30,6 +31,7 @@ def passive(holder: PassiveHolder, cluster: Cluster, name: str, key: bytes, anew
         return Witness(holder.address, holder.port, cluster.name, name, key, within_s(cluster), holder.name)
     if isinstance(holder, ZooKeeperHolder):
         from sundog.link.zookeeper import ZooKeeper
+
         return ZooKeeper(holder, cluster.name, key, within_s(cluster), anew)
     return SlotDisk(holder.on(name), cluster.name, tuple(sorted(cluster.nodes)), name, key)
 
@@ -39,16 +41,26 @@ def _may_be_new(holder: str, ledger: Ledger) -> bool:
     return ledger.version == 0 or (ledger.forced is not None and holder not in {*ledger.voters, *ledger.next_voters})
 
 
-def maker(loop: asyncio.AbstractEventLoop, cluster: Cluster, name: str, key: bytes, ledger: Callable[[], Ledger],
-          aliases: Aliases, answer: Answer, tell: Tell, timing: Callable[[], Timing]) -> Make:
+def maker(
+    loop: asyncio.AbstractEventLoop,
+    cluster: Cluster,
+    name: str,
+    key: bytes,
+    ledger: Callable[[], Ledger],
+    aliases: Aliases,
+    answer: Answer,
+    tell: Tell,
+    timing: Callable[[], Timing],
+) -> Make:
     """What makes a holder's worker; a disk that hangs is given all of the timeout. Raises ConfigProblem."""
+
     def make(holder: PassiveHolder) -> HolderWorker:
         made = passive(holder, replace(cluster, timing=timing()), name, key, _may_be_new(holder.name, ledger()))
         return HolderWorker(loop, name, holder.name, holder.kind, made, timing().timeout_s, aliases, answer, tell)
 
     for holder in cluster.holders.values():
         if isinstance(holder, ZooKeeperHolder):
-            passive(holder, cluster, name, key, False).close()          # what it needs is missed now, not at failover
+            passive(holder, cluster, name, key, False).close()  # what it needs is missed now, not at failover
     return make
 
 
@@ -59,7 +71,7 @@ class Holders:
         self.racks = racks
         self._make = make
         self._workers: dict[str, tuple[PassiveHolder, HolderWorker]] = {}
-        self._ending: list[tuple[PassiveHolder, HolderWorker]] = []     # closed, and perhaps about something yet
+        self._ending: list[tuple[PassiveHolder, HolderWorker]] = []  # closed, and perhaps about something yet
         self._needed: Collection[str] = ()
 
     def write(self, order: WriteDisk) -> None:
@@ -68,7 +80,7 @@ class Holders:
         if known is None or known[0] != holder:
             self._end(order.holder)
             if self._in_use(order.holder, holder):
-                return                                  # another write may land yet, over a newer one
+                return  # another write may land yet, over a newer one
             known = self._workers[order.holder] = (holder, self._make(holder))
         known[1].write(order)
 
@@ -86,8 +98,9 @@ class Holders:
     def _in_use(self, name: str, holder: PassiveHolder) -> bool:
         """Is a worker of that name, or of another name for the same place, still there?"""
         others = [*self._ending, *self._workers.values()]
-        return any(not worker.ended and (one.name == name or replace(one, name=name) == holder)
-                   for one, worker in others)
+        return any(
+            not worker.ended and (one.name == name or replace(one, name=name) == holder) for one, worker in others
+        )
 
     def _end(self, name: str) -> None:
         known = self._workers.pop(name, None)

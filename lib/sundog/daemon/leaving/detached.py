@@ -1,4 +1,5 @@
 """A coordinator ends while its suspended groups run on, and the next takes them back (core/lead/detaching.py)."""
+
 import asyncio
 from contextlib import suppress
 
@@ -12,14 +13,20 @@ _FAILFAST_WITHIN_S = 1.0
 def runs_on(daemon: Coordinator) -> bool:
     """May this coordinator end without stopping its groups? One that never had a lease leaves failfast as it was."""
     node = daemon.node
-    return node.ledger.is_detached(daemon.name, daemon.boot.boot_id) and not daemon.execution.goes_down.is_set() \
+    return (
+        node.ledger.is_detached(daemon.name, daemon.boot.boot_id)
+        and not daemon.execution.goes_down.is_set()
         and (node.detached or node.lease_until is None)
+    )
 
 
 async def detach(daemon: Coordinator) -> None:
     """Ask for it where all groups here allow it, and wait for the ledger that says so."""
-    if daemon.leaving or daemon.execution.goes_down.is_set() \
-            or not detaching.may_detach(daemon.name, daemon.boot.boot_id, daemon.node.ledger):
+    if (
+        daemon.leaving
+        or daemon.execution.goes_down.is_set()
+        or not detaching.may_detach(daemon.name, daemon.boot.boot_id, daemon.node.ledger)
+    ):
         return
     await _ask(daemon, detaching.DETACH)
     until = daemon.loop.time() + daemon.cluster.timing.timeout_s
@@ -28,7 +35,7 @@ async def detach(daemon: Coordinator) -> None:
 
 
 async def _ask(daemon: Coordinator, op: str) -> None:
-    with suppress(NotPermitted):        # the ledger tells what came of it, and it is asked again
+    with suppress(NotPermitted):  # the ledger tells what came of it, and it is asked again
         await daemon.request(op, "", daemon.name, daemon.boot.boot_id, detaching.words(daemon.boot.incarnation))
 
 
@@ -42,8 +49,11 @@ class Attaching:
     def look(self) -> None:
         daemon = self._daemon
         ledger = daemon.node.ledger
-        if ledger.is_detached(daemon.name, daemon.boot.boot_id) and not self._asking \
-                and ledger.detached[daemon.name].incarnation < daemon.boot.incarnation:
+        if (
+            ledger.is_detached(daemon.name, daemon.boot.boot_id)
+            and not self._asking
+            and ledger.detached[daemon.name].incarnation < daemon.boot.incarnation
+        ):
             self._asking = True
             daemon.begin(self._attach())
 

@@ -6,6 +6,7 @@ The leader knows who answers, and passes votes on where those that serve would l
 One of an earlier version knows nothing of that. Then passive holders are taken to be there, and several that end at
 once go in turns, by name, so many at a time as the votes allow; who comes later sees that the others are silent.
 """
+
 import asyncio
 from typing import AbstractSet, Callable, NamedTuple, Optional, Sequence
 
@@ -16,12 +17,13 @@ from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.leaving.handover import hand_over
 from sundog.errors import NotPermitted
 
-_SEEN_SILENT = 1.2                      # of L: after that a node that has ended is known to be silent
-_ANSWERS_WITHIN = 2                     # L: after that without a leader nobody has a lease that could be lost
+_SEEN_SILENT = 1.2  # of L: after that a node that has ended is known to be silent
+_ANSWERS_WITHIN = 2  # L: after that without a leader nobody has a lease that could be lost
 
 
 class Around(NamedTuple):
     """What a node knows when it has nothing left to stop. `owners` have groups; `sets`: who votes, with lives."""
+
     name: str
     nodes: AbstractSet[str]
     sets: Sequence[voters.Lives]
@@ -36,8 +38,11 @@ class Around(NamedTuple):
 
 def is_needed(here: Around) -> bool:
     """Would those with groups lose their majority without this node?"""
-    return bool(here.others) and any(here.name in one for one in here.sets) \
+    return (
+        bool(here.others)
+        and any(here.name in one for one in here.sets)
         and not voters.possible(here.sets, {here.name, *here.silent})
+    )
 
 
 def turn(here: Around) -> int:
@@ -55,7 +60,7 @@ async def vote_on(daemon: Coordinator) -> None:
     until = daemon.loop.time() + daemon.cluster.protection.shutdown_s / 2
     told = False
     while _around(daemon).owners and daemon.loop.time() < until:
-        await hand_over(daemon)                         # what it was given just then
+        await hand_over(daemon)  # what it was given just then
         try:
             why = await _wait_for(daemon)
         except NotPermitted:
@@ -73,8 +78,9 @@ async def _wait_for(daemon: Coordinator) -> Optional[str]:
     """Why the leader wants this node to wait. Raises NotPermitted where that is of an earlier version."""
     while True:
         try:
-            answer = await asyncio.wait_for(daemon.request(parting.RETIRE, "", daemon.name),
-                                            _ANSWERS_WITHIN * daemon.cluster.timing.timeout_s)
+            answer = await asyncio.wait_for(
+                daemon.request(parting.RETIRE, "", daemon.name), _ANSWERS_WITHIN * daemon.cluster.timing.timeout_s
+            )
             return str(answer["text"])
         except asyncio.TimeoutError:
             if daemon.node.leader is None:
@@ -85,15 +91,22 @@ async def _vote_in_turn(daemon: Coordinator, until: float) -> None:
     """By what this node knows itself."""
     await _until(daemon, lambda: False, turn(_around(daemon)) * _SEEN_SILENT * daemon.cluster.timing.timeout_s)
     if is_needed(_around(daemon)):
-        daemon.tell("VOTE-NEEDED", "warning", f"{daemon.name} goes on voting: the nodes that have groups yet would "
-                    "lose their majority, and reset themselves")
+        daemon.tell(
+            "VOTE-NEEDED",
+            "warning",
+            f"{daemon.name} goes on voting: the nodes that have groups yet would "
+            "lose their majority, and reset themselves",
+        )
         await _until(daemon, lambda: not is_needed(_around(daemon)), until - daemon.loop.time())
 
 
 def _around(daemon: Coordinator) -> Around:
     since = daemon.loop.time() - daemon.cluster.timing.timeout_s
-    silent = {name for name in daemon.cluster.nodes
-              if name != daemon.name and max(daemon.node.heard(name).values(), default=0.0) < since}
+    silent = {
+        name
+        for name in daemon.cluster.nodes
+        if name != daemon.name and max(daemon.node.heard(name).values(), default=0.0) < since
+    }
     owners = {entry.owner or "" for entry in daemon.node.ledger.groups.values() if entry.state != OFFLINE}
     return Around(daemon.name, set(daemon.cluster.nodes), daemon.node.voting.electorate(), silent, owners)
 

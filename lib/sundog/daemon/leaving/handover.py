@@ -4,6 +4,7 @@ Where the host goes down everything stops. Where the coordinator alone is disabl
 somebody uses stays online, and the coordinator with it, which says what it waits for and tries again. Suspended groups
 run on without it (detached.py).
 """
+
 import asyncio
 from typing import Any, Awaitable, Callable, Coroutine
 
@@ -20,22 +21,26 @@ from sundog.errors import NotPermitted
 LEAVE = "leave"
 GENTLY = "leave-gently"
 _ANSWER_WITHIN_S = 5.0
-_KNOWN_AFTER_S = 3.0                    # what the leader has accepted is in this node's ledger
+_KNOWN_AFTER_S = 3.0  # what the leader has accepted is in this node's ledger
 _FIRST_PAUSE_S = 5.0
 _LONGEST_PAUSE_S = 60.0
 _ASK_AGAIN_S = 1.0
 _CURRENT_WITHIN_BEATS = 4
 
 
-async def unless_called_off(daemon: Coordinator, end: Coroutine[Any, Any, None],
-                            disabled: Callable[[], Awaitable[bool]]) -> None:
+async def unless_called_off(
+    daemon: Coordinator, end: Coroutine[Any, Any, None], disabled: Callable[[], Awaitable[bool]]
+) -> None:
     """Carry out the end, or give it up: the coordinator is enabled again while it waits for who uses a group."""
     ending = asyncio.ensure_future(end)
     try:
         while not (await asyncio.wait({ending}, timeout=_ASK_AGAIN_S))[0]:
             if daemon.pending and not await disabled() and daemon.pending:
-                daemon.tell("END-CALLED-OFF", "notice", "the coordinator is enabled again: what runs here goes on, and "
-                            "SMF starts a new coordinator for it")
+                daemon.tell(
+                    "END-CALLED-OFF",
+                    "notice",
+                    "the coordinator is enabled again: what runs here goes on, and SMF starts a new coordinator for it",
+                )
                 return
         ending.result()
     finally:
@@ -54,16 +59,20 @@ async def hand_over(daemon: Coordinator) -> None:
         if runs_on(daemon):
             break
         held = daemon.node.ledger.held(daemon.name, daemon.boot.boot_id)
-        used = [f"{name}: {_suspended(daemon, name) or entry.why}" for name, entry in sorted(held.items())
-                if name in groups]
+        used = [
+            f"{name}: {_suspended(daemon, name) or entry.why}" for name, entry in sorted(held.items()) if name in groups
+        ]
         if used and daemon.leaving:
-            break                                       # nothing of it runs here, and failfast is not asked any more
+            break  # nothing of it runs here, and failfast is not asked any more
         if used:
             daemon.pending = f"its coordinator is disabled, and ends when these can stop: {'; '.join(used)}"
             if daemon.pending != said:
                 said = daemon.pending
-                daemon.tell("END-WAITS", "warning", f"{said}; to stop a group all the same: sundog group offline "
-                            f"{groups[0]} --anyway")
+                daemon.tell(
+                    "END-WAITS",
+                    "warning",
+                    f"{said}; to stop a group all the same: sundog group offline {groups[0]} --anyway",
+                )
             # Nothing hangs: who uses a group has all the time.
             daemon.orders.stop_by(daemon.loop.time() + pause_s + time_limits.shutdown_s(daemon.cluster))
             await _pause(daemon, pause_s)
@@ -103,10 +112,11 @@ async def _let_go(daemon: Coordinator, group: str) -> bool:
             await _ask(daemon, group)
         except (NotPermitted, asyncio.TimeoutError) as error:
             if _entry(daemon, group) != before:
-                return True                             # something else has moved it meanwhile: look again
+                return True  # something else has moved it meanwhile: look again
             if not daemon.leaving:
-                daemon.tell("NOT-HANDED-OVER", "notice", f"group {group} only stops: {error or 'no leader answers'}",
-                            group)
+                daemon.tell(
+                    "NOT-HANDED-OVER", "notice", f"group {group} only stops: {error or 'no leader answers'}", group
+                )
             return False
     known_at = daemon.loop.time() + _KNOWN_AFTER_S
     while True:
@@ -131,7 +141,7 @@ async def _ask(daemon: Coordinator, group: str) -> None:
             return
         except NotPermitted as refused:
             if refused.code != codes.UNKNOWN_REQUEST:
-                raise                                   # else the leader is of an earlier version
+                raise  # else the leader is of an earlier version
     await asyncio.wait_for(daemon.request(LEAVE, group), _ANSWER_WITHIN_S)
 
 

@@ -3,6 +3,7 @@
 The owner asks all members whether the event was begun before, records it on all of them, and only then acts. An action
 that a crash interrupts is reported and not repeated.
 """
+
 import asyncio
 import time
 from collections import defaultdict
@@ -37,19 +38,27 @@ class Inbox:
         reaction = self._reaction(event.sender, event.name)
         if reaction is None:
             return Result(FAILED, f"cluster {event.to} has no {event.name} under cluster_links.{event.sender}.receive")
-        results = await asyncio.gather(*(self._pass_on(Record(event.sender, event.name, event.id, group, time.time()))
-                                         for group in reaction.groups))
+        results = await asyncio.gather(
+            *(
+                self._pass_on(Record(event.sender, event.name, event.id, group, time.time()))
+                for group in reaction.groups
+            )
+        )
         state = next(state for state in (WAITING, FAILED, DONE) if any(one.state == state for one in results))
-        return Result(state, shorten_message("; ".join(one.text for one in results if one.state == state), 1000),
-                      all(one.repeated for one in results))
+        return Result(
+            state,
+            shorten_message("; ".join(one.text for one in results if one.state == state), 1000),
+            all(one.repeated for one in results),
+        )
 
     async def _pass_on(self, record: Record) -> Result:
         node = self._responsible(record.group)
         if node in (None, self._daemon.name):
             return await self.carry_out(record)
         try:
-            return Result(*(await self._peers.ask(str(node), _request("carry-out", record), ACTS_WITHIN_S + 30))
-                          ["result"])
+            return Result(
+                *(await self._peers.ask(str(node), _request("carry-out", record), ACTS_WITHIN_S + 30))["result"]
+            )
         except SundogError as error:
             return Result(WAITING, error.what)
 
@@ -121,22 +130,30 @@ class Inbox:
         return min(known, key=lambda one: one.state == BEGUN, default=None)
 
     async def _share(self, record: Record) -> None:
-        await self._peers.ask_all({**_request("keep", record), "state": record.state, "text": record.text},
-                                  self._peers.up())
+        await self._peers.ask_all(
+            {**_request("keep", record), "state": record.state, "text": record.text}, self._peers.up()
+        )
 
     async def _act(self, record: Record, reaction: Reaction) -> Result:
-        what = f"the restart of {record.group}.{reaction.restart}" if reaction.restart \
+        what = (
+            f"the restart of {record.group}.{reaction.restart}"
+            if reaction.restart
             else f"the command for {record.group}"
+        )
         try:
-            self._ready(record)                                 # Recording it has taken time.
+            self._ready(record)  # Recording it has taken time.
             if self._entry(record.group).state == OFFLINE:
                 return Result(DONE, f"group {record.group} is offline: nothing to do")
-            wrong = await (self._restart(record, reaction.restart) if reaction.restart
-                           else self._run(record, reaction.run))
+            wrong = await (
+                self._restart(record, reaction.restart) if reaction.restart else self._run(record, reaction.run)
+            )
         except SundogError as error:
             wrong = str(error)
-        return Result(FAILED, f"{what} failed on {self._daemon.name}: {wrong}") if wrong \
+        return (
+            Result(FAILED, f"{what} failed on {self._daemon.name}: {wrong}")
+            if wrong
             else Result(DONE, f"{what} is done on {self._daemon.name}")
+        )
 
     async def _run(self, record: Record, command: str) -> str:
         told = {"LINK": record.link, "EVENT": record.event, "EVENT_ID": record.id, "GROUP": record.group}
@@ -147,12 +164,19 @@ class Inbox:
         return "" if done.ok else clean(f"status {done.rc} {done.last_line or ''}", 300)
 
     async def _restart(self, record: Record, resource: str) -> str:
-        ended = self._daemon.asked_restarts.begin(record.group, self._entry(record.group).epoch, resource,
-                                                  f"event {record.event} of cluster {record.link}")
+        ended = self._daemon.asked_restarts.begin(
+            record.group, self._entry(record.group).epoch, resource, f"event {record.event} of cluster {record.link}"
+        )
         await asyncio.wait([ended], timeout=ACTS_WITHIN_S)
         return ended.result() if ended.done() else f"it did not end within {ACTS_WITHIN_S:g} s"
 
 
 def _request(step: str, record: Record) -> Answer:
-    return {"op": "event-step", "step": step, "link": record.link, "event": record.event, "id": record.id,
-            "group": record.group}
+    return {
+        "op": "event-step",
+        "step": step,
+        "link": record.link,
+        "event": record.event,
+        "id": record.id,
+        "group": record.group,
+    }

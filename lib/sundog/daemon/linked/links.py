@@ -1,4 +1,5 @@
 """The parts of this host's cluster links, put together; follows the daemon's events and its ledger."""
+
 import os
 import time
 

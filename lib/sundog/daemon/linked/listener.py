@@ -1,4 +1,5 @@
 """Takes the events of other clusters on every host, and checks their signatures."""
+
 import asyncio
 import errno
 from typing import Awaitable, Callable, Optional
@@ -36,8 +37,12 @@ class Listener:
     def _seats(self) -> set[Seat]:
         cluster = self._daemon.cluster
         own = cluster.nodes[self._daemon.name].addresses or (None,)
-        return {(address, link.port) for link in cluster.cluster_links.values() if link.receive
-                for address in link.listen or own}
+        return {
+            (address, link.port)
+            for link in cluster.cluster_links.values()
+            if link.receive
+            for address in link.listen or own
+        }
 
     async def _listen(self) -> None:
         try:
@@ -55,7 +60,8 @@ class Listener:
     async def _bind(self, seat: Seat) -> None:
         try:
             self._servers[seat] = await asyncio.start_server(
-                lambda *line: self._daemon.begin(self._client(*line)), *seat, limit=wire.LONGEST_LINE)
+                lambda *line: self._daemon.begin(self._client(*line)), *seat, limit=wire.LONGEST_LINE
+            )
         except OSError as error:
             # An address that is not here is another host's, or comes later.
             if error.errno in (errno.EADDRINUSE, errno.EACCES):
@@ -76,7 +82,7 @@ class Listener:
         except SundogError as error:
             self._once(f"an event from {address} is refused: {error}")
         except (OSError, ValueError, asyncio.TimeoutError):
-            pass                        # A port scan or a broken connection; a sender tries again.
+            pass  # A port scan or a broken connection; a sender tries again.
         finally:
             self._busy -= 1
             writer.close()

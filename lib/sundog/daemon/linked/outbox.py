@@ -3,6 +3,7 @@
 Every host keeps every event under the same id. One sends at once and the others later, so the loss of a host loses no
 event. The receiver recognises the repetitions.
 """
+
 import asyncio
 import time
 from typing import Iterator, Mapping, Optional
@@ -36,9 +37,9 @@ class Outbox:
     def __init__(self, daemon: Coordinator, records: Records) -> None:
         self._daemon = daemon
         self.records = records
-        self._wakes: dict[str, asyncio.Event] = {}              # by link, while its events are being sent
-        self._standby: dict[str, float] = {}                    # by record: another host sends it until then
-        self._answered: dict[str, str] = {}                     # by link: the address to try first
+        self._wakes: dict[str, asyncio.Event] = {}  # by link, while its events are being sent
+        self._standby: dict[str, float] = {}  # by record: another host sends it until then
+        self._answered: dict[str, str] = {}  # by link: the address to try first
 
     async def add(self, record: Record, at_once: bool) -> None:
         if self.records.like(record) is None:
@@ -107,5 +108,5 @@ class Outbox:
             if result.state != WAITING:
                 self._answered[link.name] = address
                 return result
-            deferred = deferred or result                       # That host may be cut off from its cluster.
+            deferred = deferred or result  # That host may be cut off from its cluster.
         return deferred or Result(WAITING, error)

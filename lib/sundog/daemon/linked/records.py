@@ -1,4 +1,5 @@
 """Events that this host has to send, has sent, or knows to be carried out: a file each, which outlives a reset."""
+
 import asyncio
 import contextlib
 import hashlib
@@ -22,8 +23,8 @@ class Record(NamedTuple):
     link: str
     event: str
     id: str
-    group: str                          # for which it was carried out; "" at the sender
-    time: float                         # seconds since 1970
+    group: str  # for which it was carried out; "" at the sender
+    time: float  # seconds since 1970
     state: str = WAITING
     text: str = ""
 
@@ -53,7 +54,7 @@ class Records:
         """Raises SundogError if it is not on disk; it is not known then."""
         async with self._writing:
             every = self.all()
-            over = [one for one in every if one.state != WAITING][:max(len(every) - MOST, 0)]
+            over = [one for one in every if one.state != WAITING][: max(len(every) - MOST, 0)]
             old = {one.key for one in (*over, *(one for one in every if one.time < time.time() - KEPT_S))}
             try:
                 await in_thread(asyncio.get_running_loop(), partial(self._write, record, sorted(old)))

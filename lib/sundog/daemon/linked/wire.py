@@ -3,6 +3,7 @@
 The receiver sends a fresh nonce. The sender answers with its event, the receiver with the result: each a line of an
 HMAC-SHA256 and JSON. A signature covers the line before it, so nothing can be replayed, and no clocks are compared.
 """
+
 import asyncio
 import hmac
 import json
@@ -28,7 +29,7 @@ _CONNECTS_WITHIN_S = 3.0
 class Result(NamedTuple):
     state: str
     text: str
-    repeated: bool = False              # it had been carried out before
+    repeated: bool = False  # it had been carried out before
 
 
 class Event(NamedTuple):
@@ -74,8 +75,9 @@ def _body(line: bytes) -> dict[str, Any]:
 async def send(address: str, port: int, key: bytes, event: Event) -> Result:
     """Raises SundogError where no signed result came."""
     try:
-        reader, writer = await asyncio.wait_for(asyncio.open_connection(address, port, limit=LONGEST_LINE),
-                                                _CONNECTS_WITHIN_S)
+        reader, writer = await asyncio.wait_for(
+            asyncio.open_connection(address, port, limit=LONGEST_LINE), _CONNECTS_WITHIN_S
+        )
         try:
             line, answer = await _exchange(reader, writer, key, event)
         finally:
@@ -90,8 +92,9 @@ async def send(address: str, port: int, key: bytes, event: Event) -> Result:
     return Result(body["state"] if body.get("state") in (DONE, FAILED) else WAITING, text, bool(body.get("repeated")))
 
 
-async def _exchange(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes,
-                    event: Event) -> tuple[bytes, bytes]:
+async def _exchange(
+    reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, event: Event
+) -> tuple[bytes, bytes]:
     greeted = await asyncio.wait_for(reader.readline(), _CONNECTS_WITHIN_S)
     if not greeted.startswith(_GREETING):
         raise ValueError("what listens there is no cluster link")

@@ -4,6 +4,7 @@ SMF restarts such a service without asking Sundog. So the coordinator reads its 
 afterwards. While the resource is suspended a hold file keeps SMF from starting it (solaris/holds.py).
 A service that may not be restarted is disabled, and its resource counts as ill.
 """
+
 import asyncio
 from typing import NamedTuple, Optional
 
@@ -23,12 +24,13 @@ READ_EACH_S = 1.0
 class Service(NamedTuple):
     group: str
     resource: str
-    instance: str                       # Sundog's own instance for the resource
+    instance: str  # Sundog's own instance for the resource
     fmri: str
 
 
 class Reading(NamedTuple):
     """What was read last. `is_held`: the hold file was there."""
+
     instance: Restarter
     service: Restarter
     is_held: bool
@@ -50,9 +52,12 @@ class HostServices:
         if self._cluster is not None and cluster.groups is self._cluster.groups:
             return
         self._cluster = cluster
-        self._services = [Service(group.name, one.name, one.instance(group.name), fmri)
-                          for group in cluster.groups.values() for one in group.resources
-                          if (fmri := by_hook(one.type, "stands_for", one.params))]
+        self._services = [
+            Service(group.name, one.name, one.instance(group.name), fmri)
+            for group in cluster.groups.values()
+            for one in group.resources
+            if (fmri := by_hook(one.type, "stands_for", one.params))
+        ]
         if self._services and not self._is_reading:
             self._is_reading = True
             self._daemon.begin(self._read_on())
@@ -65,8 +70,11 @@ class HostServices:
 
     def _active(self) -> list[tuple[Service, Track]]:
         tracks = self._daemon.execution.tracks
-        return [(one, tracks[one.group]) for one in self._services
-                if one.group in tracks and tracks[one.group].phase == ACTIVE]
+        return [
+            (one, tracks[one.group])
+            for one in self._services
+            if one.group in tracks and tracks[one.group].phase == ACTIVE
+        ]
 
     async def _read(self) -> None:
         fmris = [fmri for one, _ in self._active() for fmri in (one.fmri, one.instance)]
@@ -97,7 +105,7 @@ class HostServices:
         if is_suspended and now.state in (ONLINE, DEGRADED) and one.resource not in track.starts.withheld:
             self._holds.put(one.fmri)
         elif now.state in (DISABLED, MAINTENANCE):
-            self._holds.lift(one.fmri)                  # so that an operator can enable it
+            self._holds.lift(one.fmri)  # so that an operator can enable it
 
     async def _end_wait(self, one: Service, track: Track, stays_stopped: bool) -> None:
         """SMF wants to start the service, and its hold file has prevented that."""

@@ -1,4 +1,5 @@
 """Permits for start methods: the core's answer, once the disks are reserved and failfast holds a deadline."""
+
 import asyncio
 
 from sundog.core.ledger import effects, events
@@ -6,7 +7,7 @@ from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.methods.restart_gate import RestartGate
 from sundog.errors import NotPermitted
 
-_FAILFAST_BACK_WITHIN_S = 10.0          # it may be restarted while a group starts; a method waits longer than that
+_FAILFAST_BACK_WITHIN_S = 10.0  # it may be restarted while a group starts; a method waits longer than that
 _PERMIT_IS_FRESH_S = 1.0
 
 
@@ -14,7 +15,7 @@ class Permits:
     def __init__(self, daemon: Coordinator) -> None:
         self._daemon = daemon
         self.restart_gate = RestartGate(daemon)
-        self.jumps = 0                  # of the clocks, in this run
+        self.jumps = 0  # of the clocks, in this run
         self._asks = 0
         self._waiting: dict[int, "asyncio.Future[effects.AnswerPermit]"] = {}
 
@@ -26,15 +27,19 @@ class Permits:
         daemon = self._daemon
         answer = await self._ask_permit(group, resource)
         if answer.permit is not None and not daemon.leaving and await daemon.reservations.ready(group):
-            answer = await self._ask_permit(group, resource)        # that took time
+            answer = await self._ask_permit(group, resource)  # that took time
         if answer.permit is None or daemon.leaving:
-            raise NotPermitted(f"group {group}: {answer.refusal or 'the coordinator is being stopped on this node'}",
-                               f"sundog explain {group} tells where it may run")
+            raise NotPermitted(
+                f"group {group}: {answer.refusal or 'the coordinator is being stopped on this node'}",
+                f"sundog explain {group} tells where it may run",
+            )
         jumps = self.jumps
         began = daemon.loop.time()
         if not await daemon.deadline.confirmed(_FAILFAST_BACK_WITHIN_S) or daemon.deadline.at is None:
-            raise NotPermitted(f"group {group}: failfast does not hold a deadline for this node",
-                               "svcs -x svc:/system/sundog/failfast:default")
+            raise NotPermitted(
+                f"group {group}: failfast does not hold a deadline for this node",
+                "svcs -x svc:/system/sundog/failfast:default",
+            )
         daemon.happen(events.Tick())
         if jumps != self.jumps or daemon.loop.time() > began + _PERMIT_IS_FRESH_S:
             return await self.permit(group, resource)
@@ -52,6 +57,6 @@ class Permits:
             # Not bounded here: the core gives every applicant an answer within the cluster's timeout.
             answer = await answered
             del self._waiting[ask]
-            self._daemon.happen(events.Tick())                          # looks at the clocks
+            self._daemon.happen(events.Tick())  # looks at the clocks
             if answer.permit is None or jumps == self.jumps:
                 return answer

@@ -7,6 +7,7 @@ A refused resource stays disabled and counts as ill, so the normal recovery take
 Three kinds of start pass uncounted: those that the coordinator has ordered, those of dependents that follow a restart,
 and those that an operator asks for with svcadm.
 """
+
 from typing import Mapping, Optional
 
 from sundog.core.ledger import effects, events, formats
@@ -25,7 +26,7 @@ class RestartGate:
     def __init__(self, daemon: Coordinator) -> None:
         self._daemon = daemon
         self._answer: Optional[effects.AnswerRestart] = None
-        self._asked_in: dict[tuple[str, str], str] = {}         # the time of the state change that asked last
+        self._asked_in: dict[tuple[str, str], str] = {}  # the time of the state change that asked last
 
     async def refusal(self, group: str, name: str) -> str:
         """Why this start method is to leave its instance disabled; empty if it may ask for its permit.
@@ -34,12 +35,16 @@ class RestartGate:
         """
         track = self._daemon.execution.tracks.get(group)
         resource = next((one for one in track.group.resources if one.name == name), None) if track else None
-        if track is None or resource is None or not track.starts.is_own_restart(name) \
-                or not by_hook(resource.type, "can_die", resource.params):
+        if (
+            track is None
+            or resource is None
+            or not track.starts.is_own_restart(name)
+            or not by_hook(resource.type, "can_die", resource.params)
+        ):
             return ""
         fmri = resource.instance(group)
         if track.states.get(fmri) == Seen(DISABLED, False):
-            return ""                   # an operator has enabled it
+            return ""  # an operator has enabled it
         facts = (await self.read_restarter(fmri)).get(fmri, Restarter())
         # svc.startd runs a start method that fails twice more. An older one takes a refusal for a failure too.
         is_retry = facts.changed_at == self._asked_in.get((group, name))

@@ -1,4 +1,5 @@
 """Carries a stretch of time-outs to this host's methods and monitors, and takes it back."""
+
 import asyncio
 import os
 from concurrent.futures import Executor
@@ -14,7 +15,7 @@ from sundog.errors import SundogError
 
 _AGAIN_S = 5.0
 
-Limits = tuple[str, dict[str, float]]   # the configuration whose instances have them, and factors by group
+Limits = tuple[str, dict[str, float]]  # the configuration whose instances have them, and factors by group
 _PLAIN: Limits = ("", {})
 
 

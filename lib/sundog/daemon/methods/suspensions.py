@@ -1,4 +1,5 @@
 """Carries the suspensions of the ledger to this host's groups, and to its hold files (solaris/holds.py)."""
+
 from typing import Optional
 
 from sundog.config.model import Cluster, Group
@@ -17,7 +18,7 @@ class Suspensions:
         self.holds = Holds(run)
         self._ledger: Optional[Ledger] = None
         self._cluster: Optional[Cluster] = None
-        self._held: Optional[set[str]] = None           # FMRIs; None before the first `follow`
+        self._held: Optional[set[str]] = None  # FMRIs; None before the first `follow`
 
     def follow(self) -> None:
         """Called before the groups are adopted, and whenever the ledger or the configuration has changed."""
@@ -38,8 +39,11 @@ class Suspensions:
 
     def _suspended(self, ledger: Ledger, group: Group) -> set[str]:
         entry = ledger.groups.get(group.name)
-        if entry is None or entry.state not in (ONLINE, STOPPING) \
-                or not entry.is_with(self._daemon.name, self._daemon.boot.boot_id):
+        if (
+            entry is None
+            or entry.state not in (ONLINE, STOPPING)
+            or not entry.is_with(self._daemon.name, self._daemon.boot.boot_id)
+        ):
             return set()
         names = {one.name for one in group.resources}
         return names if upkeep.suspended(ledger.upkeep, group.name) else names & upkeep.parts(ledger.upkeep, group.name)
@@ -51,12 +55,18 @@ class Suspensions:
             for fmri in held - (self._held or set()):
                 self.holds.put(fmri)
         except OSError as error:
-            self._daemon.tell("RESOURCE-WARNING", "warning", f"suspension: SMF may restart a suspended service: "
-                              f"{error.filename}: {error.strerror}")
+            self._daemon.tell(
+                "RESOURCE-WARNING",
+                "warning",
+                f"suspension: SMF may restart a suspended service: {error.filename}: {error.strerror}",
+            )
         self._held = held
 
 
 def _restarted_by_smf(group: Group, names: set[str]) -> set[str]:
     """The instances whose processes are those of these resources."""
-    return {by_hook(one.type, "stands_for", one.params) or one.instance(group.name)
-            for one in group.resources if one.name in names and by_hook(one.type, "can_die", one.params)}
+    return {
+        by_hook(one.type, "stands_for", one.params) or one.instance(group.name)
+        for one in group.resources
+        if one.name in names and by_hook(one.type, "can_die", one.params)
+    }

@@ -2,6 +2,7 @@
 
 This holds for types with COMPARED. Standbys are not marked unfit, so the group still fails over if its host dies.
 """
+
 import asyncio
 from typing import Awaitable, Callable, Mapping, Sequence
 
@@ -17,8 +18,15 @@ def is_better(answer: Plain) -> bool:
     return bool(answer["state"] == GOOD or (answer["state"] == UNKNOWN and answer["warning"]))
 
 
-async def compare(try_on: Try, group: str, monitor: Monitor, node: str, others: Sequence[str], found: Found,
-                  report: Callable[[Found], bool]) -> None:
+async def compare(
+    try_on: Try,
+    group: str,
+    monitor: Monitor,
+    node: str,
+    others: Sequence[str],
+    found: Found,
+    report: Callable[[Found], bool],
+) -> None:
     """Report a bad verdict once another host fares better, and a warning until then. `report` says whether to go on."""
     verdict = found._replace(state=UNKNOWN)
     while report(verdict):

@@ -1,4 +1,5 @@
 """How long a group's monitors took to get their first good answer after its start, for its timeline."""
+
 from typing import Any, Callable, Optional
 
 from sundog.config.model import Group
@@ -23,8 +24,12 @@ class FirstAnswers:
         if monitor not in answered or answered[monitor] is not None:
             return
         now = answered[monitor] = self._clock()
-        steps = {f"monitor {name}": [round(now - online_at, 3), round(now - at, 3)]
-                 for name, at in answered.items() if at is not None}
+        steps = {
+            f"monitor {name}": [round(now - online_at, 3), round(now - at, 3)]
+            for name, at in answered.items()
+            if at is not None
+        }
         if len(steps) == len(answered):
-            self._tell("GROUP-ANSWERS", "notice", f"group {group} answers on {self._node}", group,
-                       more={"steps": steps})
+            self._tell(
+                "GROUP-ANSWERS", "notice", f"group {group} answers on {self._node}", group, more={"steps": steps}
+            )

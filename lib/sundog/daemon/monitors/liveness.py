@@ -3,6 +3,7 @@
 monitord reports a result only when it changes, so an unchanged "good" proves nothing. It therefore sends a sign of life
 every few seconds, with the checks that it has completed since the last one.
 """
+
 from typing import Any, Callable, Iterable, Optional
 
 from sundog.daemon.monitors.verdicts import OFF, UNKNOWN
@@ -16,8 +17,8 @@ class Liveness:
         self._clock = clock
         self.is_connected = False
         self._heard_at: Optional[float] = None
-        self._sends_signs = False                       # an earlier version does not
-        self._checked_at: dict[str, float] = {}         # by GROUP.NAME
+        self._sends_signs = False  # an earlier version does not
+        self._checked_at: dict[str, float] = {}  # by GROUP.NAME
 
     def connected(self, is_connected: bool) -> None:
         self.is_connected = is_connected
@@ -52,6 +53,9 @@ class Liveness:
         checked_at = self._checked_at.get(f"{group}.{name}")
         row = {**row, "age_s": None if checked_at is None else round(self._clock() - checked_at, 1)}
         if self.is_hung:
-            row.update(state=UNKNOWN, said=f"monitord does not respond; its last result was {row['state']}",
-                       for_s=round((self.age_s or 0.0) - SILENT_AFTER_S, 1))
+            row.update(
+                state=UNKNOWN,
+                said=f"monitord does not respond; its last result was {row['state']}",
+                for_s=round((self.age_s or 0.0) - SILENT_AFTER_S, 1),
+            )
         return row

@@ -2,6 +2,7 @@
 
 A bad one is reported. Its `recovery.script` is run up to `restarts` times, and then a single host may be reset.
 """
+
 import asyncio
 from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional
 
@@ -25,9 +26,14 @@ def _monitor_of(entry: Mapping[str, Any]) -> str:
 class OwnMonitors:
     """`entries`: what is suspended. `condemn` resets the host."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, entries: Callable[[], upkeep.Entries],
-                 tell: Callable[..., None], begin: Callable[[Coroutine[Any, Any, None]], object],
-                 condemn: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        entries: Callable[[], upkeep.Entries],
+        tell: Callable[..., None],
+        begin: Callable[[Coroutine[Any, Any, None]], object],
+        condemn: Callable[[], None],
+    ) -> None:
         self._loop = loop
         self._entries = entries
         self._tell = tell
@@ -42,8 +48,11 @@ class OwnMonitors:
 
     def recall(self, journal: Iterable[Mapping[str, Any]]) -> None:
         """What an earlier coordinator has reported bad still needs its "good again"."""
-        last = {_monitor_of(one): one["code"] for one in journal
-                if one.get("code") in ("HOST-MONITOR-BAD", "HOST-MONITOR-GOOD")}
+        last = {
+            _monitor_of(one): one["code"]
+            for one in journal
+            if one.get("code") in ("HOST-MONITOR-BAD", "HOST-MONITOR-GOOD")
+        }
         self._reported = {name for name, code in last.items() if code == "HOST-MONITOR-BAD"}
 
     def configure(self, monitors: tuple[Monitor, ...]) -> None:
@@ -73,8 +82,9 @@ class OwnMonitors:
         """For the status. `waiting`: why there is no verdict yet."""
         now = self._loop.time()
         found = {one.name: self._found.get(one.name, (Found(WAITING, waiting), now)) for one in self.monitors}
-        return {one.name: {"type": one.type, **found[one.name][0].row(now - found[one.name][1])}
-                for one in self.monitors}
+        return {
+            one.name: {"type": one.type, **found[one.name][0].row(now - found[one.name][1])} for one in self.monitors
+        }
 
     def _verdict(self, name: str) -> Optional[Found]:
         return self._found[name][0] if name in self._found else None
@@ -85,8 +95,12 @@ class OwnMonitors:
         if found.state == GOOD:
             self._was_good.add(name)
         if found.warning and found.kind_of_warning != before.kind_of_warning:
-            self._tell("RESOURCE-WARNING", "warning", f"{name}: {found.warning}",
-                       fields=finding_fields(found.warning, resource=name))
+            self._tell(
+                "RESOURCE-WARNING",
+                "warning",
+                f"{name}: {found.warning}",
+                fields=finding_fields(found.warning, resource=name),
+            )
 
     def judge(self) -> None:
         for name, one in verdicts.combinations(self.monitors, self._entries(), HOST, self._verdict).items():
@@ -109,8 +123,11 @@ class OwnMonitors:
         self._tell(code, severity, f"monitor {monitor}: {detail}", fields=finding_fields(detail, monitor=monitor))
 
     def _bad(self) -> dict[str, Monitor]:
-        return {one.name: one for one in verdicts.acting(self.monitors, self._entries(), HOST)
-                if one.name in self._found and self._found[one.name][0].state == BAD}
+        return {
+            one.name: one
+            for one in verdicts.acting(self.monitors, self._entries(), HOST)
+            if one.name in self._found and self._found[one.name][0].state == BAD
+        }
 
     def _is_due(self, name: str) -> bool:
         return name in self._bad() and upkeep.CLUSTER not in self._entries()

@@ -4,6 +4,7 @@ The node that sees a good result sends the question's key to the others, until e
 that starts with unverified questions also asks each other node once. The record is not in the ledger, whose size is
 limited. A node that lacks a key reports a missing share as unknown, and never recovers a group without cause.
 """
+
 import asyncio
 import contextlib
 from functools import partial
@@ -24,8 +25,9 @@ _LONGEST_PAUSE_S = 60.0
 class VerifiedQuestions:
     """`begin` starts a task. `changed` is called when a question has become verified."""
 
-    def __init__(self, path: str, peers: Peers, begin: Callable[[Coroutine[Any, Any, None]], object],
-                 changed: Callable[[], None]) -> None:
+    def __init__(
+        self, path: str, peers: Peers, begin: Callable[[Coroutine[Any, Any, None]], object], changed: Callable[[], None]
+    ) -> None:
         self._path = path
         self._peers = peers
         self._begin = begin
@@ -33,9 +35,9 @@ class VerifiedQuestions:
         self.keys = read_verified(path)
         self._saved = set(self.keys)
         self._configured: set[str] = set()
-        self._shared: set[str] = set()              # configured, and valid on every node
-        self._seen_here: set[str] = set()           # good on this node since the coordinator started
-        self._confirmed: dict[str, set[str]] = {}   # by node: the keys of its last answer
+        self._shared: set[str] = set()  # configured, and valid on every node
+        self._seen_here: set[str] = set()  # good on this node since the coordinator started
+        self._confirmed: dict[str, set[str]] = {}  # by node: the keys of its last answer
         self._wakeup = asyncio.Event()
         self._is_syncing = False
 
@@ -73,8 +75,11 @@ class VerifiedQuestions:
     def _due_nodes(self) -> list[str]:
         to_send = self._seen_here & self._shared
         has_unverified = not self._shared <= self.keys
-        return [node for node in self._peers.others()
-                if to_send - self._confirmed.get(node, set()) or (has_unverified and node not in self._confirmed)]
+        return [
+            node
+            for node in self._peers.others()
+            if to_send - self._confirmed.get(node, set()) or (has_unverified and node not in self._confirmed)
+        ]
 
     def _has_work(self) -> bool:
         return self.keys != self._saved or bool(self._due_nodes())
@@ -101,7 +106,7 @@ class VerifiedQuestions:
         keys = set(self.keys)
         if keys != self._saved:
             text = "".join(f"{key}\n" for key in sorted(keys)).encode()
-            with contextlib.suppress(OSError, SundogError):     # a full disk: the next round tries again
+            with contextlib.suppress(OSError, SundogError):  # a full disk: the next round tries again
                 await in_thread(asyncio.get_running_loop(), partial(write_whole, self._path, text))
                 self._saved = keys
 

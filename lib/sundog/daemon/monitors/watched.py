@@ -2,6 +2,7 @@
 
 The coordinator works without it, and says so. Instants are seconds of the loop's clock.
 """
+
 import asyncio
 import contextlib
 from functools import partial
@@ -56,14 +57,16 @@ Plain = dict[str, Any]
 
 class Online(NamedTuple):
     """A group that is online here. `run` tells one time that it is from the next with the same epoch."""
+
     group: Group
     epoch: int
     run: int
-    again: Mapping[str, int] = {}       # resource or monitor -> the number, among the runs, of its last start by SMF
+    again: Mapping[str, int] = {}  # resource or monitor -> the number, among the runs, of its last start by SMF
 
 
 class Ill(NamedTuple):
     """What the core has been told of a resource. `by`: who has found that, itself or a monitor of its group."""
+
     epoch: int
     run: int
     said: str
@@ -77,9 +80,16 @@ class Watched:
     `look_if_older`: as Execution has it; without it the states of the last look count as current.
     """
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, node: str, execution: Execution, ledger: Callable[[], Ledger],
-                 happen: Callable[[Event], None], tell: Callable[..., None],
-                 look_if_older: Callable[[float, Callable[[], None]], bool] = lambda at, then: False) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        node: str,
+        execution: Execution,
+        ledger: Callable[[], Ledger],
+        happen: Callable[[Event], None],
+        tell: Callable[..., None],
+        look_if_older: Callable[[float, Callable[[], None]], bool] = lambda at, then: False,
+    ) -> None:
         self._look_if_older = look_if_older
         self._loop = loop
         self._node = node
@@ -92,24 +102,29 @@ class Watched:
         self.liveness = Liveness(loop.time)
         self._first_answers = FirstAnswers(node, loop.time, tell)
         self._starts_again = StartsAgain(loop.time, tell)
-        self._found: dict[tuple[str, str], tuple[int, Found, float]] = {}       # under which run, and since when
+        self._found: dict[tuple[str, str], tuple[int, Found, float]] = {}  # under which run, and since when
         self._ill: dict[tuple[str, str], Ill] = {}
-        self.good_at: dict[tuple[str, str], float] = {}         # when each check was last good, as far as reported
+        self.good_at: dict[tuple[str, str], float] = {}  # when each check was last good, as far as reported
         self._warned: dict[tuple[str, str], str] = {}
         self._monitors: list[asyncio.Event] = []
         self._missed: Optional[asyncio.TimerHandle] = None
         self._is_missed = False
-        self._deferred: Optional[asyncio.TimerHandle] = None    # judges the deferred failures again
-        self._changed_at = loop.time()                          # when the last monitor came or went
-        self.timings: Mapping[str, tuple[float, float]] = {}    # GROUP.MONITOR -> its last and its slowest answer
+        self._deferred: Optional[asyncio.TimerHandle] = None  # judges the deferred failures again
+        self._changed_at = loop.time()  # when the last monitor came or went
+        self.timings: Mapping[str, tuple[float, float]] = {}  # GROUP.MONITOR -> its last and its slowest answer
         self._upkeep: upkeep.Entries = {}
         self._own: Optional[OwnMonitors] = None
         self.verified: Optional[VerifiedQuestions] = None
         self._tasks = Tasks(loop, "the recovery for a monitor")
         self._comparisons: dict[tuple[str, str], "asyncio.Task[None]"] = {}
 
-    def attach(self, cluster: Cluster, try_on: compare.Try, condemn: Callable[[], None],
-               journal: Iterable[Mapping[str, Any]] = ()) -> None:
+    def attach(
+        self,
+        cluster: Cluster,
+        try_on: compare.Try,
+        condemn: Callable[[], None],
+        journal: Iterable[Mapping[str, Any]] = (),
+    ) -> None:
         """What monitors need beyond their group: other hosts to compare with, and the reset of this one."""
         self._try_on = try_on
         self._own = OwnMonitors(self._loop, lambda: self._ledger().upkeep, self._tell, self._tasks.begin, condemn)
@@ -129,7 +144,7 @@ class Watched:
     def follow(self, event: Event) -> None:
         """This has happened: tell the monitor at once if another group is online here, or one is not any more."""
         if isinstance(event, (Restarted, Deactivated)):
-            self._online.pop(event.group, None)                 # if it is online after that it is so anew
+            self._online.pop(event.group, None)  # if it is online after that it is so anew
         self._follow()
         if isinstance(event, Activated) and event.ok and event.group in self._online:
             self._first_answers.online(self._online[event.group].group)
@@ -223,10 +238,18 @@ class Watched:
     def wanted(self) -> Plain:
         """As the control socket reports it (docs/reference/control.md)."""
         groups = {
-            name: {"epoch": one.epoch, **_runs(one), "resources": {
-                resource.name: _resource(one.group, resource) for resource in one.group.resources if resource.watch.on},
-                **({"monitors": self._specs(name, one.group.monitors)} if one.group.monitors else {})}
-            for name, one in self._online.items()}
+            name: {
+                "epoch": one.epoch,
+                **_runs(one),
+                "resources": {
+                    resource.name: _resource(one.group, resource)
+                    for resource in one.group.resources
+                    if resource.watch.on
+                },
+                **({"monitors": self._specs(name, one.group.monitors)} if one.group.monitors else {}),
+            }
+            for name, one in self._online.items()
+        }
         if self._own is not None and self._own.monitors:
             groups[HOST] = {"epoch": 0, "run": 0, "resources": {}, "monitors": self._specs(HOST, self._own.monitors)}
         verified = {"verified": sorted(self.verified.keys)} if self.verified and self.verified.keys else {}
@@ -306,7 +329,8 @@ class Watched:
         others = [node for node in online.group.nodes if node != self._node]
         if monitor is not None and found.state == BAD and others:
             self._comparisons[key] = self._tasks.begin(
-                compare.compare(self._try_on, group, monitor, self._node, others, found, take))
+                compare.compare(self._try_on, group, monitor, self._node, others, found, take)
+            )
         else:
             take(found)
 
@@ -314,23 +338,32 @@ class Watched:
         """False: it is of no use, as what it is about does not run here any more, or is being restarted."""
         online = self._online.get(group)
         track = self._execution.tracks.get(group)
-        if online is None or online.run != run or track is None or track.phase != ACTIVE \
-                or name not in looked_at(online.group):
+        if (
+            online is None
+            or online.run != run
+            or track is None
+            or track.phase != ACTIVE
+            or name not in looked_at(online.group)
+        ):
             return False
         self._keep(online, name, found)
         self._combine(online)
         return True
 
     def _combine(self, online: Online) -> None:
-        for name, found in verdicts.combinations(online.group.monitors, self._upkeep, online.group.name,
-                                                 lambda member: self._of(online, member)[0]).items():
+        for name, found in verdicts.combinations(
+            online.group.monitors, self._upkeep, online.group.name, lambda member: self._of(online, member)[0]
+        ).items():
             self._keep(online, name, found)
 
     def _keep(self, online: Online, name: str, found: Found) -> None:
         key = online.group.name, name
         before, since = self._of(online, name)
-        self._found[key] = online.run, found, \
-            since if before is not None and before.state == found.state else self._loop.time()
+        self._found[key] = (
+            online.run,
+            found,
+            since if before is not None and before.state == found.state else self._loop.time(),
+        )
         self._warn(key, found)
         if found.state == GOOD:
             self._first_answers.good(*key)
@@ -352,11 +385,20 @@ class Watched:
     def _judge(self, online: Online, resource: str, well: str) -> None:
         """Is the resource ill by itself, or by one of its monitors? `well`: who has just found it good."""
         key = online.group.name, resource
-        monitors = [one.name for one in verdicts.acting(online.group.monitors, self._upkeep, online.group.name)
-                    if one.resource == resource]
+        monitors = [
+            one.name
+            for one in verdicts.acting(online.group.monitors, self._upkeep, online.group.name)
+            if one.resource == resource
+        ]
         found = ((by, self._of(online, by)[0]) for by in (resource, *monitors))
-        ill = next((Ill(online.epoch, online.run, one.said, one.cure, by)
-                    for by, one in found if one is not None and one.state == BAD), None)
+        ill = next(
+            (
+                Ill(online.epoch, online.run, one.said, one.cure, by)
+                for by, one in found
+                if one is not None and one.state == BAD
+            ),
+            None,
+        )
         track = self._execution.tracks.get(online.group.name)
         withheld = track.starts.withheld.get(resource) if track is not None else None
         if withheld:
@@ -398,9 +440,12 @@ class Watched:
         if failed_for_s < SVCS_GRACE_S and self._look_if_older(failed_at, self._judge_deferred):
             return True
         moving = {track.names.get(fmri) for fmri, seen in track.states.items() if seen.moving}
-        return any(resource in needing(group, one.name)
-                   and failed_for_s < METHOD_GRACE_S + time_limits.stop_s(one) + time_limits.start_s(one)
-                   for one in group.resources if one.name in moving)
+        return any(
+            resource in needing(group, one.name)
+            and failed_for_s < METHOD_GRACE_S + time_limits.stop_s(one) + time_limits.start_s(one)
+            for one in group.resources
+            if one.name in moving
+        )
 
     def _judge_deferred(self) -> None:
         if self._deferred is not None:
@@ -418,24 +463,38 @@ class Watched:
     def _warn(self, key: tuple[str, str], found: Found) -> None:
         kind = found.kind_of_warning
         if kind and kind != self._warned.get(key):
-            self._tell("RESOURCE-WARNING", "warning", f"{key[1]}: {found.warning}", group=key[0],
-                       fields=finding_fields(found.warning, resource=key[1]))
+            self._tell(
+                "RESOURCE-WARNING",
+                "warning",
+                f"{key[1]}: {found.warning}",
+                group=key[0],
+                fields=finding_fields(found.warning, resource=key[1]),
+            )
         self._warned[key] = kind
 
     def told(self, group: Group) -> Plain:
         """By resource, for the status. Of what runs elsewhere only that it is not to be looked at."""
-        return {one.name: self._row(group, one.name) if one.watch.on else
-                {"state": OFF, "said": "its watch is off", "for_s": 0.0}
-                for one in group.resources if not one.watch.on or group.name in self._online}
+        return {
+            one.name: self._row(group, one.name)
+            if one.watch.on
+            else {"state": OFF, "said": "its watch is off", "for_s": 0.0}
+            for one in group.resources
+            if not one.watch.on or group.name in self._online
+        }
 
     def answers(self, group: Group) -> Plain:
         """By monitor, for the status. `acts` is there, and false, where a bad answer makes nothing ill."""
         acting = {one.name for one in verdicts.acting(group.monitors, self._upkeep, group.name)}
         away = {"state": OFF, "said": f"{group.name} is not online here", "for_s": 0.0}
-        return {one.name: {"type": one.type, "resource": one.resource,
-                           **({} if one.name in acting else {"acts": False}),
-                           **(self._row(group, one.name) if group.name in self._online else away)}
-                for one in group.monitors}
+        return {
+            one.name: {
+                "type": one.type,
+                "resource": one.resource,
+                **({} if one.name in acting else {"acts": False}),
+                **(self._row(group, one.name) if group.name in self._online else away),
+            }
+            for one in group.monitors
+        }
 
     def _row(self, group: Group, name: str) -> Plain:
         found, since = self._of(self._online[group.name], name)
@@ -477,10 +536,17 @@ def _runs(online: Online) -> Plain:
 
 
 def _resource(group: Group, resource: Resource) -> Plain:
-    params = {name: text for name, text in properties(group, resource).items()
-              if text and name not in ("group", "resource")}
-    return {"type": resource.type, "params": params, "separator": resource.separator,
-            "every_s": resource.watch.every_s, "within_s": resource.watch.within_s, "needs": list(resource.needs)}
+    params = {
+        name: text for name, text in properties(group, resource).items() if text and name not in ("group", "resource")
+    }
+    return {
+        "type": resource.type,
+        "params": params,
+        "separator": resource.separator,
+        "every_s": resource.watch.every_s,
+        "within_s": resource.watch.within_s,
+        "needs": list(resource.needs),
+    }
 
 
 async def enabled(loop: asyncio.AbstractEventLoop, enable: Callable[[], None]) -> None:

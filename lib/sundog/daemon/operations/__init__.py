@@ -2,6 +2,7 @@
 
 A file here exports HANDLERS: operation -> `async def handler(call, **words)`. A handler refuses by raising SundogError.
 """
+
 import asyncio
 import json
 import os
@@ -25,6 +26,7 @@ Handler = Callable[..., Awaitable[Optional[Answer]]]
 
 class Server(Protocol):
     """What handlers use of daemon/control.py."""
+
     loop: asyncio.AbstractEventLoop
     path: str
     desk: Any
@@ -53,7 +55,7 @@ class Call:
         self.uid = uid
         self.daemon: Daemon = control.desk
         self.caller = Caller(str(uid), Rights())
-        self.request: Any = None        # the present one, as it came; `name` and `words` are as they were understood
+        self.request: Any = None  # the present one, as it came; `name` and `words` are as they were understood
         self.name = ""
         self.words: dict[str, Any] = {}
 
@@ -84,7 +86,7 @@ class Call:
                 raise ConnectionResetError
         finally:
             task.cancel()
-            gone.add_done_callback(lambda read: read.cancelled() or read.exception())   # unfetched, it ends the daemon
+            gone.add_done_callback(lambda read: read.cancelled() or read.exception())  # unfetched, it ends the daemon
             gone.cancel()
         # Nothing else may read before this has ended.
         await asyncio.wait({gone})

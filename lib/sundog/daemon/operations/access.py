@@ -1,4 +1,5 @@
 """Operations that tell and change users' rights."""
+
 import pwd
 
 from sundog.control.operations import MANAGE, BadRequest
@@ -18,8 +19,9 @@ async def rights(call: Call) -> Answer:
     return {"ok": True, "user": call.caller.user, "rights": call.caller.rights.plain()}
 
 
-async def allow(call: Call, user: str, groups: list[str], rights: list[str], remove: bool, here: bool,
-                by: str) -> Answer:
+async def allow(
+    call: Call, user: str, groups: list[str], rights: list[str], remove: bool, here: bool, by: str
+) -> Answer:
     daemon = call.daemon
     if not rbac.is_user_name(user):
         raise BadRequest(f"{shorten(user, 80)!r} is no user's name")
@@ -34,16 +36,24 @@ async def allow(call: Call, user: str, groups: list[str], rights: list[str], rem
     own, changed = await _here(call, user, names, remove)
     hosts = {daemon.name: own}
     if not here:
-        request = {"op": "allow", "user": user, "groups": list(groups), "rights": list(rights), "remove": remove,
-                   "here": True, "by": by}
+        request = {
+            "op": "allow",
+            "user": user,
+            "groups": list(groups),
+            "rights": list(rights),
+            "remove": remove,
+            "here": True,
+            "by": by,
+        }
         for node, answer in (await daemon.peers.ask_all(request, within_s=_PEERS_WITHIN_S)).items():
             hosts[node] = answer["hosts"][node] if answer["ok"] else {"rights": None, "error": answer["error"]}
-            changed = changed or answer["ok"] and answer.get("changed", bool(names))    # An earlier version omits it.
+            changed = changed or answer["ok"] and answer.get("changed", bool(names))  # An earlier version omits it.
     return {"ok": True, "user": user, "hosts": dict(sorted(hosts.items())), "changed": changed}
 
 
 async def _here(call: Call, user: str, names: list[str], remove: bool) -> tuple[Answer, bool]:
     """The user's rights on this host afterwards, and whether the authorisations were changed."""
+
     def change() -> bool:
         try:
             pwd.getpwnam(user)

@@ -1,4 +1,5 @@
 """Operations by which an operator changes the cluster."""
+
 import time
 
 from sundog.control.operations import EXPLAIN_REQUEST, BadRequest
@@ -33,8 +34,9 @@ async def request(call: Call, request: str, group: str, node: str, by: str) -> A
     return {**answer, "changed": released or bool(before and before.known)}
 
 
-async def maintain(call: Call, request: str, group: str, node: str, reason: str, by: str, for_s: int,
-                   fail_over: bool) -> Answer:
+async def maintain(
+    call: Call, request: str, group: str, node: str, reason: str, by: str, for_s: int, fail_over: bool
+) -> Answer:
     verb = "drain" if node and request == "suspend" else request
     call.asked(by, f"{verb} {f'node {node}' if node else group or 'the cluster'}", group)
     now = int(time.time())

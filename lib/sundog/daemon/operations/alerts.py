@@ -1,4 +1,5 @@
 """Operations on alerts. sundog/alertd sends them; the coordinator reads its files and asks the other hosts."""
+
 import asyncio
 import json
 import os
@@ -18,9 +19,14 @@ _POLL_S = 0.2
 
 async def alerts(call: Call, here: bool, fresh: bool) -> Answer:
     daemon = call.daemon
-    state, answers = await asyncio.gather(_sender_state(call, fresh), daemon.peers.ask_all(
-        {"op": "alerts", "here": True, "fresh": fresh}, [] if here else daemon.peers.up(),
-        _ASK_S + (STALE_S if fresh else 0.0)))
+    state, answers = await asyncio.gather(
+        _sender_state(call, fresh),
+        daemon.peers.ask_all(
+            {"op": "alerts", "here": True, "fresh": fresh},
+            [] if here else daemon.peers.up(),
+            _ASK_S + (STALE_S if fresh else 0.0),
+        ),
+    )
     rows = await in_thread(daemon.loop, partial(queue.summary, _place(call), daemon.cluster.alerts))
     by_name = {row["alert"]: row for row in rows}
     own = daemon.alerting.summary()
@@ -35,8 +41,12 @@ async def alerts(call: Call, here: bool, fresh: bool) -> Answer:
         for other in answer.get("alerts", ()):
             if other["alert"] in by_name:
                 _add_row(by_name[other["alert"]], other, node)
-    return {"ok": True, "alerts": rows, "senders": senders,
-            "missing": {node: answer["error"] for node, answer in answers.items() if not answer["ok"]}}
+    return {
+        "ok": True,
+        "alerts": rows,
+        "senders": senders,
+        "missing": {node: answer["error"] for node, answer in answers.items() if not answer["ok"]},
+    }
 
 
 async def _sender_state(call: Call, fresh: bool) -> str:
@@ -65,9 +75,17 @@ def _add_row(row: Answer, other: Answer, node: str) -> None:
 async def alert_test(call: Call, alert: str, by: str) -> Answer:
     daemon = call.daemon
     call.asked(by, f"test alert {alert}" if alert else "test all alerts")
-    return {"ok": True, **await daemon.children.call(
-        "sundog.alertd.testing:send_tests", _TEST_S, file=os.path.join(daemon.settlement.shelf.etc, "cluster.yaml"),
-        wanted=alert, folder=os.path.dirname(daemon.journal.path), control=daemon.control.path)}
+    return {
+        "ok": True,
+        **await daemon.children.call(
+            "sundog.alertd.testing:send_tests",
+            _TEST_S,
+            file=os.path.join(daemon.settlement.shelf.etc, "cluster.yaml"),
+            wanted=alert,
+            folder=os.path.dirname(daemon.journal.path),
+            control=daemon.control.path,
+        ),
+    }
 
 
 async def alert_receipts(call: Call, nodes: list[str], keys: list[str]) -> Answer:
@@ -75,8 +93,11 @@ async def alert_receipts(call: Call, nodes: list[str], keys: list[str]) -> Answe
     if not nodes:
         own = await in_thread(daemon.loop, partial(receipts.read, _place(call)))
         wanted = set(keys)
-        return {"ok": True, "reports": {daemon.name: daemon.alerting.for_peer(wanted)},
-                "receipts": {daemon.name: {name: one for name, one in own.items() if not wanted or name in wanted}}}
+        return {
+            "ok": True,
+            "reports": {daemon.name: daemon.alerting.for_peer(wanted)},
+            "receipts": {daemon.name: {name: one for name, one in own.items() if not wanted or name in wanted}},
+        }
     answers = await daemon.peers.ask_all({"op": "alert-receipts", "keys": keys}, nodes, _ASK_S)
     merged: Answer = {"ok": True, "receipts": {}, "reports": {}}
     for answer in answers.values():

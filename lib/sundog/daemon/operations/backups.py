@@ -1,4 +1,5 @@
 """The coordinator's part in backups, and in accepting the pools of a restored cluster (resource/parts/restored.py)."""
+
 from functools import partial
 
 from sundog.daemon.operations import Answer, Call, one_line

@@ -1,4 +1,5 @@
 """Operations on the cluster's configuration: export, diff, apply, rollback."""
+
 from functools import partial
 from typing import Optional
 
@@ -33,8 +34,9 @@ async def check_here(call: Call, source: str, files: dict[str, str]) -> Answer:
     return {"ok": True, "check": await checks.on_this_host(call.daemon, source, files)}
 
 
-async def foretell(call: Call, source: str, files: dict[str, str], version: int, base_version: Optional[int],
-                   check: bool) -> Answer:
+async def foretell(
+    call: Call, source: str, files: dict[str, str], version: int, base_version: Optional[int], check: bool
+) -> Answer:
     daemon = call.daemon
     settlement = call.daemon.settlement
     if version:
@@ -60,17 +62,36 @@ async def foretell(call: Call, source: str, files: dict[str, str], version: int,
     hosts = await checks.on_every_host(daemon, new) if check and not same and not refusal else {}
     times = await past.times(daemon, old.groups)
     groups = await in_thread(daemon.loop, partial(impact.impacts, old, new, change, ledger, extended, times))
-    return {"ok": True, "diff": {
-        "version": ledger.config_version, "same": same, "text": str(change),
-        "lines": await in_thread(daemon.loop, partial(impact.lines, old, new)),
-        "groups": [one._asdict() for one in groups], "settings": change.live + change.fixed,
-        "nodes_added": change.coming, "nodes_removed": change.going,
-        "interrupts": any(one.action in impact.INTERRUPTING for one in groups),
-        "refusal": refusal or checks.refusal(hosts) or None, "hosts": hosts}}
+    return {
+        "ok": True,
+        "diff": {
+            "version": ledger.config_version,
+            "same": same,
+            "text": str(change),
+            "lines": await in_thread(daemon.loop, partial(impact.lines, old, new)),
+            "groups": [one._asdict() for one in groups],
+            "settings": change.live + change.fixed,
+            "nodes_added": change.coming,
+            "nodes_removed": change.going,
+            "interrupts": any(one.action in impact.INTERRUPTING for one in groups),
+            "refusal": refusal or checks.refusal(hosts) or None,
+            "hosts": hosts,
+        },
+    }
 
 
-async def apply(call: Call, source: str, files: dict[str, str], base_version: Optional[int], stop: bool, check: bool,
-                by: str, comment: str, rollback: bool, what: str = "apply a configuration") -> Answer:
+async def apply(
+    call: Call,
+    source: str,
+    files: dict[str, str],
+    base_version: Optional[int],
+    stop: bool,
+    check: bool,
+    by: str,
+    comment: str,
+    rollback: bool,
+    what: str = "apply a configuration",
+) -> Answer:
     origin = call.origin(by, comment)
     if source != call.control.applied_again:
         call.asked(by, what)
@@ -80,19 +101,38 @@ async def apply(call: Call, source: str, files: dict[str, str], base_version: Op
     return answer
 
 
-async def rollback(call: Call, version: int, base_version: Optional[int], stop: bool, check: bool, by: str,
-                   comment: str) -> Answer:
+async def rollback(
+    call: Call, version: int, base_version: Optional[int], stop: bool, check: bool, by: str, comment: str
+) -> Answer:
     base = call.daemon.node.ledger.config_version if base_version is None else base_version
     if not version and base < 2:
         raise SundogError("there is no earlier configuration: the first one is in force")
     kept = await past.configuration(call.daemon, await past.rollback_target(call.daemon, version, base))
-    answer = await apply(call, kept["source"], kept["files"], base, stop, check, by, comment, False,
-                         f"roll back to configuration {kept['version']}")
+    answer = await apply(
+        call,
+        kept["source"],
+        kept["files"],
+        base,
+        stop,
+        check,
+        by,
+        comment,
+        False,
+        f"roll back to configuration {kept['version']}",
+    )
     return {**answer, "restored": kept["version"]}
 
 
-async def _apply(daemon: Daemon, source: str, files: dict[str, str], base: Optional[int], stop: bool,
-                 check: bool, origin: Origin, undoes: bool) -> Answer:
+async def _apply(
+    daemon: Daemon,
+    source: str,
+    files: dict[str, str],
+    base: Optional[int],
+    stop: bool,
+    check: bool,
+    origin: Origin,
+    undoes: bool,
+) -> Answer:
     settlement = daemon.settlement
     if base is None and daemon.node.ledger.config_version:
         base = daemon.node.ledger.config_version
@@ -119,5 +159,12 @@ async def _apply(daemon: Daemon, source: str, files: dict[str, str], base: Optio
     return answer
 
 
-HANDLERS = {"export": export, "check": check_here, "diff": foretell, "apply": apply,
-            "rollback": rollback, "layout": layout, "layout-report": layout_report}
+HANDLERS = {
+    "export": export,
+    "check": check_here,
+    "diff": foretell,
+    "apply": apply,
+    "rollback": rollback,
+    "layout": layout,
+    "layout-report": layout_report,
+}

@@ -1,4 +1,5 @@
 """Operations on the events of cluster links (daemon/linked)."""
+
 import os
 import time
 
@@ -13,10 +14,13 @@ from sundog.text import shorten
 
 async def events(call: Call, lines: int, id: str) -> Answer:
     links = call.daemon.cluster_links
-    rows = [{"direction": direction, **record._asdict()}
-            for direction, records in (("to", links.outbox.records), ("from", links.inbox.records))
-            for record in records.all() if id in ("", record.id)]
-    return {"ok": True, "events": sorted(rows, key=lambda row: row["time"])[-max(lines, 1):]}
+    rows = [
+        {"direction": direction, **record._asdict()}
+        for direction, records in (("to", links.outbox.records), ("from", links.inbox.records))
+        for record in records.all()
+        if id in ("", record.id)
+    ]
+    return {"ok": True, "events": sorted(rows, key=lambda row: row["time"])[-max(lines, 1) :]}
 
 
 async def event_send(call: Call, link: str, event: str, id: str, by: str) -> Answer:
@@ -24,8 +28,10 @@ async def event_send(call: Call, link: str, event: str, id: str, by: str) -> Ans
     outbox = call.daemon.cluster_links.outbox
     known = [name for name, one in daemon.cluster.cluster_links.items() if one.addresses]
     if link not in known:
-        raise BadRequest(f"there is no cluster link {shorten(link, 40)!r} with addresses",
-                         f"there are: {', '.join(known)}" if known else "add one under cluster_links")
+        raise BadRequest(
+            f"there is no cluster link {shorten(link, 40)!r} with addresses",
+            f"there are: {', '.join(known)}" if known else "add one under cluster_links",
+        )
     if Name.objection(event):
         raise BadRequest(f"{shorten(event, 40)!r} is no name of an event: {Name.objection(event)}")
     if id and not ID.fullmatch(id):
@@ -36,13 +42,15 @@ async def event_send(call: Call, link: str, event: str, id: str, by: str) -> Ans
     record = Record(link, event, id or os.urandom(8).hex(), "", time.time())
     is_new = outbox.records.like(record) is None
     await outbox.add(record, at_once=True)
-    await daemon.peers.ask_all({"op": "event-step", "step": "stand-by", "link": link, "event": event, "id": record.id},
-                               daemon.peers.up())
+    await daemon.peers.ask_all(
+        {"op": "event-step", "step": "stand-by", "link": link, "event": event, "id": record.id}, daemon.peers.up()
+    )
     return {"ok": True, "id": record.id, "changed": is_new}
 
 
-async def event_step(call: Call, step: str, link: str, event: str, id: str, group: str, state: str,
-                     text: str) -> Answer:
+async def event_step(
+    call: Call, step: str, link: str, event: str, id: str, group: str, state: str, text: str
+) -> Answer:
     links = call.daemon.cluster_links
     record = Record(link, event, id, group, time.time(), state, text)
     if step == "find":

@@ -2,6 +2,7 @@
 
 Only the last step changes anything: this node stores the forced ledger. The other survivors get it as heartbeats do.
 """
+
 import base64
 import math
 import time
@@ -19,7 +20,7 @@ from sundog.link import codec
 from sundog.text import clean
 
 _REPORT = {"op": "quorum-survivor"}
-_LONGEST_NAME = 50                      # characters of the operator's name in the ledger
+_LONGEST_NAME = 50  # characters of the operator's name in the ledger
 
 
 async def survivor(call: Call) -> Answer:
@@ -41,8 +42,10 @@ async def force(call: Call, dry_run: bool, lost: Optional[list[str]], by: str) -
     if objection is not None:
         raise _refusal(objection, gone)
     if lost is not None and sorted(lost) != list(gone):
-        raise NotPermitted(f"the lost nodes are {_listed(gone)} now, and {_listed(lost)} were confirmed",
-                           "run 'sundog quorum force' again")
+        raise NotPermitted(
+            f"the lost nodes are {_listed(gone)} now, and {_listed(lost)} were confirmed",
+            "run 'sundog quorum force' again",
+        )
     operator = clean(by, _LONGEST_NAME) or "a program"
     ledger = forcing.first_ledger(daemon.cluster, survivors, time.time_ns() // 1000, operator)
     plan = _plan(daemon, survivors, ledger, gone)
@@ -67,28 +70,38 @@ def _unpacked(node: str, answer: Answer) -> Survivor:
     try:
         report: Survivor = codec.unpack(Survivor, base64.b64decode(answer["survivor"]))
     except (KeyError, ValueError, codec.FrameError):
-        raise NotPermitted(f"{node} answers, but cannot take part in a forced quorum: it has another version of "
-                           "Sundog, another key, or no openssl",
-                           f"give {node} the version and the key of this node, or switch it off") from None
+        raise NotPermitted(
+            f"{node} answers, but cannot take part in a forced quorum: it has another version of "
+            "Sundog, another key, or no openssl",
+            f"give {node} the version and the key of this node, or switch it off",
+        ) from None
     return report
 
 
 def _refusal(objection: Objection, lost: Sequence[str]) -> NotPermitted:
     node = objection.node
     if objection.cause == forcing.HAS_QUORUM:
-        return NotPermitted(f"the cluster has quorum: {node} is its leader",
-                            "nothing needs forcing; 'sundog fence confirm NODE' frees groups that wait for fencing, "
-                            "and 'sundog quorum remove NAME' takes out a lost vote disk")
+        return NotPermitted(
+            f"the cluster has quorum: {node} is its leader",
+            "nothing needs forcing; 'sundog fence confirm NODE' frees groups that wait for fencing, "
+            "and 'sundog quorum remove NAME' takes out a lost vote disk",
+        )
     if objection.cause == forcing.STILL_HEARD:
-        return NotPermitted(f"{node} is not lost: {objection.seen_by} still hears it on link {objection.link}",
-                            f"repair the network to {node}, or switch it off and run the command again")
+        return NotPermitted(
+            f"{node} is not lost: {objection.seen_by} still hears it on link {objection.link}",
+            f"repair the network to {node}, or switch it off and run the command again",
+        )
     if objection.cause == forcing.HOLDS_LEASE:
-        return NotPermitted(f"{node} still holds a lease, for {math.ceil(objection.seconds)} s",
-                            "run the command again when the lease has ended")
-    return NotPermitted(f"not every node was known to run a version of Sundog that knows forced quorums: on its "
-                        f"return, {_listed(lost, ' or ')} could start groups beside the survivors",
-                        "bring back enough votes for a majority, or begin a new cluster with a new key: "
-                        "docs/reference/quorum.md, 'Begin a new cluster'")
+        return NotPermitted(
+            f"{node} still holds a lease, for {math.ceil(objection.seconds)} s",
+            "run the command again when the lease has ended",
+        )
+    return NotPermitted(
+        f"not every node was known to run a version of Sundog that knows forced quorums: on its "
+        f"return, {_listed(lost, ' or ')} could start groups beside the survivors",
+        "bring back enough votes for a majority, or begin a new cluster with a new key: "
+        "docs/reference/quorum.md, 'Begin a new cluster'",
+    )
 
 
 def _listed(names: Sequence[str], separator: str = ", ") -> str:
@@ -101,14 +114,21 @@ def _plan(daemon: Daemon, survivors: Sequence[Survivor], ledger: Ledger, lost: S
     voted = {name for one in voters.in_force(old, voters.configured(daemon.cluster)) for name in one}
     answering = {name for one in survivors for name in (one.node, *one.answering)}
     return {
-        "survivors": sorted(one.node for one in survivors), "lost_nodes": list(lost),
-        "lost_holders": sorted(voted - answering - set(lost)), "voters": sorted(ledger.voters),
-        "ledger": old.version, "ledger_of": source, "config_version": ledger.config_version,
+        "survivors": sorted(one.node for one in survivors),
+        "lost_nodes": list(lost),
+        "lost_holders": sorted(voted - answering - set(lost)),
+        "voters": sorted(ledger.voters),
+        "ledger": old.version,
+        "ledger_of": source,
+        "config_version": ledger.config_version,
         "config_replaced": ledger.config_digest != old.config_digest,
         "detached": sorted(node for node in old.detached if node in lost),
-        "redundant_pools": sorted(thing.removeprefix("pool ") for entry in ledger.groups.values()
-                                  for thing in entry.devices),
-        "wait_s": ledger.wait_s(daemon.cluster.timing), "groups": _groups(daemon, ledger, lost)}
+        "redundant_pools": sorted(
+            thing.removeprefix("pool ") for entry in ledger.groups.values() for thing in entry.devices
+        ),
+        "wait_s": ledger.wait_s(daemon.cluster.timing),
+        "groups": _groups(daemon, ledger, lost),
+    }
 
 
 def _groups(daemon: Daemon, ledger: Ledger, lost: Sequence[str]) -> dict[str, Answer]:

@@ -1,4 +1,5 @@
 """Operations that look ahead and change nothing: preview, preflight, rehearse."""
+
 import asyncio
 
 from sundog.config.model import Group
@@ -34,14 +35,25 @@ async def dry_start(call: Call, groups: list[str], node: str, here: bool) -> Ans
     hosts = {host for _, host in wanted}
     own, answers = await asyncio.gather(
         preflight.on_this_host(daemon, names if daemon.name in hosts else ()),
-        daemon.peers.ask_all({"op": "preflight", "groups": names, "here": True},
-                             [host for host in daemon.peers.up() if host in hosts], 2 * checks.WITHIN_S))
-    found = {(row["group"], row["node"]): row for rows in (own, *(one.get("preflight", ()) for one in answers.values()))
-             for row in rows}
+        daemon.peers.ask_all(
+            {"op": "preflight", "groups": names, "here": True},
+            [host for host in daemon.peers.up() if host in hosts],
+            2 * checks.WITHIN_S,
+        ),
+    )
+    found = {
+        (row["group"], row["node"]): row
+        for rows in (own, *(one.get("preflight", ()) for one in answers.values()))
+        for row in rows
+    }
     errors = {host: answer.get("error", "it has another configuration") for host, answer in answers.items()}
-    return {"ok": True, "preflight": [
-        found.get((name, host)) or preflight.row(name, host, preflight.UNKNOWN, [errors.get(host, "it is not up")])
-        for name, host in wanted]}
+    return {
+        "ok": True,
+        "preflight": [
+            found.get((name, host)) or preflight.row(name, host, preflight.UNKNOWN, [errors.get(host, "it is not up")])
+            for name, host in wanted
+        ],
+    }
 
 
 async def rehearse(call: Call, faults: int) -> Answer:
@@ -49,9 +61,18 @@ async def rehearse(call: Call, faults: int) -> Answer:
     cluster = call.daemon.settlement.cluster
     if faults < 1:
         raise BadRequest("faults is at least 1")
-    return {"ok": True, "rehearsal": await daemon.children.call(
-        "sundog.rehearsal.report:of_texts", 2 * REHEARSED_WITHIN_S, source=cluster.source, files=dict(cluster.files),
-        times=await past.times(daemon, cluster.groups), faults=faults, within_s=REHEARSED_WITHIN_S)}
+    return {
+        "ok": True,
+        "rehearsal": await daemon.children.call(
+            "sundog.rehearsal.report:of_texts",
+            2 * REHEARSED_WITHIN_S,
+            source=cluster.source,
+            files=dict(cluster.files),
+            times=await past.times(daemon, cluster.groups),
+            faults=faults,
+            within_s=REHEARSED_WITHIN_S,
+        ),
+    }
 
 
 def _group(call: Call, name: str) -> Group:

@@ -1,4 +1,5 @@
 """Operations that look back: the log of all hosts, incidents, and the moves of a group."""
+
 import asyncio
 import os
 import time
@@ -24,15 +25,37 @@ _SKEW_S = 5.0
 _QUERIES = "sundog.incident.queries"
 
 
-async def journal(call: Call, lines: int, group: str, groups: str, nodes: str, codes: str, hosts: str, severity: str,
-                  since: str, until: str, text: str, after: dict[str, str], cursors: dict[str, str], clock: float,
-                  advice: bool, here: bool) -> Answer:
+async def journal(
+    call: Call,
+    lines: int,
+    group: str,
+    groups: str,
+    nodes: str,
+    codes: str,
+    hosts: str,
+    severity: str,
+    since: str,
+    until: str,
+    text: str,
+    after: dict[str, str],
+    cursors: dict[str, str],
+    clock: float,
+    advice: bool,
+    here: bool,
+) -> Answer:
     _bounded("lines", lines, 0, MOST_LINES)
     severity = "" if severity == entries.SEVERITIES[0] else severity
     now = datetime.now().astimezone()
-    choice = Choice((group,) if group else _names(groups), _names(nodes), _names(codes.upper()), severity,
-                    since and entries.instant(since, now), until and entries.instant(until, now), text[:200],
-                    _names(hosts))
+    choice = Choice(
+        (group,) if group else _names(groups),
+        _names(nodes),
+        _names(codes.upper()),
+        severity,
+        since and entries.instant(since, now),
+        until and entries.instant(until, now),
+        text[:200],
+        _names(hosts),
+    )
     behind_s = min(clock - time.time(), clocks.LARGEST_STEP_S)
     if choice.since and behind_s > entries.OTHER_CLOCK_S:
         choice = replace(choice, since=clocks.time_of(clocks.seconds(choice.since) - behind_s))
@@ -45,8 +68,12 @@ async def journal(call: Call, lines: int, group: str, groups: str, nodes: str, c
 async def incidents(call: Call, lines: int, id: str, group: str, planned: bool) -> Answer:
     _bounded("lines", lines, 1, 1000)
     await call.daemon.history.catch_up()
-    return {"ok": True, **await call.daemon.children.call(f"{_QUERIES}:incidents", folder=_folder(call), lines=lines,
-                                                          wanted=id, group=group, planned=planned)}
+    return {
+        "ok": True,
+        **await call.daemon.children.call(
+            f"{_QUERIES}:incidents", folder=_folder(call), lines=lines, wanted=id, group=group, planned=planned
+        ),
+    }
 
 
 async def history_records(call: Call, buckets: list[str], start: int, digest: str) -> Answer:
@@ -76,40 +103,54 @@ async def timeline(call: Call, group: str, moves: int, here: bool) -> Answer:
     """Moves that the history lacks are taken from a few other nodes, which may run an earlier version."""
     _bounded("moves", moves, 1, 1000)
     codes = ("GROUP-ONLINE", "GROUP-STOPPED", "GROUP-ANSWERS")
-    told, _ = await asyncio.gather(_gathered(call, 5 * moves, Choice((group,), codes=codes), {}, False),
-                                   call.daemon.history.catch_up())
-    found = await call.daemon.children.call(f"{_QUERIES}:timeline", folder=_folder(call), group=group, count=moves,
-                                            foreign=told["entries"])
+    told, _ = await asyncio.gather(
+        _gathered(call, 5 * moves, Choice((group,), codes=codes), {}, False), call.daemon.history.catch_up()
+    )
+    found = await call.daemon.children.call(
+        f"{_QUERIES}:timeline", folder=_folder(call), group=group, count=moves, foreign=told["entries"]
+    )
     known = found["moves"]
     peers = call.daemon.peers
     asked = list(peers.up())[:_ASKED_OF_OUTAGES] if found["gaps"] and not here else []
     request = {"op": "timeline", "group": group, "moves": moves, "here": True}
     for answer in (await peers.ask_all(request, asked, _MEMBER_S / 2)).values():
         known = with_missed(known, answer.get("moves", []))
-    return {"ok": True, "group": group, "moves": known[-moves:], "missing": told["missing"],
-            "skipped": found["skipped"]}
+    return {
+        "ok": True,
+        "group": group,
+        "moves": known[-moves:],
+        "missing": told["missing"],
+        "skipped": found["skipped"],
+    }
 
 
 def with_missed(own: list[Answer], theirs: list[Answer]) -> list[Answer]:
     """Moves by time. Hosts see one move begin at different times, so it is known by its target and last decision."""
+
     def decided(move: Answer) -> float:
         return float(move["begin"] + max(one["at_s"] for one in move["phases"] if one["kind"] != "first answer"))
 
     seen = [(move["to"], decided(move)) for move in own]
-    missed = [move for move, at in zip(theirs, map(decided, theirs))
-              if not any(target == move["to"] and abs(at - mine) < _SKEW_S for target, mine in seen)]
+    missed = [
+        move
+        for move, at in zip(theirs, map(decided, theirs))
+        if not any(target == move["to"] and abs(at - mine) < _SKEW_S for target, mine in seen)
+    ]
     return sorted([*own, *missed], key=lambda move: move["begin"])
 
 
-async def _gathered(call: Call, lines: int, choice: Choice, after: dict[str, str], here: bool,
-                    cursors: Mapping[str, str] = {}) -> Answer:
+async def _gathered(
+    call: Call, lines: int, choice: Choice, after: dict[str, str], here: bool, cursors: Mapping[str, str] = {}
+) -> Answer:
     peers = call.daemon.peers
     others, up = ([], []) if here else (peers.others(), peers.up())
     each = min(lines, MOST_MERGED // (len(others) + 1))
     request = {**choice.request(each), "after": after, "cursors": dict(cursors), "clock": time.time(), "here": True}
     own, members, absent = await asyncio.gather(
-        _own(call, each, choice, after, cursors), peers.ask_all(request, up, _MEMBER_S),
-        peers.ask_all(request, [node for node in others if node not in up], _ABSENT_S))
+        _own(call, each, choice, after, cursors),
+        peers.ask_all(request, up, _MEMBER_S),
+        peers.ask_all(request, [node for node in others if node not in up], _ABSENT_S),
+    )
     return own if here else entries.of_cluster({peers.name: own, **members, **absent}, lines, each)
 
 
@@ -135,15 +176,22 @@ async def _own(call: Call, lines: int, choice: Choice, after: dict[str, str], cu
         # A follower asks every second, so memory has all that is new to it.
         if len(found) < lines and not is_following and journal.has_older() and not _begins_before(recent, own.since):
             try:
-                found = (await daemon.children.call(f"{_QUERIES}:journal", path=journal.path, lines=lines,
-                                                    choice=asdict(own)))["entries"]
+                found = (
+                    await daemon.children.call(
+                        f"{_QUERIES}:journal", path=journal.path, lines=lines, choice=asdict(own)
+                    )
+                )["entries"]
             except SundogError as error:
                 return error.answer()
     both = [*choice.last(kept, lines), *({"host": daemon.name, **entry} for entry in found)]
     both = list(filter(replace(choice, since="").fits, both))
     answer = {"ok": True, "entries": both, "clock": time.time(), "at": time.monotonic()}
-    return {**answer, "entries": entries.of_cluster({daemon.name: answer}, lines, lines)["entries"], "missing": {},
-            "cursors": {daemon.name: cursor}}
+    return {
+        **answer,
+        "entries": entries.of_cluster({daemon.name: answer}, lines, lines)["entries"],
+        "missing": {},
+        "cursors": {daemon.name: cursor},
+    }
 
 
 def _begins_before(recent: list[Entry], since: str) -> bool:
@@ -166,5 +214,11 @@ def _folder(call: Call) -> str:
     return os.path.dirname(call.daemon.journal.path)
 
 
-HANDLERS = {"journal": journal, "incidents": incidents, "outages": outages, "timeline": timeline,
-            "history-records": history_records, "history-fetch": history_fetch}
+HANDLERS = {
+    "journal": journal,
+    "incidents": incidents,
+    "outages": outages,
+    "timeline": timeline,
+    "history-records": history_records,
+    "history-fetch": history_fetch,
+}

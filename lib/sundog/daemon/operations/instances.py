@@ -1,4 +1,5 @@
 """A group's SMF instances on each of its hosts, with what `svcs -x` says of them."""
+
 from functools import partial
 
 from sundog.daemon.answers.status import UnknownGroup
@@ -24,13 +25,20 @@ async def instances(call: Call, group: str, here: bool) -> Answer:
     except SundogError as error:
         explanation = str(error)
     told = {daemon.name: {"resources": states, "ill": ill, "explanation": explanation}}
-    answers = await daemon.peers.ask_all({"op": "instances", "group": group, "here": True},
-                                         nodes=[node for node in daemon.peers.up() if node in hosts])
+    answers = await daemon.peers.ask_all(
+        {"op": "instances", "group": group, "here": True}, nodes=[node for node in daemon.peers.up() if node in hosts]
+    )
     for answer in answers.values():
         told.update(answer.get("instances", {}))
-    return {"ok": True, "instances": {node: told[node] for node in hosts if node in told},
-            "missing": {node: answers.get(node, {}).get("error", "it is not in the cluster now")
-                        for node in hosts if node not in told}}
+    return {
+        "ok": True,
+        "instances": {node: told[node] for node in hosts if node in told},
+        "missing": {
+            node: answers.get(node, {}).get("error", "it is not in the cluster now")
+            for node in hosts
+            if node not in told
+        },
+    }
 
 
 HANDLERS = {"instances": instances}

@@ -1,4 +1,5 @@
 """Operations that show the cluster and change nothing."""
+
 import json
 from contextlib import nullcontext
 from typing import Any, Optional

@@ -1,4 +1,5 @@
 """Operations of SMF methods and of the monitor."""
+
 import asyncio
 
 from sundog.daemon.monitors.verdicts import Found
@@ -16,8 +17,17 @@ async def dependents(call: Call, fmri: str, group: str) -> Answer:
     return {"ok": True, "running": running}
 
 
-async def outcome(call: Call, fmri: str, group: str, method: str, ok: bool, error: str, remedy: str,
-                  refused: bool, known: dict[str, str]) -> Answer:
+async def outcome(
+    call: Call,
+    fmri: str,
+    group: str,
+    method: str,
+    ok: bool,
+    error: str,
+    remedy: str,
+    refused: bool,
+    known: dict[str, str],
+) -> Answer:
     if known:
         call.daemon.identified(group, known)
     if ok and method == "start":
@@ -36,8 +46,20 @@ async def watched(call: Call) -> None:
             await call.unless_gone(changed.wait())
 
 
-async def found(call: Call, group: str, epoch: int, resource: str, state: str, said: str, cure: str,
-                warning: str, known: dict[str, str], question: str, unverified: bool, failing_s: float) -> Answer:
+async def found(
+    call: Call,
+    group: str,
+    epoch: int,
+    resource: str,
+    state: str,
+    said: str,
+    cure: str,
+    warning: str,
+    known: dict[str, str],
+    question: str,
+    unverified: bool,
+    failing_s: float,
+) -> Answer:
     call.daemon.watched.good_at[group, resource] = call.control.loop.time() - max(failing_s, 0)
     call.daemon.watched.found(group, epoch, resource, Found(state, said, cure, warning, known, question, unverified))
     return {"ok": True}

@@ -1,4 +1,5 @@
 """Operations on monitors: their verdicts, their stored answers, a test, and freezing. A host's own have no group."""
+
 import asyncio
 import math
 import os
@@ -35,8 +36,10 @@ def _configured(call: Call, group: str) -> Sequence[Monitor]:
 def _monitor(call: Call, group: str, name: str) -> Monitor:
     found = next((one for one in _configured(call, group) if one.name == name), None)
     if found is None:
-        raise BadRequest(f"{f'group {group}' if group else 'the host'} has no monitor {quoted(name)}",
-                         "sundog monitor list shows all")
+        raise BadRequest(
+            f"{f'group {group}' if group else 'the host'} has no monitor {quoted(name)}",
+            "sundog monitor list shows all",
+        )
     return found
 
 
@@ -45,17 +48,21 @@ def _bounded(name: str, value: float, least: float, most: float) -> None:
         raise BadRequest(f"{name} is out of bounds", f"give {least:.0f} to {most:.0f}")
 
 
-async def _gathered(call: Call, own: Awaitable[Answer], nodes: Iterable[str], wait_s: float,
-                    **request: Any) -> tuple[dict[str, Answer], dict[str, str]]:
+async def _gathered(
+    call: Call, own: Awaitable[Answer], nodes: Iterable[str], wait_s: float, **request: Any
+) -> tuple[dict[str, Answer], dict[str, str]]:
     """This host's answer and those of `nodes`, by host; and why some gave none."""
     daemon = call.daemon
     others = [one for one in nodes if one != daemon.name]
     up = daemon.peers.up()
-    mine, theirs = await asyncio.gather(own, daemon.peers.ask_all(
-        {**request, "here": True}, nodes=[one for one in others if one in up], within_s=wait_s))
+    mine, theirs = await asyncio.gather(
+        own,
+        daemon.peers.ask_all({**request, "here": True}, nodes=[one for one in others if one in up], within_s=wait_s),
+    )
     answers = {daemon.name: mine, **{node: one for node, one in theirs.items() if one.get("ok")}}
-    return answers, {node: str(theirs.get(node, {}).get("error", "it is down")) for node in others
-                     if node not in answers}
+    return answers, {
+        node: str(theirs.get(node, {}).get("error", "it is down")) for node in others if node not in answers
+    }
 
 
 async def _rows(call: Call, only: str) -> Answer:
@@ -69,9 +76,19 @@ async def _rows(call: Call, only: str) -> Answer:
         for one in (one for one in _configured(call, group) if one.name in told):
             runs = told[one.name]["state"] != OFF
             took_s, slowest_s = (daemon.watched.timings if runs else {}).get(f"{group}.{one.name}", (None, None))
-            rows.append({"group": group, "monitor": one.name, "resource": "", **told[one.name],
-                         "node": daemon.name if runs else None, "frozen": one.name in frozen,
-                         "within_s": one.watch.within_s, "took_s": took_s, "slowest_s": slowest_s})
+            rows.append(
+                {
+                    "group": group,
+                    "monitor": one.name,
+                    "resource": "",
+                    **told[one.name],
+                    "node": daemon.name if runs else None,
+                    "frozen": one.name in frozen,
+                    "within_s": one.watch.within_s,
+                    "took_s": took_s,
+                    "slowest_s": slowest_s,
+                }
+            )
     return {"ok": True, "monitors": rows}
 
 
@@ -80,16 +97,25 @@ async def monitors(call: Call, group: str, here: bool) -> Answer:
     if here:
         return {"ok": True, "monitors": [row for row in (await _rows(call, group))["monitors"] if row["node"]]}
     cluster = call.daemon.settlement.cluster
-    owners = {name: entry.owner for name, entry in call.daemon.node.ledger.groups.items() if entry.owner
-              and group in ("", name) and name in cluster.groups and cluster.groups[name].monitors}
+    owners = {
+        name: entry.owner
+        for name, entry in call.daemon.node.ledger.groups.items()
+        if entry.owner and group in ("", name) and name in cluster.groups and cluster.groups[name].monitors
+    }
     nodes = cluster.nodes if cluster.monitors and not group else set(owners.values())
     answers, unreached = await _gathered(call, _rows(call, group), nodes, LISTED_WITHIN_S, op="monitors", group=group)
-    rows = {(row["group"] or node, bool(row["group"]), row["monitor"]): row
-            for node, answer in answers.items() for row in answer["monitors"]}
+    rows = {
+        (row["group"] or node, bool(row["group"]), row["monitor"]): row
+        for node, answer in answers.items()
+        for row in answer["monitors"]
+    }
     for row in (row for row in rows.values() if row["node"] is None):
         owner = owners.get(row["group"])
-        row.update({"state": UNKNOWN, "said": f"{owner} does not answer"} if owner in unreached else
-                   {"said": f"{row['group']} is not online"})
+        row.update(
+            {"state": UNKNOWN, "said": f"{owner} does not answer"}
+            if owner in unreached
+            else {"said": f"{row['group']} is not online"}
+        )
     return {"ok": True, "monitors": list(rows.values()), "unreached": unreached}
 
 
@@ -97,10 +123,15 @@ def _stored(call: Call, group: str, monitor: Monitor, since_s: int) -> dict[str,
     """Where its answers are, as monitord/query.py takes it."""
     _bounded("since_s", since_s, 1, YEAR_S)
     if monitor.members:
-        raise BadRequest(f"{monitor.name} only combines other monitors, and has no answers of its own",
-                         f"ask for {' or '.join(monitor.members)}")
-    return {"folder": os.path.join(os.path.dirname(call.daemon.journal.path), "answers"),
-            "name": f"{group}.{monitor.name}", "since_s": since_s}
+        raise BadRequest(
+            f"{monitor.name} only combines other monitors, and has no answers of its own",
+            f"ask for {' or '.join(monitor.members)}",
+        )
+    return {
+        "folder": os.path.join(os.path.dirname(call.daemon.journal.path), "answers"),
+        "name": f"{group}.{monitor.name}",
+        "since_s": since_s,
+    }
 
 
 def _hosts(call: Call, group: str) -> tuple[str, ...]:
@@ -114,15 +145,29 @@ async def monitor_answers(call: Call, group: str, monitor: str, since_s: int, po
     _bounded("points", points, 1, MOST_POINTS)
     step_s = math.ceil(since_s / points)
     answers, unreached = await _gathered(
-        call, call.daemon.queries.run("answers", **stored, step_s=step_s), () if here else _hosts(call, group), SPARE_S,
-        op="monitor-answers", group=group, monitor=monitor, since_s=since_s, points=points)
+        call,
+        call.daemon.queries.run("answers", **stored, step_s=step_s),
+        () if here else _hosts(call, group),
+        SPARE_S,
+        op="monitor-answers",
+        group=group,
+        monitor=monitor,
+        since_s=since_s,
+        points=points,
+    )
     every = [{**one, "node": node} for node, answer in answers.items() for one in answer["points"]]
-    return {"ok": True, "within_s": found.watch.within_s, "step_s": step_s, "unreached": unreached,
-            "points": sorted(every, key=lambda one: one["time"])}
+    return {
+        "ok": True,
+        "within_s": found.watch.within_s,
+        "step_s": step_s,
+        "unreached": unreached,
+        "points": sorted(every, key=lambda one: one["time"]),
+    }
 
 
-async def monitor_replay(call: Call, group: str, monitor: str, within_s: float, tries: int, since_s: int,
-                         here: bool) -> Answer:
+async def monitor_replay(
+    call: Call, group: str, monitor: str, within_s: float, tries: int, since_s: int, here: bool
+) -> Answer:
     found = _monitor(call, group, monitor)
     hosts = _hosts(call, group)
     steps_window_s = call.daemon.settlement.cluster.recovery.window_s
@@ -138,15 +183,44 @@ async def monitor_replay(call: Call, group: str, monitor: str, within_s: float, 
     steps = acting.steps if group and len(hosts) > 1 else replace(acting.steps, moves=0)
     if not group and not steps.script:
         steps = replace(steps, restarts=0)
-    answers, unreached = await _gathered(call, own, hosts, SPARE_S, op="monitor-replay", group=group, monitor=monitor,
-                                         within_s=within_s, tries=tries, since_s=since_s)
-    present, proposed = ({"within_s": limit_s, "tries": count, "failures": replay.actions(
-        (replay.Failure(*one)._replace(node=node) for node, answer in answers.items()
-         for one in answer["failures"][at]), steps, steps_window_s, "" if alone else acting.name)}
-        for at, (limit_s, count) in enumerate(settings))
-    return {"ok": True, "answers": sum(one["answers"] for one in answers.values()), "unreached": unreached,
-            "first": min((one["first"] for one in answers.values() if one["first"]), default=None),
-            "slowest_s": max(one["slowest_s"] for one in answers.values()), "present": present, "proposed": proposed}
+    answers, unreached = await _gathered(
+        call,
+        own,
+        hosts,
+        SPARE_S,
+        op="monitor-replay",
+        group=group,
+        monitor=monitor,
+        within_s=within_s,
+        tries=tries,
+        since_s=since_s,
+    )
+    present, proposed = (
+        {
+            "within_s": limit_s,
+            "tries": count,
+            "failures": replay.actions(
+                (
+                    replay.Failure(*one)._replace(node=node)
+                    for node, answer in answers.items()
+                    for one in answer["failures"][at]
+                ),
+                steps,
+                steps_window_s,
+                "" if alone else acting.name,
+            ),
+        }
+        for at, (limit_s, count) in enumerate(settings)
+    )
+    return {
+        "ok": True,
+        "answers": sum(one["answers"] for one in answers.values()),
+        "unreached": unreached,
+        "first": min((one["first"] for one in answers.values() if one["first"]), default=None),
+        "slowest_s": max(one["slowest_s"] for one in answers.values()),
+        "present": present,
+        "proposed": proposed,
+    }
 
 
 async def monitor_test(call: Call, group: str, monitor: str, node: str, standby: bool) -> Answer:
@@ -162,8 +236,11 @@ async def monitor_test(call: Call, group: str, monitor: str, node: str, standby:
     entry = daemon.node.ledger.groups.get(group)
     node = node or (entry and entry.owner) or daemon.name
     if node != daemon.name:
-        return await daemon.peers.ask(node, {"op": "monitor-test", "group": group, "monitor": monitor, "node": node},
-                                      within_s=max(one.watch.within_s for one in asked) + SPARE_S)
+        return await daemon.peers.ask(
+            node,
+            {"op": "monitor-test", "group": group, "monitor": monitor, "node": node},
+            within_s=max(one.watch.within_s for one in asked) + SPARE_S,
+        )
     answers = await asyncio.gather(*(daemon.queries.test(one, daemon.watched.is_verified(group, one)) for one in asked))
     return {"ok": True, "node": node, **trial.outcome(found, {one.name: said for one, said in zip(asked, answers)})}
 
@@ -200,6 +277,12 @@ async def verified_monitors(call: Call, keys: list[str]) -> Answer:
     return {"ok": True, "keys": verified.exchange(keys) if verified is not None else []}
 
 
-HANDLERS = {"monitors": monitors, "monitor-answers": monitor_answers, "monitor-replay": monitor_replay,
-            "monitor-test": monitor_test, "freeze": freeze, "timings": timings,
-            "verified-monitors": verified_monitors}
+HANDLERS = {
+    "monitors": monitors,
+    "monitor-answers": monitor_answers,
+    "monitor-replay": monitor_replay,
+    "monitor-test": monitor_test,
+    "freeze": freeze,
+    "timings": timings,
+    "verified-monitors": verified_monitors,
+}

@@ -1,4 +1,5 @@
 """The replacement of a node by a reinstalled host."""
+
 import asyncio
 
 from sundog.core.lead import replacement
@@ -22,8 +23,10 @@ async def replace_node(call: Call, node: str, dry_run: bool, by: str, comment: s
     version = daemon.node.ledger.config_version
     try:
         if not await has_current_leader(daemon):
-            raise SundogError(f"the leader, {daemon.node.leader}, runs an earlier version of Sundog, which cannot "
-                              "replace a node", "upgrade it first")
+            raise SundogError(
+                f"the leader, {daemon.node.leader}, runs an earlier version of Sundog, which cannot replace a node",
+                "upgrade it first",
+            )
         answer = await daemon.request(replacement.CHECK if dry_run else replacement.REPLACE, "", node, str(version))
     except SundogError as error:
         if daemon.node.leader is None:

@@ -1,4 +1,5 @@
 """Forecasts of placement. The leader says which nodes could take a group; the rest is worked out on this host."""
+
 import asyncio
 
 from sundog.core.group.objections import Nodes
@@ -17,16 +18,22 @@ async def simulate(call: Call, fail: str) -> Answer:
     nodes = await _nodes(call)
     present = await _present(call)
     async with daemon.forecasting:
-        return {"ok": True, "simulate": await asyncio.to_thread(
-            whatif.simulated, daemon.cluster, nodes, daemon.node.ledger, present, failing)}
+        return {
+            "ok": True,
+            "simulate": await asyncio.to_thread(
+                whatif.simulated, daemon.cluster, nodes, daemon.node.ledger, present, failing
+            ),
+        }
 
 
 async def balance(call: Call) -> Answer:
     daemon = call.daemon
     nodes = await _nodes(call)
     async with daemon.forecasting:
-        return {"ok": True,
-                "balance": await asyncio.to_thread(whatif.balanced, daemon.cluster, nodes, daemon.node.ledger)}
+        return {
+            "ok": True,
+            "balance": await asyncio.to_thread(whatif.balanced, daemon.cluster, nodes, daemon.node.ledger),
+        }
 
 
 async def preview_drain(call: Call, node: str) -> Answer:
@@ -36,11 +43,14 @@ async def preview_drain(call: Call, node: str) -> Answer:
 async def _nodes(call: Call) -> Nodes:
     daemon = call.daemon
     if daemon.node.leader is None:
-        raise NotPermitted("no leader is known here, and only a leader knows which hosts could take a group",
-                           "see 'sundog status'; 'sundog simulate --config FILE' works without a cluster")
+        raise NotPermitted(
+            "no leader is known here, and only a leader knows which hosts could take a group",
+            "see 'sundog status'; 'sundog simulate --config FILE' works without a cluster",
+        )
     if daemon.node.ledger.format < formats.SECOND:
-        raise NotPermitted("not every host has shown yet that its version of Sundog knows of forecasts",
-                           upkeep.TOO_EARLY[1])
+        raise NotPermitted(
+            "not every host has shown yet that its version of Sundog knows of forecasts", upkeep.TOO_EARLY[1]
+        )
     found = await daemon.request(requests.FITNESS, "")
     return Nodes(found["verdicts"], found["unfit"], held=upkeep.keeps(daemon.node.ledger, daemon.cluster.groups))
 
@@ -50,13 +60,19 @@ async def _present(call: Call) -> outage.Present:
     holders = (await daemon.request("quorum", ""))["holders"]
     silent = (await daemon.request("links", ""))["silent"]
     named = daemon.node.ledger.voters
-    answering = {name for name, (age_s, life) in holders.items()
-                 if age_s <= daemon.cluster.timing.timeout_s and named.get(name) == life}
+    answering = {
+        name
+        for name, (age_s, life) in holders.items()
+        if age_s <= daemon.cluster.timing.timeout_s and named.get(name) == life
+    }
     if voters.ARBITER in named and daemon.pinger.state().get("reached"):
         answering.add(voters.ARBITER)
     ways = ((node, *way.partition("/")) for node, ways in silent.items() for way in ways)
-    return outage.Present(daemon.node.leader, frozenset(named.keys() - answering),
-                          frozenset((node, peer, link) for node, peer, _, link in ways))
+    return outage.Present(
+        daemon.node.leader,
+        frozenset(named.keys() - answering),
+        frozenset((node, peer, link) for node, peer, _, link in ways),
+    )
 
 
 HANDLERS = {"simulate": simulate, "balance": balance, "preview-drain": preview_drain}

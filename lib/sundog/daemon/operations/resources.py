@@ -1,4 +1,5 @@
 """Operations on single resources: their states as their owners see them, and a restart that an operator asks for."""
+
 import asyncio
 from dataclasses import replace
 from typing import Optional
@@ -51,11 +52,20 @@ def _rows(daemon: Daemon, group: Group, owner: Optional[str], seen: Answer) -> l
         check = seen.get("watch", {}).get(resource.name, {}) if owner else {}
         state = seen.get("resources", {}).get(resource.name, "unknown")
         if state in _STOPPED and check.get("state") == GOOD:
-            check = {}                  # That result is from before the stop.
-        rows.append({"group": group.name, "resource": resource.name, "type": resource.type,
-                     "needs": list(resource.needs), "node": owner, "state": state,
-                     "health": check.get("state"), "said": check.get("said", ""),
-                     "suspended": group_is_suspended or resource.name in suspended})
+            check = {}  # That result is from before the stop.
+        rows.append(
+            {
+                "group": group.name,
+                "resource": resource.name,
+                "type": resource.type,
+                "needs": list(resource.needs),
+                "node": owner,
+                "state": state,
+                "health": check.get("state"),
+                "said": check.get("said", ""),
+                "suspended": group_is_suspended or resource.name in suspended,
+            }
+        )
     return rows
 
 
@@ -65,15 +75,20 @@ async def restart(call: Call, group: str, resource: str, wait_s: int, here: bool
         raise BadRequest(f"wait_s is from 0 to {LONGEST_RESTART_WAIT_S}")
     owner = _owner_for_restart(daemon, group, resource)
     if owner != daemon.name and not here:
-        return await _forward(daemon, owner, {"op": "resource-restart", "group": group, "resource": resource,
-                                              "wait_s": wait_s, "here": True, "by": by})
+        return await _forward(
+            daemon,
+            owner,
+            {"op": "resource-restart", "group": group, "resource": resource, "wait_s": wait_s, "here": True, "by": by},
+        )
     _must_be_idle_here(daemon, group, resource)
     affected = _affected(_group(daemon, group), resource)
     obstacles = await preview.obstacles(daemon, affected)
     if obstacles:
-        raise NotPermitted(f"{group}.{resource} is in use, and was not restarted: {'; '.join(obstacles)}",
-                           "end that use, then repeat the command")
-    _must_be_idle_here(daemon, group, resource)         # The search for users has taken time.
+        raise NotPermitted(
+            f"{group}.{resource} is in use, and was not restarted: {'; '.join(obstacles)}",
+            "end that use, then repeat the command",
+        )
+    _must_be_idle_here(daemon, group, resource)  # The search for users has taken time.
     call.asked(by, f"restart resource {group}.{resource}", group)
     epoch = daemon.node.ledger.groups[group].epoch
     ended = daemon.asked_restarts.begin(group, epoch, resource, "an operator asked for it")
@@ -81,8 +96,13 @@ async def restart(call: Call, group: str, resource: str, wait_s: int, here: bool
         await asyncio.wait([ended], timeout=wait_s)
     failure = ended.result() if ended.done() else ""
     result = "running" if not ended.done() else "failed" if failure else "done"
-    return {"ok": True, "node": daemon.name, "resources": [one.name for one in affected.resources],
-            "result": result, "reason": failure}
+    return {
+        "ok": True,
+        "node": daemon.name,
+        "resources": [one.name for one in affected.resources],
+        "result": result,
+        "reason": failure,
+    }
 
 
 def _group(daemon: Daemon, name: str) -> Group:
@@ -105,8 +125,9 @@ def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
     if all(one.name != resource for one in found.resources):
         raise BadRequest(f"group {group} has no resource {quoted(resource)}", f"see 'sundog resource list {group}'")
     if not daemon.node.leader:
-        raise NotPermitted(f"{daemon.name} has no quorum, so the resource could not start again",
-                           "see 'sundog quorum status'")
+        raise NotPermitted(
+            f"{daemon.name} has no quorum, so the resource could not start again", "see 'sundog quorum status'"
+        )
     entry = ledger.groups.get(group, GroupEntry())
     if entry.state != ONLINE or not entry.owner:
         raise NotPermitted(f"group {group} is {entry.state}, not online", f"see 'sundog explain {group}'")
@@ -114,8 +135,10 @@ def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
         raise NotPermitted(f"group {group} is suspended", f"see 'sundog status {group}', and resume it first")
     suspended = sorted(needing(found, resource).intersection(upkeep.parts(ledger.upkeep, group)))
     if suspended:
-        raise NotPermitted(f"the restart would stop {group}.{suspended[0]}, which is suspended",
-                           f"first run 'sundog resource resume {group}.{suspended[0]}'")
+        raise NotPermitted(
+            f"the restart would stop {group}.{suspended[0]}, which is suspended",
+            f"first run 'sundog resource resume {group}.{suspended[0]}'",
+        )
     return entry.owner
 
 
@@ -135,8 +158,10 @@ async def _forward(daemon: Daemon, owner: str, request: Answer) -> Answer:
     except Refused as refused:
         if legacy.refusal_code(refused.code, refused.what) != codes.UNKNOWN_OP:
             raise
-        raise NotPermitted(f"{owner} runs an earlier version of Sundog, which cannot restart a single resource",
-                           f"upgrade it, or run 'sundog group restart {request['group']}'") from refused
+        raise NotPermitted(
+            f"{owner} runs an earlier version of Sundog, which cannot restart a single resource",
+            f"upgrade it, or run 'sundog group restart {request['group']}'",
+        ) from refused
 
 
 HANDLERS = {"resources": resources, "resource-restart": restart}

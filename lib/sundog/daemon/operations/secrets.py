@@ -1,4 +1,5 @@
 """Operations on secrets. A value is in no answer and no journal entry."""
+
 import json
 import time
 from typing import Any, Optional
@@ -41,8 +42,13 @@ async def _change(call: Call, name: str, value: Optional[str], force: bool, dry_
     up = daemon.members()
     hosts = {node: {"error": error, "up": node in up} for node, error in errors.items()}
     hosts[daemon.name] = {"error": "", "up": True}
-    return {"ok": True, "name": name, "file": secrets.store.path(name), "hosts": dict(sorted(hosts.items())),
-            "changed": changed}
+    return {
+        "ok": True,
+        "name": name,
+        "file": secrets.store.path(name),
+        "hosts": dict(sorted(hosts.items())),
+        "changed": changed,
+    }
 
 
 async def _states_of_all(call: Call) -> tuple[dict[str, States], dict[str, str]]:
@@ -68,10 +74,16 @@ async def list_secrets(call: Call) -> Answer:
     for name in sorted({name for own in states.values() for name in own}):
         newest = max(own[name][0] for own in states.values() if name in own)
         if newest.digest:
-            rows.append({
-                "name": name, "file": store.path(name), "in_use": store.path(name) in in_use, "by": newest.author,
-                "time": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(newest.stamp // 1_000_000)),
-                "hosts": {node: _state(states.get(node), name, newest) for node in cluster.nodes}})
+            rows.append(
+                {
+                    "name": name,
+                    "file": store.path(name),
+                    "in_use": store.path(name) in in_use,
+                    "by": newest.author,
+                    "time": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(newest.stamp // 1_000_000)),
+                    "hosts": {node: _state(states.get(node), name, newest) for node in cluster.nodes},
+                }
+            )
     return {"ok": True, "secrets": rows, "unreached": unreached}
 
 
@@ -86,8 +98,11 @@ def _state(own: Optional[States], name: str, newest: Version) -> str:
 
 async def offer(call: Call, versions: str) -> Answer:
     secrets = call.daemon.secrets
-    return {"ok": True, "wanted": await secrets.call(secrets.store.wanted, parse_versions(_json(versions))),
-            "states": await secrets.call(secrets.store.states)}
+    return {
+        "ok": True,
+        "wanted": await secrets.call(secrets.store.wanted, parse_versions(_json(versions))),
+        "states": await secrets.call(secrets.store.states),
+    }
 
 
 async def store(call: Call, updates: str, node: str) -> Answer:
@@ -102,5 +117,10 @@ def _json(text: str) -> Any:
         raise BadRequest("the list of secrets is not JSON") from None
 
 
-HANDLERS = {"secret-set": set_secret, "secret-remove": remove_secret, "secrets": list_secrets, "secret-offer": offer,
-            "secret-store": store}
+HANDLERS = {
+    "secret-set": set_secret,
+    "secret-remove": remove_secret,
+    "secrets": list_secrets,
+    "secret-offer": offer,
+    "secret-store": store,
+}

@@ -1,4 +1,5 @@
 """Operations behind `sundog group online --accept-loss`: find the stale devices, and record the operator's consent."""
+
 import asyncio
 from functools import partial
 from typing import Any, Callable, Mapping
@@ -33,12 +34,20 @@ async def stale_devices(call: Call, group: str) -> Answer:
 
 def _survey(run: Run, entry: GroupEntry) -> Answer:
     """`usable`: this host sees devices of every recorded pool, stale or not."""
-    verdicts = {thing: poolcheck.PoolCheck(run, thing.removeprefix("pool "), mirrors.known(entry)).survey()
-                for thing in entry.devices}
-    stale = [{"pool": thing.removeprefix("pool "), "devices": poolcheck.disk_names(verdict.stale),
-              "last_written": utc(poolcheck.written_at(verdict.stale)),
-              "tags": staleness.accepting(entry.devices[thing].current, verdict)}
-             for thing, verdict in verdicts.items() if verdict.stale]
+    verdicts = {
+        thing: poolcheck.PoolCheck(run, thing.removeprefix("pool "), mirrors.known(entry)).survey()
+        for thing in entry.devices
+    }
+    stale = [
+        {
+            "pool": thing.removeprefix("pool "),
+            "devices": poolcheck.disk_names(verdict.stale),
+            "last_written": utc(poolcheck.written_at(verdict.stale)),
+            "tags": staleness.accepting(entry.devices[thing].current, verdict),
+        }
+        for thing, verdict in verdicts.items()
+        if verdict.stale
+    ]
     return {"stale": stale, "usable": all(verdict.usable for verdict in verdicts.values())}
 
 
@@ -58,26 +67,38 @@ async def accept_loss(call: Call, group: str, node: str, dry_run: bool, by: str)
         tags = {f"pool {one['pool']}": tuple(one["tags"]) for one in stale}
         await daemon.request(consent.ACCEPT_LOSS, group, node, str(entry.epoch), (), tags)
         for one in stale:
-            daemon.tell("LOSS-ACCEPTED", "warning", f"{one_line(by) or 'a program'} accepts the loss of data: group "
-                        f"{group} starts on {node} with pool {one['pool']} on stale {', '.join(one['devices'])}, last "
-                        f"written {one['last_written']}", group)
+            daemon.tell(
+                "LOSS-ACCEPTED",
+                "warning",
+                f"{one_line(by) or 'a program'} accepts the loss of data: group "
+                f"{group} starts on {node} with pool {one['pool']} on stale {', '.join(one['devices'])}, last "
+                f"written {one['last_written']}",
+                group,
+            )
         await _until(daemon, lambda: _entry(daemon, group).epoch != entry.epoch)
-    return {"ok": True, "node": node or None,
-            "stale": [{key: value for key, value in one.items() if key != "tags"} for one in stale]}
+    return {
+        "ok": True,
+        "node": node or None,
+        "stale": [{key: value for key, value in one.items() if key != "tags"} for one in stale],
+    }
 
 
 async def _ask_nodes(call: Call, group: str, nodes: tuple[str, ...]) -> dict[str, Answer]:
     """What each node sees that is up. Raises SundogError if one does not answer: it might see a current device."""
     daemon = call.daemon
-    answers = await daemon.peers.ask_all({"op": "stale-devices", "group": group},
-                                         [node for node in daemon.peers.up() if node in nodes],
-                                         poollabels.ALL_DISKS_S + _SETTLED_WITHIN_S)
+    answers = await daemon.peers.ask_all(
+        {"op": "stale-devices", "group": group},
+        [node for node in daemon.peers.up() if node in nodes],
+        poollabels.ALL_DISKS_S + _SETTLED_WITHIN_S,
+    )
     if daemon.name in nodes:
         answers[daemon.name] = await stale_devices(call, group)
     for node, answer in answers.items():
         if not answer.get("ok"):
-            raise SundogError(f"no loss was accepted, because {node} cannot tell which devices it sees: "
-                              f"{answer.get('error')}", "repeat the command, or choose another node with --node")
+            raise SundogError(
+                f"no loss was accepted, because {node} cannot tell which devices it sees: {answer.get('error')}",
+                "repeat the command, or choose another node with --node",
+            )
     return {node: answers[node] for node in nodes if node in answers}
 
 

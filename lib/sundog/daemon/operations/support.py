@@ -1,4 +1,5 @@
 """Operations that examine one host, for an operator who has no shell there."""
+
 from sundog.daemon.operations import Answer, Call
 
 WITHIN_S = 300.0
@@ -15,8 +16,12 @@ async def collect(call: Call, node: str, anonymous: bool, by: str) -> Answer:
     if node not in ("", call.daemon.name):
         return await _passed_on(call, node)
     call.asked(by, f"collect the logs of {call.daemon.name}")
-    return {"ok": True, **await call.daemon.children.call("sundog.cli.collect:for_download", WITHIN_S,
-                                                          control=call.control.path, anonymous=anonymous)}
+    return {
+        "ok": True,
+        **await call.daemon.children.call(
+            "sundog.cli.collect:for_download", WITHIN_S, control=call.control.path, anonymous=anonymous
+        ),
+    }
 
 
 async def _passed_on(call: Call, node: str) -> Answer:

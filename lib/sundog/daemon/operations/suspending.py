@@ -1,4 +1,5 @@
 """A suspension is confirmed only when the owners know of it: the operator may stop a server the next moment."""
+
 import asyncio
 
 from sundog.core.ledger import upkeep
@@ -21,7 +22,11 @@ async def await_owners(daemon: Daemon, group: str) -> None:
     waiting = [node for node in daemon.peers.up() if node in owners]
     while waiting and daemon.loop.time() < until:
         answers = await daemon.peers.ask_all({"op": "status"}, waiting, _ANSWER_WITHIN_S)
-        waiting = [node for node, answer in answers.items() if answer.get("ok")
-                   and all(one["what"] != upkeep.subject(key) for one in answer["status"].get("maintenance", ()))]
+        waiting = [
+            node
+            for node, answer in answers.items()
+            if answer.get("ok")
+            and all(one["what"] != upkeep.subject(key) for one in answer["status"].get("maintenance", ()))
+        ]
         if waiting:
             await asyncio.sleep(_PAUSE_S)

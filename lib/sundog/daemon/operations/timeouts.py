@@ -1,4 +1,5 @@
 """The operation that stretches time-outs."""
+
 import time
 
 from sundog.control.operations import BadRequest

@@ -4,6 +4,7 @@ One node of a partition is the collector: the leader, or without one the first n
 their reports, and get back all reports, its view of the cluster, and the time when each problem began. Each node then
 runs the same model on the same evidence. Instants are seconds of the loop's clock.
 """
+
 import time
 from dataclasses import replace
 from typing import Any, Mapping, NamedTuple, Optional
@@ -33,6 +34,7 @@ Plain = dict[str, Any]
 
 class Received(NamedTuple):
     """A node's report. `run` is the incarnation of its coordinator, `daemons` the ages of its daemons at `at`."""
+
     report: NodeReport
     run: int
     at: float
@@ -66,7 +68,7 @@ class Board:
         self._reports: dict[str, Received] = {}
         self._view: Optional[ReceivedView] = None
         self._view_made_of: tuple[object, ...] = ()
-        self._newest: dict[str, tuple[int, float]] = {}         # node -> run and clock of its last message
+        self._newest: dict[str, tuple[int, float]] = {}  # node -> run and clock of its last message
         self._onsets = Onsets()
         self._standbys = StandbySearch(self._clock)
         self._latest: Optional[Assessment] = None
@@ -87,11 +89,21 @@ class Board:
         self._reports[self._name] = self._own_report(now)
         has_quorum = observe.has_quorum(node, now)
         reports = {name: one.report for name, one in self._reports.items() if self._is_current(name, one, now)}
-        evidence = Evidence(daemon.settlement.cluster, node.ledger, node.leader, has_quorum, None, reports,
-                            older=tuple(sorted(self.older)))
+        evidence = Evidence(
+            daemon.settlement.cluster,
+            node.ledger,
+            node.leader,
+            has_quorum,
+            None,
+            reports,
+            older=tuple(sorted(self.older)),
+        )
         with self._defects.caught(HEALTH):
-            evidence = evidence._replace(view=self._current_view(now, has_quorum), waits=missed(daemon),
-                                         layout_failures=daemon.layouts.failures())
+            evidence = evidence._replace(
+                view=self._current_view(now, has_quorum),
+                waits=missed(daemon),
+                layout_failures=daemon.layouts.failures(),
+            )
         problems: list[Problem] = []
         with self._defects.caught(HEALTH):
             problems = model.assess(evidence)
@@ -128,7 +140,7 @@ class Board:
         if is_collector:
             made_of = (node.ledger.version, node.cluster.digest, node.leader)
             if view is None or made_of != self._view_made_of or now - view.at > _VIEW_LASTS_S:
-                self._view = None       # If no new view can be made, the old one must not be sent as current.
+                self._view = None  # If no new view can be made, the old one must not be sent as current.
                 view = ReceivedView(observe.cluster_view(node, now, self._without_standby), has_quorum, now)
                 self._view = view
                 self._view_made_of = made_of
@@ -139,28 +151,38 @@ class Board:
     def _without_standby(self, cluster: Cluster, nodes: Nodes, ledger: Ledger) -> Mapping[str, str]:
         """Heartbeats do not tell that a node's failfast hangs, but that node starts no group."""
         now = self._clock()
-        unable = {name: "its failfast does not answer" for name, one in self._reports.items()
-                  if self._is_current(name, one, now)
-                  and any(problem.code == "failfast-down" for problem in one.report.problems)}
+        unable = {
+            name: "its failfast does not answer"
+            for name, one in self._reports.items()
+            if self._is_current(name, one, now)
+            and any(problem.code == "failfast-down" for problem in one.report.problems)
+        }
         return self._standbys.find(cluster, replace(nodes, down={**unable, **nodes.down}), ledger)
 
     def as_status(self, assessment: Assessment) -> Plain:
         """Return the fields `health`, `problems` and `reports` of the status."""
         now = self._clock()
         onsets = self._onsets.by_key
-        return {"health": verdict(assessment.problems),
-                "problems": [one.as_json(onsets[one.key].since, max(now - onsets[one.key].at, 0.0))
-                             for one in assessment.problems],
-                "reports": {name: self._ages(name, now) for name in assessment.evidence.cluster.nodes}}
+        return {
+            "health": verdict(assessment.problems),
+            "problems": [
+                one.as_json(onsets[one.key].since, max(now - onsets[one.key].at, 0.0)) for one in assessment.problems
+            ],
+            "reports": {name: self._ages(name, now) for name in assessment.evidence.cluster.nodes},
+        }
 
     def _ages(self, name: str, now: float) -> Plain:
         received = self._reports.get(name)
         if received is None:
             return {"age_s": None, "daemons": {}}
         age_s = max(now - received.at, 0.0)
-        return {"age_s": round(age_s, 1),
-                "daemons": {daemon: {"age_s": None if then_s is None else round(then_s + age_s, 1)}
-                            for daemon, then_s in received.daemons.items()}}
+        return {
+            "age_s": round(age_s, 1),
+            "daemons": {
+                daemon: {"age_s": None if then_s is None else round(then_s + age_s, 1)}
+                for daemon, then_s in received.daemons.items()
+            },
+        }
 
     # ---- messages
 
@@ -170,10 +192,16 @@ class Board:
         message: Plain = {"clock": now, "own": self._reports[self._name].as_plain(now)}
         if self.collector() == self._name and self._view is not None:
             message["collected"] = {
-                "reports": {name: one.as_plain(now) for name, one in self._reports.items()
-                            if name != self._name and name in self._daemon.cluster.nodes},
-                "view": self._view.view._asdict(), "is_of_leader": self._view.is_of_leader,
-                "older": sorted(self.older), "onsets": wire.write_onsets(self._onsets.by_key, now)}
+                "reports": {
+                    name: one.as_plain(now)
+                    for name, one in self._reports.items()
+                    if name != self._name and name in self._daemon.cluster.nodes
+                },
+                "view": self._view.view._asdict(),
+                "is_of_leader": self._view.is_of_leader,
+                "older": sorted(self.older),
+                "onsets": wire.write_onsets(self._onsets.by_key, now),
+            }
         return message
 
     def take(self, sender: str, message: Mapping[str, Any]) -> None:
@@ -191,8 +219,9 @@ class Board:
         self.older.discard(sender)
 
     def _take_collected(self, collected: Mapping[str, Any], now: float) -> None:
-        reports = {str(name): Received.read(one, now) for name, one in collected["reports"].items()
-                   if name != self._name}
+        reports = {
+            str(name): Received.read(one, now) for name, one in collected["reports"].items() if name != self._name
+        }
         view = ReceivedView(wire.read_view(collected["view"]), bool(collected["is_of_leader"]), now)
         older = set(map(str, collected["older"]))
         onsets = wire.read_onsets(collected["onsets"], now)

@@ -3,6 +3,7 @@
 All nodes work on the same evidence, so such a defect would end all coordinators at once. No group depends on these
 parts. The traceback goes to the service's log, and the node has a problem until the exception stops recurring.
 """
+
 import contextlib
 import traceback
 from typing import Callable, Iterator, NamedTuple
@@ -19,12 +20,13 @@ _LOG_EACH_S = 60.0
 
 class InternalError(SundogError):
     """A defect of Sundog has ended a request. The coordinator goes on."""
+
     code = "internal-error"
 
 
 class Defect(NamedTuple):
     at: float
-    exception: str                      # the name of its class; its text may change each time, or hold a secret
+    exception: str  # the name of its class; its text may change each time, or hold a secret
 
 
 class Defects:
@@ -52,8 +54,9 @@ class Defects:
             raise
         except Exception as error:
             self._record(part, error)
-            raise InternalError(f"internal error in the {part} report of {self._node}: {type(error).__name__}",
-                                self._remedy()) from error
+            raise InternalError(
+                f"internal error in the {part} report of {self._node}: {type(error).__name__}", self._remedy()
+            ) from error
 
     def _record(self, part: str, error: Exception) -> None:
         now = self._clock()
@@ -68,11 +71,25 @@ class Defects:
         recent = {part: one.exception for part, one in self._latest.items() if now - one.at < _LASTS_S[part]}
         found = []
         if HEALTH in recent:
-            found.append(Problem("health-failed", "sundogd", node, f"{node} cannot work out or exchange the cluster's "
-                                 f"health: internal error {recent[HEALTH]}", self._remedy()))
+            found.append(
+                Problem(
+                    "health-failed",
+                    "sundogd",
+                    node,
+                    f"{node} cannot work out or exchange the cluster's health: internal error {recent[HEALTH]}",
+                    self._remedy(),
+                )
+            )
         if HISTORY in recent:
-            found.append(Problem("history-failed", "sundogd", node, f"{node} cannot keep its incident history up to "
-                                 f"date: internal error {recent[HISTORY]}", self._remedy()))
+            found.append(
+                Problem(
+                    "history-failed",
+                    "sundogd",
+                    node,
+                    f"{node} cannot keep its incident history up to date: internal error {recent[HISTORY]}",
+                    self._remedy(),
+                )
+            )
         return found
 
     def _remedy(self) -> str:

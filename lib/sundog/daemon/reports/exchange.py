@@ -3,6 +3,7 @@
 The messages travel over the control connections of peers.py. They take no room in a heartbeat or in the ledger, and no
 lease depends on them. A node of an earlier version refuses them, and is then listed as such.
 """
+
 import asyncio
 import json
 import time
@@ -28,6 +29,7 @@ _STAGGER_S = 0.025
 
 class Sent(NamedTuple):
     """What a peer was last sent, and when it is due again though nothing has changed."""
+
     content: object
     due_at: float
 
@@ -35,8 +37,9 @@ class Sent(NamedTuple):
 class Exchange:
     """`changed` is called when the problems have changed."""
 
-    def __init__(self, daemon: Coordinator, board: Board, peers: Peers, changed: Callable[[], None],
-                 defects: Defects) -> None:
+    def __init__(
+        self, daemon: Coordinator, board: Board, peers: Peers, changed: Callable[[], None], defects: Defects
+    ) -> None:
         self._daemon = daemon
         self._board = board
         self._peers = peers
@@ -112,7 +115,7 @@ class Exchange:
         if answer.get("ok") and self._take(peer, answer.get("message")):
             self._sent[peer] = Sent(content, self._refresh_at())
         elif answer.get("older") or not (answer.get("ok") or answer.get("unreachable") or answer.get("code")):
-            self._board.older.add(peer)                 # its refusals have no code yet
+            self._board.older.add(peer)  # its refusals have no code yet
             self._sent[peer] = Sent(None, self._clock() + REFRESH_S)
         else:
             self._sent[peer] = Sent(None, self._clock() + _RETRY_S)

@@ -1,4 +1,5 @@
 """This node's health report: what its core, its probes, its daemons and its health checks show now."""
+
 from typing import Iterator, Optional
 
 from sundog.alertd import report as alerting
@@ -31,8 +32,12 @@ class OwnReport:
         daemon = self._daemon
         report = observe.core_report(daemon.node, daemon.loop.time())
         resources: dict[str, dict[str, str]] = {}
-        problems = [*self._group_problems(resources), *self._host_problems(), *self._daemon_problems(),
-                    *self._alert_problems()]
+        problems = [
+            *self._group_problems(resources),
+            *self._host_problems(),
+            *self._daemon_problems(),
+            *self._alert_problems(),
+        ]
         report = report._replace(problems=self._bounded(problems), resources=resources, fence_tests=self._fence_tests())
         arbiter = daemon.pinger.state()
         if arbiter and arbiter["reached"]:
@@ -45,18 +50,26 @@ class OwnReport:
         """Return the time since each daemon was last heard; None: it has not been heard yet."""
         daemon = self._daemon
         failfast_at = daemon.orders.heard_at
-        return {"monitord": daemon.watched.liveness.age_s,
-                "failfast": None if failfast_at is None else daemon.loop.time() - failfast_at,
-                **({"alertd": daemon.alerting.summary()["age_s"]} if daemon.cluster.alerts else {})}
+        return {
+            "monitord": daemon.watched.liveness.age_s,
+            "failfast": None if failfast_at is None else daemon.loop.time() - failfast_at,
+            **({"alertd": daemon.alerting.summary()["age_s"]} if daemon.cluster.alerts else {}),
+        }
 
     def _bounded(self, problems: list[Problem]) -> tuple[Problem, ...]:
         """Keep the worst problems, as many as this node's share, and make their texts safe."""
         share = MOST_PROBLEMS // len(self._daemon.cluster.nodes)
         kept = worst_first(problems)
         if len(kept) > share:
-            kept[share:] = [Problem("report-missing", self._name, self._name,
-                                    f"{self._name} has {len(kept) - share} more problems than its report can hold",
-                                    f"see 'sundog status --all' on {self._name}")]
+            kept[share:] = [
+                Problem(
+                    "report-missing",
+                    self._name,
+                    self._name,
+                    f"{self._name} has {len(kept) - share} more problems than its report can hold",
+                    f"see 'sundog status --all' on {self._name}",
+                )
+            ]
         return tuple(one._replace(message=clean(one.message, _LONGEST_MESSAGE)) for one in kept)
 
     def _group_problems(self, resources: dict[str, dict[str, str]]) -> Iterator[Problem]:
@@ -87,10 +100,23 @@ class OwnReport:
         name = self._name
         remedy = f"if this lasts, see 'sundog explain {group}'"
         if phase == RESTARTING and not self._daemon.asked_restarts.is_restarting(group):
-            return Problem("group-unhealthy", group, name,
-                           f"group {group} is unhealthy on {name}: a failed resource is being restarted", remedy, group)
-        return Problem("group-in-transition", group, name, f"resources of group {group} stop or start on {name}",
-                       remedy, group, planned=True)
+            return Problem(
+                "group-unhealthy",
+                group,
+                name,
+                f"group {group} is unhealthy on {name}: a failed resource is being restarted",
+                remedy,
+                group,
+            )
+        return Problem(
+            "group-in-transition",
+            group,
+            name,
+            f"resources of group {group} stop or start on {name}",
+            remedy,
+            group,
+            planned=True,
+        )
 
     def _is_checking(self) -> bool:
         """Without a working monitord all checks are unknown, and its own problem says so once."""
@@ -102,38 +128,65 @@ class OwnReport:
         name = self._name
         if self._is_checking():
             yield from checks.of_host(daemon.settlement.cluster, name, daemon.node.ledger, daemon.watched.of_host())
-        troubles = [*(one.text for one in daemon.health.troubles.values()), daemon.identity, daemon.pending,
-                    *daemon.reservations.obstacles()]
+        troubles = [
+            *(one.text for one in daemon.health.troubles.values()),
+            daemon.identity,
+            daemon.pending,
+            *daemon.reservations.obstacles(),
+        ]
         if daemon.orders.state.get("watchdog") == "failing":
             troubles.append("its controller's watchdog does not take its commands")
         if any(troubles):
-            yield Problem("host-unhealthy", name, name, f"{name} is not well: {'; '.join(filter(None, troubles))}",
-                          f"see 'sundog log --local' on {name}")
+            yield Problem(
+                "host-unhealthy",
+                name,
+                name,
+                f"{name} is not well: {'; '.join(filter(None, troubles))}",
+                f"see 'sundog log --local' on {name}",
+            )
         folder = self._space.folder
         if self._space.state == space.FULL:
-            yield Problem("state-disk-full", name, name, f"{folder} is full on {name}: the node cannot store its vote, "
-                          "its journal or alerts",
-                          f"free space there before its coordinator restarts: 'df -h {folder}'")
+            yield Problem(
+                "state-disk-full",
+                name,
+                name,
+                f"{folder} is full on {name}: the node cannot store its vote, its journal or alerts",
+                f"free space there before its coordinator restarts: 'df -h {folder}'",
+            )
         elif self._space.state == space.LOW:
-            yield Problem("state-disk-low", name, name, f"{folder} is nearly full on {name}",
-                          f"free space there: 'df -h {folder}'")
+            yield Problem(
+                "state-disk-low",
+                name,
+                name,
+                f"{folder} is nearly full on {name}",
+                f"free space there: 'df -h {folder}'",
+            )
 
     def _daemon_problems(self) -> Iterator[Problem]:
         daemon = self._daemon
         name = self._name
         liveness = self._daemon.watched.liveness
         if not liveness.is_connected:
-            yield Problem("monitord-down", "monitord", name, f"health checks are not running on {name}",
-                          self._enable_monitor())
+            yield Problem(
+                "monitord-down", "monitord", name, f"health checks are not running on {name}", self._enable_monitor()
+            )
         elif liveness.is_hung:
-            yield Problem("monitord-hung", "monitord", name,
-                          f"monitord on {name} does not respond, so the health of its resources is unknown",
-                          f"run 'svcadm restart system/sundog/monitor' on {name}")
+            yield Problem(
+                "monitord-hung",
+                "monitord",
+                name,
+                f"monitord on {name} does not respond, so the health of its resources is unknown",
+                f"run 'svcadm restart system/sundog/monitor' on {name}",
+            )
         if daemon.loop.time() - (daemon.orders.heard_at or self._started_at) > FAILFAST_SILENT_S:
-            yield Problem("failfast-down", "failfast", name,
-                          f"failfast on {name} does not answer, so no group can start there",
-                          f"see 'svcs -p system/sundog/failfast' on {name}; if it is online, it hangs, and "
-                          "'kill -9' of those processes makes SMF restart it")
+            yield Problem(
+                "failfast-down",
+                "failfast",
+                name,
+                f"failfast on {name} does not answer, so no group can start there",
+                f"see 'svcs -p system/sundog/failfast' on {name}; if it is online, it hangs, and "
+                "'kill -9' of those processes makes SMF restart it",
+            )
 
     def _enable_monitor(self) -> str:
         return f"run 'svcadm enable system/sundog/monitor' on {self._name}; see 'svcs -x system/sundog/monitor'"
@@ -144,16 +197,27 @@ class OwnReport:
         if summary["state"] in (alerting.SILENT, alerting.FAILING):
             what = f"cannot work: {summary['error']}" if summary["state"] == alerting.FAILING else "is absent or hangs"
             # alertd is a process of monitord's service, and a restart does nothing while that is disabled.
-            remedy = (f"see the log of system/sundog/monitor on {name}, and restart that service"
-                      if self._daemon.watched.liveness.is_connected else self._enable_monitor())
+            remedy = (
+                f"see the log of system/sundog/monitor on {name}, and restart that service"
+                if self._daemon.watched.liveness.is_connected
+                else self._enable_monitor()
+            )
             yield Problem("alertd-down", "alertd", name, f"alertd on {name} {what}", remedy)
             return
         for channel in (one for one in summary["channels"] if one["failing"]):
-            yield Problem("alert-channel-failed", channel["alert"], name,
-                          f"{name} cannot deliver to alert {channel['alert']}: {channel['error']}",
-                          f"check the receiver, then run 'sundog alert test {channel['alert']}' on {name}")
+            yield Problem(
+                "alert-channel-failed",
+                channel["alert"],
+                name,
+                f"{name} cannot deliver to alert {channel['alert']}: {channel['error']}",
+                f"check the receiver, then run 'sundog alert test {channel['alert']}' on {name}",
+            )
 
     def _fence_tests(self) -> tuple[FenceTest, ...]:
-        return tuple(FenceTest(target, level["device"], clean(level["error"], _LONGEST_ERROR), bool(level["tested"]))
-                     for target, levels in self._daemon.fencer.told().items() if target != self._name
-                     for level in levels if level["state"] != "operator")
+        return tuple(
+            FenceTest(target, level["device"], clean(level["error"], _LONGEST_ERROR), bool(level["tested"]))
+            for target, levels in self._daemon.fencer.told().items()
+            if target != self._name
+            for level in levels
+            if level["state"] != "operator"
+        )

@@ -1,4 +1,5 @@
 """Watches the free space of the file system that has the vote file, the journal and the alert queue."""
+
 import asyncio
 import os
 

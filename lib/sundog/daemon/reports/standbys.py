@@ -3,6 +3,7 @@
 In a large cluster whose nodes are full, the search takes a noticeable part of the lease. It is therefore repeated only
 when something that it depends on has changed, and a slow one only after a pause.
 """
+
 import time
 from typing import Callable, Mapping
 

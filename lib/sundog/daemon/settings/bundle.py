@@ -4,6 +4,7 @@ A bundle is the text of cluster.yaml and of the files that it names. It is kept 
 that digest; then it becomes /etc/sundog. A node that lacks it fetches it over TCP from the node that has it: both prove
 that they have the cluster's key, it travels in TLS (sealed.py), and what comes is checked against the digest.
 """
+
 import asyncio
 import contextlib
 import errno
@@ -28,10 +29,10 @@ _LARGEST = MAX_MESSAGE_BYTES
 _PATIENCE_S = 5.0
 #: A bundle gets as much more time as a link of this speed needs, in bytes a second.
 _SLOWEST = 256 << 10
-_LARGE = 256 << 10                      # characters
+_LARGE = 256 << 10  # characters
 _BIND_AGAIN_S = 1.0
 
-Tell = Callable[..., None]              # code, severity, text
+Tell = Callable[..., None]  # code, severity, text
 Write = Callable[[bytes], Awaitable[None]]
 
 
@@ -46,8 +47,12 @@ class NotKept(SundogError):
 def not_kept(error: OSError, what: str) -> NotKept:
     """`what` it was about, where the error does not say that itself."""
     many = error.errno in (errno.EMFILE, errno.ENFILE)
-    return NotKept(f"{error.filename or what}: {error.strerror or error}", f"pfiles {os.getpid()} tells what is open"
-                   if many else "df -h and mount tell whether there is room and it can be written")
+    return NotKept(
+        f"{error.filename or what}: {error.strerror or error}",
+        f"pfiles {os.getpid()} tells what is open"
+        if many
+        else "df -h and mount tell whether there is room and it can be written",
+    )
 
 
 @dataclass(frozen=True)
@@ -136,12 +141,12 @@ class BundleServer:
         self.key = key
         self.current = current
         self.tell = tell
-        self._certificate: "Optional[asyncio.Future[Optional[Certificate]]]" = None     # made for the first who asks
+        self._certificate: "Optional[asyncio.Future[Optional[Certificate]]]" = None  # made for the first who asks
         self._servers: dict[tuple[str, int], asyncio.AbstractServer] = {}
         self._addresses: list[tuple[str, int]] = []
         self._absent = Tasks(loop, "listening for who wants the configuration")
         self._door = Door()
-        self.requests: Optional[Callable[[sealed.Ciphered], Awaitable[None]]] = None    # serves sundog/peers.py
+        self.requests: Optional[Callable[[sealed.Ciphered], Awaitable[None]]] = None  # serves sundog/peers.py
 
     async def open(self, addresses: list[tuple[str, int]]) -> None:
         """Listen on these addresses and no others; one that is not there yet is tried again each second."""
@@ -183,22 +188,23 @@ class BundleServer:
             else:
                 await self._give(digest, line.write if line else _writing(writer))
         except asyncio.CancelledError:
-            pass                        # The daemon ends; some Pythons report a cancelled client as a defect.
+            pass  # The daemon ends; some Pythons report a cancelled client as a defect.
         except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, SundogError):
             # The asker went away, or has another key; it asks again, or somebody else.
             pass
         finally:
             writer.close()
 
-    async def _asked(self, reader: asyncio.StreamReader,
-                     writer: asyncio.StreamWriter) -> tuple[bytes, Optional[sealed.Ciphered]]:
+    async def _asked(
+        self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
+    ) -> tuple[bytes, Optional[sealed.Ciphered]]:
         """The digest that somebody asks for who has the key, and the line if it is sealed. Raises FetchFailed."""
         certificate = await asyncio.shield(self._certified())
         challenge = os.urandom(sealed.SIZE) if certificate is None else sealed.challenge(self.key)
         writer.write(challenge)
         digest = await self._proven(reader, challenge)
         if certificate is None or digest != sealed.WISH:
-            return digest, None                         # a node of an earlier version
+            return digest, None  # a node of an earlier version
         line = await sealed.served(reader, writer, certificate, self.key, challenge)
         return await self._proven(line, b"client", challenge, certificate.der), line
 
@@ -219,14 +225,19 @@ class BundleServer:
             made: Certificate = await in_thread(self.loop, certificate)
             return made
         except (SundogError, OSError) as error:
-            self.tell("CONFIG-IN-CLEAR", "warning", "the configuration that this node gives to others can be read on "
-                      f"the network, until its coordinator starts again: {error}")
+            self.tell(
+                "CONFIG-IN-CLEAR",
+                "warning",
+                "the configuration that this node gives to others can be read on "
+                f"the network, until its coordinator starts again: {error}",
+            )
             return None
 
     async def _give(self, digest: bytes, write: Write) -> None:
         bundle = self.current if self.current.digest == digest.hex() else self.shelf.get(digest.hex())
-        packed = b"" if bundle is None else await in_thread(self.loop, bundle.packed) if bundle.is_large \
-            else bundle.packed()
+        packed = (
+            b"" if bundle is None else await in_thread(self.loop, bundle.packed) if bundle.is_large else bundle.packed()
+        )
         await asyncio.wait_for(write(len(packed).to_bytes(4, "big") + packed), _transfer_s(len(packed)))
 
 
@@ -238,6 +249,7 @@ def _writing(writer: asyncio.StreamWriter) -> Write:
     async def write(text: bytes) -> None:
         writer.write(text)
         await writer.drain()
+
     return write
 
 
@@ -264,14 +276,15 @@ async def _fetch(address: str, port: int, key: bytes, digest: bytes) -> bytes:
         writer.close()
 
 
-async def _request(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes,
-                   digest: bytes) -> tuple[Union[asyncio.StreamReader, sealed.Ciphered], int]:
+async def _request(
+    reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, digest: bytes
+) -> tuple[Union[asyncio.StreamReader, sealed.Ciphered], int]:
     """Ask for the bundle. Return the line on which it comes, and its size."""
     line: Union[asyncio.StreamReader, sealed.Ciphered, None] = reader
     challenge = await reader.readexactly(sealed.SIZE)
     if sealed.offered(key, challenge):
         line = await sealed.asked(reader, writer, key, challenge, digest)
-    else:                                               # a node of an earlier version
+    else:  # a node of an earlier version
         writer.write(digest + sealed.proof(key, challenge, digest))
     if line is None:
         raise FetchFailed("who answers has another key")

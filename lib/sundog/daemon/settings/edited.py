@@ -3,6 +3,7 @@
 What runs was started by the configuration before: by another one its stop methods would be told of other addresses and
 pools, and what they leave here would come up on two hosts. So the one before goes on until the new one is applied.
 """
+
 import contextlib
 import os
 from typing import Callable, Mapping, Optional
@@ -57,7 +58,7 @@ def _before(shelf: Shelf, laid_out: str, types: Mapping[str, type], runs: Callab
     try:
         return parse(kept.source, name=FILE, types=types, files=kept.files)
     except ConfigError:
-        return None                                     # another version of the software took it
+        return None  # another version of the software took it
 
 
 def _works_alike(before: Cluster, found: Cluster) -> bool:

@@ -4,6 +4,7 @@ Each version has a record with its texts, and a small summary for the listing. T
 writes the original summary, with author and comment, and sends it to the other nodes. A node can therefore have the
 summary of a version that it never ran.
 """
+
 import contextlib
 import json
 import os
@@ -16,21 +17,22 @@ from sundog.config.model import Cluster
 
 KEPT = 20
 _SUMMARY = ".summary"
-_SUPERSEDED = "superseded"              # with a generation: the folder of the versions from before it
+_SUPERSEDED = "superseded"  # with a generation: the folder of the versions from before it
 
 Record = dict[str, Any]
 
 
 class Summary(NamedTuple):
     """One line of the listing. `original`: written by the coordinator that applied the version."""
+
     version: int
     time: int
     change: str
     author: str = ""
     comment: str = ""
-    digest: str = ""                    # empty if an earlier version of Sundog kept the record
+    digest: str = ""  # empty if an earlier version of Sundog kept the record
     original: bool = False
-    undoes: int = 0                     # the failed version, if this one is its automatic rollback
+    undoes: int = 0  # the failed version, if this one is its automatic rollback
 
     def supersedes(self, other: "Summary") -> bool:
         """Without an original, all nodes choose the summary of the node that had the configuration first."""
@@ -106,8 +108,11 @@ class History:
             self._set_aside_superseded()
         except OSError:
             return []
-        found = (self._summary(number) or summary_of(self.get(number))
-                 for number in self._numbers() if newest - KEPT < number <= newest)
+        found = (
+            self._summary(number) or summary_of(self.get(number))
+            for number in self._numbers()
+            if newest - KEPT < number <= newest
+        )
         return [summary._asdict() for summary in found if summary is not None]
 
     def _set_aside_superseded(self) -> None:

@@ -4,6 +4,7 @@ A host that is renamed, or whose key file is spoilt, while it serves would not g
 and the end of its lease would reset it. So the name and the key of this boot stay in force, and an operator is told
 until it is mended. /var/run is emptied at boot.
 """
+
 import contextlib
 import os
 from typing import Callable, Optional, TypeVar
@@ -26,8 +27,10 @@ def own_name(cluster: Cluster) -> str:
     for name in (host, host.split(".")[0]):
         if name in cluster.nodes:
             return name
-    raise ConfigProblem(f"this host is called {host}, the cluster has the nodes {', '.join(cluster.nodes)}",
-                        "add it to nodes in /etc/sundog/cluster.yaml, or correct the host's name")
+    raise ConfigProblem(
+        f"this host is called {host}, the cluster has the nodes {', '.join(cluster.nodes)}",
+        "add it to nodes in /etc/sundog/cluster.yaml, or correct the host's name",
+    )
 
 
 class Identity:
@@ -42,10 +45,11 @@ class Identity:
         kept_key = os.path.join(folder, "key")
         self.name = _decided(lambda: self._name(cluster), _name_in(kept_name, cluster), runs)
         if cluster.single and not os.path.lexists(cluster.key_file):
-            write_whole(cluster.key_file, written(os.urandom(32)), 0o600)       # no other host has to share it
+            write_whole(cluster.key_file, written(os.urandom(32)), 0o600)  # no other host has to share it
         # One that accepts ours as well is the next step of a change that all nodes make.
-        self.key = _decided(lambda: load_key(cluster.key_file), _key_in(kept_key), runs,
-                            lambda kept, found: kept in accepted(found))
+        self.key = _decided(
+            lambda: load_key(cluster.key_file), _key_in(kept_key), runs, lambda kept, found: kept in accepted(found)
+        )
         write_whole(kept_name, self.name.encode(), 0o600)
         write_whole(kept_key, written(self.key), 0o600)
 
@@ -61,8 +65,11 @@ class Identity:
             found = self._name(cluster)
         except ConfigProblem as error:
             return f"{error.what}; it goes on as {self.name} until it boots again: {error.remedy}"
-        return "" if found == self.name else \
-            f"this host is called {found} now, and goes on as {self.name} until it boots again: correct its name"
+        return (
+            ""
+            if found == self.name
+            else f"this host is called {found} now, and goes on as {self.name} until it boots again: correct its name"
+        )
 
     def _trouble_of_key(self, path: str) -> str:
         goes_on = "the key of this boot stays in force, and the coordinator does not start after the next"
@@ -71,8 +78,10 @@ class Identity:
             if accepted(found) != accepted(self.key) and (self.key in accepted(found)):
                 return f"key file {path} has changed, and counts when the coordinator starts again: {RESTART}"
             if found != self.key:
-                return f"key file {path}: it holds another key; the key of this boot stays in force until the next: " \
+                return (
+                    f"key file {path}: it holds another key; the key of this boot stays in force until the next: "
                     "put the cluster's back"
+                )
         except ConfigProblem as error:
             return f"{error.what}; {goes_on}: {error.remedy}"
         try:
@@ -82,8 +91,12 @@ class Identity:
         return ""
 
 
-def _decided(find: Callable[[], Found], kept: Optional[Found], runs: Callable[[], bool],
-             follows: Callable[[Found, Found], bool] = lambda kept, found: kept == found) -> Found:
+def _decided(
+    find: Callable[[], Found],
+    kept: Optional[Found],
+    runs: Callable[[], bool],
+    follows: Callable[[Found, Found], bool] = lambda kept, found: kept == found,
+) -> Found:
     """What is found now; what was `kept` where that is nothing good, or where something runs here and what is found
     does not follow on it."""
     try:

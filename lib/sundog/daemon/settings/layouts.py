@@ -3,6 +3,7 @@
 The heartbeats tell only the leader that a host is unfit for a group. So a host that has such a failure reports it to
 all others, repeatedly. A report expires, and ends with the run of the coordinator that sent it.
 """
+
 import asyncio
 from typing import Any, Callable, Collection, Coroutine, Mapping, NamedTuple, Optional
 
@@ -18,16 +19,17 @@ Failure = dict[str, Any]
 
 
 class Report(NamedTuple):
-    causes: Mapping[str, str]           # as Settlement.failures
-    run: str                            # the sender's incarnation
+    causes: Mapping[str, str]  # as Settlement.failures
+    run: str  # the sender's incarnation
     until: float
 
 
 class LayoutReports:
     """`run`: this coordinator's incarnation; `begin` starts a task."""
 
-    def __init__(self, settlement: Settlement, peers: Peers, run: str,
-                 begin: Callable[[Coroutine[Any, Any, None]], None]) -> None:
+    def __init__(
+        self, settlement: Settlement, peers: Peers, run: str, begin: Callable[[Coroutine[Any, Any, None]], None]
+    ) -> None:
         self._settlement = settlement
         self._peers = peers
         self._run = run
@@ -43,8 +45,12 @@ class LayoutReports:
         causes: dict[str, Mapping[str, str]] = {self._name: self._settlement.failures}
         for node, report in self._reports.items():
             member = self._settlement.ledger().members.get(node)
-            if member is not None and member.joined and str(member.incarnation) == report.run \
-                    and self._loop.time() < report.until:
+            if (
+                member is not None
+                and member.joined
+                and str(member.incarnation) == report.run
+                and self._loop.time() < report.until
+            ):
                 causes[node] = report.causes
         return _rows(causes)
 
@@ -64,11 +70,11 @@ class LayoutReports:
             self._changed.clear()
             members = self._peers.up()
             causes = self._settlement.failures
-            await self._peers.ask_all({"op": "layout-report", "node": self._name,
-                                       "run": self._run, "causes": causes}, members)
+            await self._peers.ask_all(
+                {"op": "layout-report", "node": self._name, "run": self._run, "causes": causes}, members
+            )
             until = self._loop.time() + REPORT_EACH_S
-            while causes and not self._changed.is_set() and members == self._peers.up() \
-                    and self._loop.time() < until:
+            while causes and not self._changed.is_set() and members == self._peers.up() and self._loop.time() < until:
                 await asyncio.sleep(0.2)
         self._sending = False
 
@@ -78,8 +84,10 @@ class LayoutReports:
         A host that does not answer, or runs an earlier release, is left out. `only`: the other hosts to be asked.
         """
         others = [node for node in self._peers.up() if only is None or node in only]
-        own, answers = await asyncio.gather(self._settlement.outcome(version), self._peers.ask_all(
-            {"op": "layout", "version": version}, others, LAID_OUT_WITHIN_S + _TRAVEL_S))
+        own, answers = await asyncio.gather(
+            self._settlement.outcome(version),
+            self._peers.ask_all({"op": "layout", "version": version}, others, LAID_OUT_WITHIN_S + _TRAVEL_S),
+        )
         causes = {self._name: own}
         for node, answer in answers.items():
             if answer.get("ok"):
@@ -98,5 +106,8 @@ def by_group(failures: list[Failure]) -> dict[str, str]:
 
 
 def _rows(causes: Mapping[str, Mapping[str, str]]) -> list[Failure]:
-    return [{"node": node, "group": group or None, "cause": cause}
-            for node in sorted(causes) for group, cause in causes[node].items()]
+    return [
+        {"node": node, "group": group or None, "cause": cause}
+        for node in sorted(causes)
+        for group, cause in causes[node].items()
+    ]

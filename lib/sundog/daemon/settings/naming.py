@@ -1,4 +1,5 @@
 """Which separator this host uses in the names of its SMF instances (fmris.py)."""
+
 import contextlib
 import os
 
@@ -18,7 +19,7 @@ def instance_separator(states: States, var: str) -> str:
         return fmris.DOT if os.path.exists(marker) else fmris.COMMA
     in_use = [fmri for fmri in resources if states[fmri].state != DISABLED or states[fmri].moving]
     dotted = any(fmris.separator_of(fmri) == fmris.DOT for fmri in in_use or resources)
-    with contextlib.suppress(OSError):      # a full file system must not keep the coordinator from starting
+    with contextlib.suppress(OSError):  # a full file system must not keep the coordinator from starting
         if dotted and not os.path.exists(marker):
             write_whole(marker, b"")
         elif not dotted and os.path.exists(marker):

@@ -1,4 +1,5 @@
 """Keys of resources, monitors and alerts, and time limits, that only this version can read."""
+
 from typing import Iterable, Iterator, Union
 
 from sundog.config.model import Alert, Cluster, Monitor

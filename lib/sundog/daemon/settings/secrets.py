@@ -3,6 +3,7 @@
 A node that has secrets offers their versions to each node that joins, and to all from time to time. The other node
 answers with the names that it wants, and is sent those. A cluster without secrets sends nothing.
 """
+
 import asyncio
 import json
 from functools import partial
@@ -26,6 +27,7 @@ Result = TypeVar("Result")
 
 class Offer(NamedTuple):
     """The node as the ledger had it at the last offer, and when the next one is due."""
+
     member: Optional[Member]
     due_at: float
 
@@ -33,8 +35,14 @@ class Offer(NamedTuple):
 class SecretReplicator:
     """`members` gives those of the ledger."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, store: SecretStore, peers: Peers,
-                 members: Callable[[], Mapping[str, Member]], tell: Callable[[str, str, str], None]) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        store: SecretStore,
+        peers: Peers,
+        members: Callable[[], Mapping[str, Member]],
+        tell: Callable[[str, str, str], None],
+    ) -> None:
         self.store = store
         self._loop = loop
         self._peers = peers

@@ -1,4 +1,5 @@
 """A new configuration on its way to being this node's: checked, kept, agreed through the ledger, applied to SMF."""
+
 import asyncio
 import os
 import threading
@@ -39,19 +40,19 @@ from sundog.resource.parts.layout import LayoutFailed
 from sundog.text import shorten_message
 
 _AGAIN_S = 1.0
-_LARGE = 4096                           # characters
-_HELD_FOR_S = 10.0                      # then starts that wait for instances are left to other nodes
+_LARGE = 4096  # characters
+_HELD_FOR_S = 10.0  # then starts that wait for instances are left to other nodes
 _AGREED_WITHIN_S = 8.0
-_SLOWEST_RETRY_S = 30.0                 # for instances that SMF has refused
-_LASTS_S = 3.0                          # a trouble that passes sooner, as a fetch that is repeated, is no failure
+_SLOWEST_RETRY_S = 30.0  # for instances that SMF has refused
+_LASTS_S = 3.0  # a trouble that passes sooner, as a fetch that is repeated, is no failure
 _LOOK_S = 0.05
-MAX_REASON = 300                        # characters of a cause that go into a heartbeat
-LAID_OUT_WITHIN_S = 330.0               # more than svccfg is given
+MAX_REASON = 300  # characters of a cause that go into a heartbeat
+LAID_OUT_WITHIN_S = 330.0  # more than svccfg is given
 
 Answer = dict[str, Any]
 Result = TypeVar("Result")
 Taken = tuple[Bundle, Cluster, Diff, Mapping[str, str]]
-Ask = Callable[..., Coroutine[Any, Any, Answer]]        # the fields of events.Requested, from `op` on
+Ask = Callable[..., Coroutine[Any, Any, Answer]]  # the fields of events.Requested, from `op` on
 
 
 class Outdated(SundogError):
@@ -61,9 +62,22 @@ class Outdated(SundogError):
 class Settlement:
     """Follows the configuration that the ledger names. `apply_to_smf` blocks; `ask` puts a request to the leader."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, pool: Executor, cluster: Cluster, name: str, key: bytes,
-                 shelf: Shelf, types: Mapping[str, type], execution: Execution, ledger: Callable[[], Ledger], ask: Ask,
-                 apply_to_smf: Callable[[Cluster], None], happen: Callable[[Event], None], tell: Tell) -> None:
+    def __init__(
+        self,
+        loop: asyncio.AbstractEventLoop,
+        pool: Executor,
+        cluster: Cluster,
+        name: str,
+        key: bytes,
+        shelf: Shelf,
+        types: Mapping[str, type],
+        execution: Execution,
+        ledger: Callable[[], Ledger],
+        ask: Ask,
+        apply_to_smf: Callable[[Cluster], None],
+        happen: Callable[[Event], None],
+        tell: Tell,
+    ) -> None:
         self.loop = loop
         self.pool = pool
         self.cluster = cluster
@@ -83,21 +97,21 @@ class Settlement:
         named = ledger().config_digest
         self._replaced = ledger().config_version if named not in ("", cluster.digest) and shelf.get(named) else 0
         self.history = History(os.path.join(os.path.dirname(shelf.kept), "configurations"), self._superseded_by)
-        self._read = cluster                            # the last one that was parsed: checked, then applied
+        self._read = cluster  # the last one that was parsed: checked, then applied
         self._tasks = Tasks(loop, "a new configuration")
-        self._asked: set[str] = set()                   # what this run has put to the leader, who may still take it
+        self._asked: set[str] = set()  # what this run has put to the leader, who may still take it
         self._order: Optional[FetchConfig] = None
         self._task: "Optional[asyncio.Task[None]]" = None
         self._settled = asyncio.Event()
-        self.outside = ""                               # why this host belongs to the cluster no more, or not yet
-        self._late: "Optional[asyncio.Task[None]]" = None       # lays out what was in force before this run began
-        self._unmade: tuple[str, ...] = ()              # groups whose instances are not there yet, or are others
+        self.outside = ""  # why this host belongs to the cluster no more, or not yet
+        self._late: "Optional[asyncio.Task[None]]" = None  # lays out what was in force before this run began
+        self._unmade: tuple[str, ...] = ()  # groups whose instances are not there yet, or are others
         self._files = threading.Lock()
         self._over = False
         self._written: "Optional[asyncio.Future[None]]" = None  # the last that a thread has put, or puts, in force
         #: Group -> why its instances could not be set up here. Such a group does not start on this host.
         self.refused: Mapping[str, str] = {}
-        self._trouble = ""                              # why this host does not take the configuration at all
+        self._trouble = ""  # why this host does not take the configuration at all
         self.failures_changed: Callable[[], None] = lambda: None
         self.groups_changed: Callable[[set[str]], None] = lambda groups: None
         self._attempts = 0
@@ -110,7 +124,7 @@ class Settlement:
     async def close(self) -> None:
         self._tasks.cancel()
         await self.server.close()
-        with self._files:               # what is being put in place is one configuration
+        with self._files:  # what is being put in place is one configuration
             self._over = True
 
     # ---- instances that are not set up yet, or cannot be
@@ -197,7 +211,7 @@ class Settlement:
                     return self.failures
                 self._retry_now = bool(self.refused)
             elif self._task is None and waited_s >= _AGREED_WITHIN_S:
-                return {}               # it has not heard of it, as a host that is down
+                return {}  # it has not heard of it, as a host that is down
             await asyncio.sleep(_LOOK_S)
         return {"": f"it has not set up its SMF instances within {LAID_OUT_WITHIN_S:g} s"}
 
@@ -237,12 +251,21 @@ class Settlement:
         """The leader closes the remaining gap: it compares the digest of what this node has when it asks."""
         ledger = self.ledger()
         if version not in (None, ledger.config_version) and new.digest != ledger.config_digest:
-            raise Outdated(f"the change is based on configuration {version}, but {ledger.config_version} is in force",
-                           "'sundog rollback --list' shows what has changed; make your change again in a new "
-                           f"'sundog export', or overwrite the others with --base {ledger.config_version}")
+            raise Outdated(
+                f"the change is based on configuration {version}, but {ledger.config_version} is in force",
+                "'sundog rollback --list' shows what has changed; make your change again in a new "
+                f"'sundog export', or overwrite the others with --base {ledger.config_version}",
+            )
 
-    async def apply(self, source: str, files: Mapping[str, str], base_version: Optional[int] = None,
-                    stops_later: bool = False, in_steps: bool = True, old: Optional[Cluster] = None) -> Answer:
+    async def apply(
+        self,
+        source: str,
+        files: Mapping[str, str],
+        base_version: Optional[int] = None,
+        stops_later: bool = False,
+        in_steps: bool = True,
+        old: Optional[Cluster] = None,
+    ) -> Answer:
         """Check, keep and put to the leader. Raises ConfigProblem with everything that is wrong.
 
         `in_steps`, for a leader of an earlier version: nodes that go give up their groups and votes first, by a
@@ -253,14 +276,15 @@ class Settlement:
         new = await self.read(source, files)
         bundle = Bundle(new.source, new.files)
         if bundle.is_large:
-            await in_thread(self.loop, bundle.packed)   # on the loop it would hold up the heartbeats
+            await in_thread(self.loop, bundle.packed)  # on the loop it would hold up the heartbeats
         await self.remember()
         self.must_be_based_on(base_version, new)
         change = diff(old or self.cluster, new)
         self.must_be_possible(change, new)
         extends = self.extensible(change, new)
-        refused = requests.still_active([name for name in change.removed + change.changed if name not in extends],
-                                        self.ledger())
+        refused = requests.still_active(
+            [name for name in change.removed + change.changed if name not in extends], self.ledger()
+        )
         if refused is not None and not stops_later:
             raise ConfigProblem(refused.text, refused.remedy)
         leaving = {name: why for name, why in ((one, requests.ties(one, self.ledger())) for one in change.going) if why}
@@ -272,7 +296,7 @@ class Settlement:
         between = parse(text, name="cluster.yaml", types=self.types, files=self.cluster.files)
         _must_keep_size_limits(between, self.cluster, self.ledger())
         answer = await self._put(between, diff(self.cluster, between), Bundle(between.source, between.files))
-        with suppress(NotPermitted):    # a leader of the first release moves them without being asked
+        with suppress(NotPermitted):  # a leader of the first release moves them without being asked
             await self.ask(requests.VACATE, "", ",".join(leaving), "", ())
         return {**answer, "leaving": leaving}
 
@@ -288,62 +312,89 @@ class Settlement:
         if change.coming or change.going:
             said = await self._ask_for_nodes(groups, ",".join(new.nodes), bundle.digest, names, extends)
         else:
-            said = await self.ask("apply", groups, "", bundle.digest,
-                                  names if names != voters.wanted(self.cluster) else (), extends)
+            said = await self.ask(
+                "apply", groups, "", bundle.digest, names if names != voters.wanted(self.cluster) else (), extends
+            )
         agreed = await self.agreed(bundle.digest)
         if self.ledger().config_digest != bundle.digest:
-            agreed = ledger.config_version + 1          # a later change must not pass for this one
+            agreed = ledger.config_version + 1  # a later change must not pass for this one
         return {"ok": True, "text": f"{said['text']}; {change}", "version": agreed}
 
-    async def _ask_for_nodes(self, groups: str, nodes: str, digest: str, names: tuple[str, ...],
-                             extends: dict[str, tuple[str, ...]]) -> Answer:
+    async def _ask_for_nodes(
+        self, groups: str, nodes: str, digest: str, names: tuple[str, ...], extends: dict[str, tuple[str, ...]]
+    ) -> Answer:
         try:
             return await self.ask(requests.MEMBERS, groups, nodes, digest, names, extends)
         except NotPermitted as refused:
             if self.ledger().format >= formats.SECOND or refused.code != codes.UNKNOWN_GROUP:
                 raise
-            raise ConfigProblem("nodes cannot come or go while an earlier version of Sundog leads the cluster",
-                                "upgrade the other hosts first") from refused
+            raise ConfigProblem(
+                "nodes cannot come or go while an earlier version of Sundog leads the cluster",
+                "upgrade the other hosts first",
+            ) from refused
 
     def must_be_possible(self, change: Diff, new: Cluster) -> None:
         if new.name != self.cluster.name:
-            raise ConfigProblem(f"the file is for cluster {new.name}, and this is cluster {self.cluster.name}",
-                                f"apply it on a host of {new.name}; a name cannot change while the cluster runs")
+            raise ConfigProblem(
+                f"the file is for cluster {new.name}, and this is cluster {self.cluster.name}",
+                f"apply it on a host of {new.name}; a name cannot change while the cluster runs",
+            )
         if self.name not in new.nodes:
             raise ConfigProblem(f"{self.name}, this host, is not among its nodes", "apply it on a node that stays")
-        unknown = [name for name, member in self.ledger().members.items()
-                   if member.joined and name not in self.cluster.nodes and name not in new.nodes]
+        unknown = [
+            name
+            for name, member in self.ledger().members.items()
+            if member.joined and name not in self.cluster.nodes and name not in new.nodes
+        ]
         if unknown:
             # They would go without a word about their groups and votes: what this host has is no measure of who goes.
-            raise ConfigProblem(f"{unknown[0]} is in the cluster and not among its nodes: the configuration that this "
-                                "host has is an older one, or was changed by hand", "apply it on a host that has "
-                                f"the one in force; there 'sundog node remove {unknown[0]}' takes that out")
+            raise ConfigProblem(
+                f"{unknown[0]} is in the cluster and not among its nodes: the configuration that this "
+                "host has is an older one, or was changed by hand",
+                f"apply it on a host that has the one in force; there 'sundog node remove {unknown[0]}' takes that out",
+            )
         if change.fixed:
-            raise ConfigProblem(f"{', '.join(change.fixed)}: cannot change while the cluster runs",
-                                "disable the coordinator on every node, put the file in place, enable it again")
+            raise ConfigProblem(
+                f"{', '.join(change.fixed)}: cannot change while the cluster runs",
+                "disable the coordinator on every node, put the file in place, enable it again",
+            )
         _must_fit_into_smf(new, self.cluster)
         _must_keep_size_limits(new, self.cluster, self.ledger())
         must_be_readable_by_all(new, self.ledger())
         must_stay_in_touch(self.cluster, new, change, self.ledger(), self.link_states)
-        later = "there are alerts" if new.alerts else "groups have monitors" \
-            if any(group.monitors for group in new.groups.values()) else ""
+        later = (
+            "there are alerts"
+            if new.alerts
+            else "groups have monitors"
+            if any(group.monitors for group in new.groups.values())
+            else ""
+        )
         later = later or ("hosts have monitors" if new.monitors else "")
         later = later or ("there are cluster links" if new.cluster_links else "")
         later = later or ("there are placement rules" if has_rules(new) else "")
         if later and self.ledger().format < formats.SECOND:
-            raise ConfigProblem(f"{later}, and not every node is known to run a version that has them",
-                                TOO_EARLY[1])
+            raise ConfigProblem(f"{later}, and not every node is known to run a version that has them", TOO_EARLY[1])
         if self.ledger().format < formats.THIRD and any(
-                not one.watch.standby for group in new.groups.values() for one in group.resources):
-            raise ConfigProblem("watch.standby is set, and not every node is known to run a version that has it",
-                                TOO_EARLY[1])
+            not one.watch.standby for group in new.groups.values() for one in group.resources
+        ):
+            raise ConfigProblem(
+                "watch.standby is set, and not every node is known to run a version that has it", TOO_EARLY[1]
+            )
         for old in {**self.cluster.retired, **self.cluster.holders}.values():
-            again = next((one.name for one in new.holders.values() if one.name != old.name
-                          and replace(one, name=old.name) == old), None)
+            again = next(
+                (
+                    one.name
+                    for one in new.holders.values()
+                    if one.name != old.name and replace(one, name=old.name) == old
+                ),
+                None,
+            )
             if again is not None and old.name in self.ledger().voters:
-                raise ConfigProblem(f"holder {again}: {old.name}, which votes, is the same place, and has one writer",
-                                    f"keep the name {old.name}; or apply it without, and with {again} when 'sundog "
-                                    f"quorum status' does not show {old.name} any more")
+                raise ConfigProblem(
+                    f"holder {again}: {old.name}, which votes, is the same place, and has one writer",
+                    f"keep the name {old.name}; or apply it without, and with {again} when 'sundog "
+                    f"quorum status' does not show {old.name} any more",
+                )
 
     async def agreed(self, digest: str) -> int:
         """The version under which it is in force here, or the ledger's when that takes longer."""
@@ -370,8 +421,9 @@ class Settlement:
 
     async def _settle(self, order: FetchConfig) -> None:
         while True:
-            order, taken = await self._insist(f"configuration {order.version} from {order.source}",
-                                              partial(self._take_current, order))
+            order, taken = await self._insist(
+                f"configuration {order.version} from {order.source}", partial(self._take_current, order)
+            )
             if self._current(order) is order:
                 break
             # It was rolled back while it was written. Its groups must not start on what SMF has now.
@@ -395,8 +447,12 @@ class Settlement:
         order = self._current(order)
         return order, await self._taken(order)
 
-    async def _insist(self, what: str, attempt: Callable[[], Coroutine[Any, Any, Result]],
-                      failed: Callable[[str], None] = lambda trouble: None) -> Result:
+    async def _insist(
+        self,
+        what: str,
+        attempt: Callable[[], Coroutine[Any, Any, Result]],
+        failed: Callable[[str], None] = lambda trouble: None,
+    ) -> Result:
         """Again and again, until it succeeds; the same trouble is told once, and `failed` each time."""
         trouble = ""
         began_at = self.loop.time()
@@ -447,18 +503,21 @@ class Settlement:
         bundle = await self._bundle(order)
         new = await self.read(bundle.source, bundle.files)
         if self.name not in new.nodes:
-            self.shelf.put(bundle)                      # it is looked at again each second
+            self.shelf.put(bundle)  # it is looked at again each second
             outside = ConfigProblem(
                 f"{self.name} is not among its nodes: this host is in the cluster no more, or not yet",
-                f"'sundog node add {self.name}' on one of them takes it in; else, here: {END}")
+                f"'sundog node add {self.name}' on one of them takes it in; else, here: {END}",
+            )
             self.outside = f"configuration {order.version}: {outside}"
             raise outside
         change = diff(self.cluster, new)
         spreads = self.ledger().timeouts is not None and order.version != self._replaced
         fixed = change.fixed if spreads else change.fixed + change.heartbeats
         if fixed:
-            raise ConfigProblem(f"{', '.join(fixed)}: differs from what this node was started with",
-                                "copy the other nodes' /etc/sundog here and restart the coordinator")
+            raise ConfigProblem(
+                f"{', '.join(fixed)}: differs from what this node was started with",
+                "copy the other nodes' /etc/sundog here and restart the coordinator",
+            )
         active = set(self.execution.active())
         live = change.changed if self.ledger().format >= formats.THIRD else change.extended
         extended = {name for name in active.intersection(live) if holdings.covers(self.ledger(), new.groups[name])}
@@ -466,12 +525,14 @@ class Settlement:
         running = [name for name in replaced if name in active]
         if running:
             # It was brought online here by the configuration before: put in force now, it would be lost sight of.
-            raise ConfigProblem(f"group {', '.join(running)}: its resources change while it is active on this node",
-                                f"sundog group offline {running[0]}, and online after")
+            raise ConfigProblem(
+                f"group {', '.join(running)}: its resources change while it is active on this node",
+                f"sundog group offline {running[0]}, and online after",
+            )
         paused = {name: affected(self.cluster, new, name) for name in extended.difference(change.extended)}
         await self._pauses.stop(order.version, paused)
         if self._late is not None:
-            self._late.cancel()         # this one is laid out instead
+            self._late.cancel()  # this one is laid out instead
         self.execution.hold({*self._unmade, *replaced, *paused})
         try:
             refused = await self._lay_out(self._put_in_force, bundle, new, order.version, change)
@@ -484,8 +545,9 @@ class Settlement:
             raise
         return bundle, new, change, refused
 
-    def _follow(self, order: FetchConfig, bundle: Bundle, new: Cluster, change: Diff,
-                refused: Mapping[str, str]) -> None:
+    def _follow(
+        self, order: FetchConfig, bundle: Bundle, new: Cluster, change: Diff, refused: Mapping[str, str]
+    ) -> None:
         self.cluster = new
         self.outside = ""
         self.server.current = bundle
@@ -495,7 +557,7 @@ class Settlement:
         self.shelf.clear(keep={bundle.digest, *self._asked})
         self.execution.reconfigure(new)
         self.tell("CONFIGURED", "notice", f"configuration {order.version} is in force here: {change}")
-        self._made(refused)             # before the leader learns that this host has the configuration
+        self._made(refused)  # before the leader learns that this host has the configuration
         self._late = self._tasks.begin(self._catch_up(partial(self.apply_to_smf, new))) if refused else None
         self.happen(Configured(new, order.version))
         self.groups_changed(set(change.changed))
@@ -506,7 +568,7 @@ class Settlement:
                 return
             # The one before may have been changed by hand, and be nowhere else.
             install(self.cluster.source, self.cluster.files, os.path.join(self.shelf.etc, BEFORE))
-            self.shelf.put(bundle)                      # for edited.py, also where another node has applied it
+            self.shelf.put(bundle)  # for edited.py, also where another node has applied it
             self.history.keep(version, new, str(change))
             self.shelf.install(bundle)
         self.apply_to_smf(new)
@@ -551,7 +613,8 @@ def _must_fit_into_smf(new: Cluster, old: Cluster) -> None:
         for resource in group.resources:
             keys = () if resource in before else type(resource.params).__annotations__
             for key in keys:
-                problem = too_long(f"groups.{group.name}.resources.{resource.name}.{key}",
-                                   getattr(resource.params, key))
+                problem = too_long(
+                    f"groups.{group.name}.resources.{resource.name}.{key}", getattr(resource.params, key)
+                )
                 if problem is not None:
                     raise ConfigProblem(*problem)

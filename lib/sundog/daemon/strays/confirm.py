@@ -2,6 +2,7 @@
 
 SMF only knows the processes that it has started. A server that an operator has started by hand survives every stop.
 """
+
 import asyncio
 from typing import Any, Coroutine, Optional
 
@@ -41,8 +42,9 @@ class StopConfirmer:
         """
         probed = [one for one in group.resources if self._probes.is_trusted(group.name, one)]
         # A graceful stop is of a group that was healthy, so it has stopped the cluster's own copies.
-        missed = [one for _, one in self._scanner.targets([group.name])
-                  if not gentle and trait(one.type, "STOP_MAY_MISS")]
+        missed = [
+            one for _, one in self._scanner.targets([group.name]) if not gentle and trait(one.type, "STOP_MAY_MISS")
+        ]
         if self._daemon.leaving or not (probed or missed):
             return None
         for one in probed if gentle else ():
@@ -67,8 +69,10 @@ class StopConfirmer:
             self._scanner.refused.discard((group, name))
         self._scanner.report()
         if runs:
-            raise NotPermitted(f"{name} is not started a second time: its probe says that it runs outside the cluster",
-                               "end its processes by hand")
+            raise NotPermitted(
+                f"{name} is not started a second time: its probe says that it runs outside the cluster",
+                "end its processes by hand",
+            )
         track = self._daemon.execution.tracks.get(group)
         if one is not None and probe_command(one) and track is not None and track.phase != IDLE:
             await self._probes.record_start(group, one)

@@ -1,4 +1,5 @@
 """Runs operators' probe commands where their resources are stopped, and collects the facts that trust.py needs."""
+
 import asyncio
 import contextlib
 from functools import partial
@@ -19,11 +20,15 @@ _AT_ONCE = 8
 _EXCHANGE_AGAIN_S = 60.0
 _SPARE_S = 5.0
 _SAVED_WITHIN_S = 1.0
-UNTRUSTED = ("its probe says yes on a node where it is stopped, so Sundog cannot use it to find a second copy or to "
-             "confirm a stop; make the probe ask only its own host, or set 'watch: {standby: off}'")
-LINGERS = ("its probe still says yes on this node after the resource has ended, perhaps because of a file that was "
-           "left behind, so Sundog ignores it here until it says no; make sure that the server has ended, and make "
-           "the probe ask the server itself")
+UNTRUSTED = (
+    "its probe says yes on a node where it is stopped, so Sundog cannot use it to find a second copy or to "
+    "confirm a stop; make the probe ask only its own host, or set 'watch: {standby: off}'"
+)
+LINGERS = (
+    "its probe still says yes on this node after the resource has ended, perhaps because of a file that was "
+    "left behind, so Sundog ignores it here until it says no; make sure that the server has ended, and make "
+    "the probe ask the server itself"
+)
 
 
 class StandbyProbes:
@@ -35,16 +40,19 @@ class StandbyProbes:
         self._running = asyncio.Semaphore(_AT_ONCE)
         self._exchanging = asyncio.Lock()
         self._comparing: set[str] = set()
-        self._exchanged: dict[str, tuple[int, frozenset[str], float]] = {}      # epoch, facts, when
+        self._exchanged: dict[str, tuple[int, frozenset[str], float]] = {}  # epoch, facts, when
         self._warned: set[str] = set()
         self._saving = asyncio.Lock()
-        self._ended_suspended: set[str] = set()                                 # since their last start
+        self._ended_suspended: set[str] = set()  # since their last start
 
     def is_trusted(self, group: str, one: Resource) -> bool:
         """Would a yes on this host count now?"""
         key = probe_key(group, one)
-        return bool(probe_command(one)) and self.trust.is_trusted(key, self._is_alone(group)) \
+        return (
+            bool(probe_command(one))
+            and self.trust.is_trusted(key, self._is_alone(group))
             and not self.trust.lingers(key)
+        )
 
     def is_proven(self, group: str, one: Resource) -> bool:
         """Does a yes count wherever the group is?"""
@@ -78,7 +86,7 @@ class StandbyProbes:
         key = probe_key(group, one)
         daemon = self._daemon
         if says_yes and daemon.node.leader is None and not self.trust.is_trusted(key, False):
-            return None                 # without a leader the ledger may be too old to say where the group runs
+            return None  # without a leader the ledger may be too old to say where the group runs
         has_failed = any(failure.node == daemon.name for failure in self._entry(group).failures)
         runs = self.trust.record_answer(key, says_yes, self._is_alone(group), has_failed)
         if says_yes and not runs:
@@ -136,8 +144,11 @@ class StandbyProbes:
     async def answer_standby(self, group: str, key: str, facts: Iterable[str], run: bool) -> dict[str, Any]:
         """Exchange facts with a standby and, if it asks, run the probe here as the owner."""
         configured = self._daemon.settlement.cluster.groups.get(group)
-        one = next((one for one in configured.resources if probe_command(one) and probe_key(group, one) == key),
-                   None) if configured else None
+        one = (
+            next((one for one in configured.resources if probe_command(one) and probe_key(group, one) == key), None)
+            if configured
+            else None
+        )
         if one is None:
             return {"facts": [], "online": False}
         self.trust.learn(key, facts)
@@ -157,7 +168,7 @@ class StandbyProbes:
                 if is_due or (epoch, facts) != (entry.epoch, self.trust.facts(key)):
                     await self._ask_owner(group, one, entry, run=False)
         except SundogError:
-            pass                        # the owner is away or of an earlier version: the next check tries again
+            pass  # the owner is away or of an earlier version: the next check tries again
         finally:
             self._comparing.discard(key)
 
@@ -167,14 +178,23 @@ class StandbyProbes:
         links = daemon.node.link_states(daemon.loop.time(), entry.owner or "")
         if {"lost", "down"} & set(links.values()) or names_floating_address(daemon.settlement.cluster, one):
             return False
-        return await self._ask_owner(group, one, entry, run=True) and await self.run(one) is False \
-            and await self._ask_owner(group, one, entry, run=True) and self._entry(group).epoch == entry.epoch
+        return (
+            await self._ask_owner(group, one, entry, run=True)
+            and await self.run(one) is False
+            and await self._ask_owner(group, one, entry, run=True)
+            and self._entry(group).epoch == entry.epoch
+        )
 
     async def _ask_owner(self, group: str, one: Resource, entry: GroupEntry, run: bool) -> bool:
         """Exchange facts. Return whether the probe was run there and said yes. Raises SundogError."""
         key = probe_key(group, one)
-        request = {"op": "probe-facts", "group": group, "probe": key, "facts": sorted(self.trust.facts(key)),
-                   "run": run}
+        request = {
+            "op": "probe-facts",
+            "group": group,
+            "probe": key,
+            "facts": sorted(self.trust.facts(key)),
+            "run": run,
+        }
         answer = await self._peers.ask(entry.owner or "", request, one.watch.within_s * run + _SPARE_S)
         self.trust.learn(key, answer["facts"])
         self._exchanged[key] = (entry.epoch, frozenset(answer["facts"]), self._daemon.loop.time())

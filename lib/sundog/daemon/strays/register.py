@@ -3,6 +3,7 @@
 They are kept in a file that a reboot removes, so that a restarted coordinator neither withdraws a report nor forgets
 that a pool was open on two hosts. Instants are seconds of the monotonic clock.
 """
+
 import contextlib
 import json
 import os
@@ -21,11 +22,12 @@ UNCONFIRMED_S = 120.0
 _TEXTS = 16
 _LONGEST_TEXT = 220
 
-Key = tuple[str, str]                   # group, resource
+Key = tuple[str, str]  # group, resource
 
 
 class Sighting(NamedTuple):
     """`overlapped`: it is storage that another host may have written to meanwhile, so this host's view is stale."""
+
     activity: Activity
     seen_at: float
     overlapped: bool
@@ -36,8 +38,10 @@ class Sighting(NamedTuple):
 
     def __str__(self) -> str:
         if self.overlapped:
-            return (f"{self.activity.what}; if another host has written to it since, reset this one at once with "
-                    f"'uadmin 5 1', else: {self.activity.remedy}")
+            return (
+                f"{self.activity.what}; if another host has written to it since, reset this one at once with "
+                f"'uadmin 5 1', else: {self.activity.remedy}"
+            )
         return f"{self.activity.what}; to stop it there: {self.activity.remedy}"
 
 
@@ -50,8 +54,10 @@ class StrayRegister:
         self._log = log
         self.sightings: dict[Key, Sighting] = {}
         with contextlib.suppress(OSError, ValueError, TypeError), open(path, encoding="utf-8") as file:
-            self.sightings = {(group, name): Sighting(Activity(*activity), float(seen_at), overlapped)
-                              for group, name, activity, seen_at, overlapped in json.load(file)}
+            self.sightings = {
+                (group, name): Sighting(Activity(*activity), float(seen_at), overlapped)
+                for group, name, activity, seen_at, overlapped in json.load(file)
+            }
         self._saved = dict(self.sightings)
 
     def record(self, now: float, key: Key, activity: Optional[Activity], is_contested: bool = False) -> None:
@@ -65,22 +71,36 @@ class StrayRegister:
         overlapped = (activity.writes and is_contested) or (before is not None and before.overlapped)
         found = self.sightings[key] = Sighting(activity, now, overlapped)
         if before is None or before.overlapped != overlapped:
-            self._log("STRAY-ACTIVE", "error", f"{name} of group {group} is active outside the cluster on "
-                      f"{self._node}, which blocks a start elsewhere: {found}", group)
+            self._log(
+                "STRAY-ACTIVE",
+                "error",
+                f"{name} of group {group} is active outside the cluster on "
+                f"{self._node}, which blocks a start elsewhere: {found}",
+                group,
+            )
 
     def expire(self, now: float) -> None:
         for (group, name), one in list(self.sightings.items()):
             if now >= one.seen_at + UNCONFIRMED_S and not one.activity.writes:
                 del self.sightings[group, name]
-                self._log("STRAY-EXPIRED", "warning", f"{self._node} has been unable to check {name} for "
-                          f"{UNCONFIRMED_S:g} s, so it no longer blocks group {group}; last seen: {one}", group)
+                self._log(
+                    "STRAY-EXPIRED",
+                    "warning",
+                    f"{self._node} has been unable to check {name} for "
+                    f"{UNCONFIRMED_S:g} s, so it no longer blocks group {group}; last seen: {one}",
+                    group,
+                )
 
     def hand_over(self, key: Key) -> None:
         """The group starts here, and takes the resource over."""
         one = self.sightings.pop(key, None)
         if one is not None and one.adoptable:
-            self._log("STRAY-ADOPTED", "notice", f"group {key[0]} starts on {self._node} and adopts {key[1]}: "
-                      f"{one.activity.what}", key[0])
+            self._log(
+                "STRAY-ADOPTED",
+                "notice",
+                f"group {key[0]} starts on {self._node} and adopts {key[1]}: {one.activity.what}",
+                key[0],
+            )
 
     def groups(self) -> set[str]:
         return {group for group, _ in self.sightings}
@@ -95,8 +115,9 @@ class StrayRegister:
         """Return one report for each group. Its text names what to stop first, among what prevents an adoption."""
         reports = []
         for count, group in enumerate(sorted(self.groups() & groups.keys())):
-            found = [self.sightings[group, name] for name in stop_order(groups[group])
-                     if (group, name) in self.sightings]
+            found = [
+                self.sightings[group, name] for name in stop_order(groups[group]) if (group, name) in self.sightings
+            ]
             found.sort(key=lambda one: (not one.overlapped, one.adoptable))
             if found:
                 text = shortened(str(found[0]), _LONGEST_TEXT) if count < _TEXTS else ""

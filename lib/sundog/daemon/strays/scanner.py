@@ -3,6 +3,7 @@
 All groups that do not run here are checked every 10 s. A group is checked sooner when its state has changed, while it
 has a stray, and while its probes have yet to earn trust. No failover waits for a check.
 """
+
 import asyncio
 import contextlib
 from functools import partial
@@ -34,7 +35,7 @@ _STRAYS_EACH = 2
 #: Ticks after a start elsewhere at which an unsettled probe is run: the server may need some time to answer.
 _LEARNING_AT = (0, 1, 3, 6)
 
-Target = tuple[str, Resource]           # with the name of its group
+Target = tuple[str, Resource]  # with the name of its group
 
 
 class StrayScanner:
@@ -50,11 +51,11 @@ class StrayScanner:
         self.refused: set[Key] = set()
         self._reported: Optional[tuple[StrayReport, ...]] = None
         self._is_started = False
-        self._states: dict[str, tuple[str, int, int]] = {}      # group -> state, epoch, first tick with them
-        self._began_at: dict[Key, float] = {}                   # of the newest check
-        self._checking: set[Key] = set()                        # the newest check has not ended
-        self._answered_at: dict[Key, float] = {}                # when the newest check that has ended began
-        self.failed: set[Key] = set()                           # the last check ended without an answer
+        self._states: dict[str, tuple[str, int, int]] = {}  # group -> state, epoch, first tick with them
+        self._began_at: dict[Key, float] = {}  # of the newest check
+        self._checking: set[Key] = set()  # the newest check has not ended
+        self._answered_at: dict[Key, float] = {}  # when the newest check that has ended began
+        self.failed: set[Key] = set()  # the last check ended without an answer
 
     async def run(self) -> None:
         self._is_started = True
@@ -77,8 +78,11 @@ class StrayScanner:
         configured = self._daemon.settlement.cluster.groups
         found = []
         for group in (configured[name] for name in groups if name in configured):
-            found += [(group.name, one) for one in group.resources
-                      if self._is_checked(group, one) and self._is_stopped((group.name, one.name))]
+            found += [
+                (group.name, one)
+                for one in group.resources
+                if self._is_checked(group, one) and self._is_stopped((group.name, one.name))
+            ]
         return found
 
     def report(self) -> None:
@@ -115,14 +119,21 @@ class StrayScanner:
             if self._states.get(name, ())[:2] != (entry.state, entry.epoch):
                 self._states[name] = (entry.state, entry.epoch, tick)
             age = tick - self._states[name][2]
-            is_learning = entry.state == ONLINE and age in _LEARNING_AT and any(
-                probe_command(one) and (age == 0 or not self.probes.is_settled(name, one)) for one in group.resources)
+            is_learning = (
+                entry.state == ONLINE
+                and age in _LEARNING_AT
+                and any(
+                    probe_command(one) and (age == 0 or not self.probes.is_settled(name, one))
+                    for one in group.resources
+                )
+            )
             if is_learning or (entry.state == OFFLINE and age == 0):
                 due.add(name)
         if tick % _ALL_EACH:
             return due
-        self.probes.trust.keep_only(probe_key(name, one) for name, group in groups.items()
-                                    for one in group.resources if probe_command(one))
+        self.probes.trust.keep_only(
+            probe_key(name, one) for name, group in groups.items() for one in group.resources if probe_command(one)
+        )
         return set(groups)
 
     def _is_due(self, target: Target, tick: int) -> bool:
@@ -167,13 +178,14 @@ class StrayScanner:
 
         async def check(work: Coroutine[Any, Any, Collection[int]]) -> None:
             answered: Collection[int] = ()
-            with contextlib.suppress(SundogError):      # no thread is to be had
+            with contextlib.suppress(SundogError):  # no thread is to be had
                 answered = await work
             self.failed.update(keys)
             self.failed.difference_update(keys[position] for position in answered)
             self._checking.difference_update(key for key in keys if self._began_at[key] == began_at)
             self.report()
             ended.set_result(None)
+
         self._daemon.begin(check(self._check_batch(batch, began_at)))
         return ended
 
@@ -186,7 +198,7 @@ class StrayScanner:
         if probe_command(one):
             says_yes = await self.probes.run_in_turn(one)
             if says_yes is not None and self._accepts(batch[0], starts[0], began_at):
-                if (group, one.name) in self.register.sightings:        # perhaps of an earlier coordinator
+                if (group, one.name) in self.register.sightings:  # perhaps of an earlier coordinator
                     self.probes.trust.believe(probe_key(group, one))
                 runs = self.probes.judge(group, one, says_yes)
                 if runs is not None:
@@ -210,8 +222,13 @@ class StrayScanner:
         group, one = target
         key = (group, one.name)
         configured = self._daemon.settlement.cluster.groups.get(group)
-        if configured is None or one not in configured.resources or starts != self._starts(group) \
-                or not self._is_stopped(key) or began_at < self._answered_at.get(key, began_at):
+        if (
+            configured is None
+            or one not in configured.resources
+            or starts != self._starts(group)
+            or not self._is_stopped(key)
+            or began_at < self._answered_at.get(key, began_at)
+        ):
             return False
         self._answered_at[key] = began_at
         return True

@@ -1,4 +1,5 @@
 """Has all nodes check for strays before a request lets groups start that an operator may have worked on."""
+
 import asyncio
 from typing import Any, Mapping
 
@@ -29,8 +30,12 @@ class StraySurvey:
         targets = [target for target in self._scanner.targets(names) if not self._scanner.probes.is_suspect(*target)]
         complete = await self._scanner.check(targets, CHECK_S)
         failed = sorted(f"{name}.{one.name}" for name, one in targets if (name, one.name) in self._scanner.failed)
-        return {"ok": True, "strays": sorted(self._scanner.register.groups().intersection(names)), "complete": complete,
-                "failed": failed}
+        return {
+            "ok": True,
+            "strays": sorted(self._scanner.register.groups().intersection(names)),
+            "complete": complete,
+            "failed": failed,
+        }
 
     async def before(self, request: str, group: str) -> str:
         """As `check_all`, if the request lets groups start. `group` may be GROUP.RESOURCE."""
@@ -46,7 +51,8 @@ class StraySurvey:
             return ""
         own, others = await asyncio.gather(
             self.check_here(group),
-            self._peers.ask_all({"op": "check-strays", "group": group}, self._peers.up(), _ANSWER_S))
+            self._peers.ask_all({"op": "check-strays", "group": group}, self._peers.up(), _ANSWER_S),
+        )
         answers = {daemon.name: own, **others}
         until = daemon.loop.time() + _RECORDED_S
         while not self._is_recorded(answers) and daemon.loop.time() < until:
@@ -75,6 +81,8 @@ class StraySurvey:
             failed = answer.get("failed", ())
             if failed:
                 more = f" and {len(failed) - _NAMED} more" if len(failed) > _NAMED else ""
-                notes.append(f"the check of {', '.join(failed[:_NAMED])}{more} failed on {node}, so a copy that was "
-                             "started there by hand may go unnoticed")
+                notes.append(
+                    f"the check of {', '.join(failed[:_NAMED])}{more} failed on {node}, so a copy that was "
+                    "started there by hand may go unnoticed"
+                )
         return notes

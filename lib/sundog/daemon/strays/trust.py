@@ -16,6 +16,7 @@ A third kind of probe tests a file that the server leaves behind. It may say no 
 crash or a power cut. A yes therefore counts on a node only after a no there since the resource's last start, with two
 exceptions: `record_graceful_stop` and `record_suspended_end`.
 """
+
 import contextlib
 import hashlib
 import json
@@ -50,8 +51,12 @@ def probe_key(group: str, resource: Resource) -> str:
 def names_floating_address(cluster: Cluster, resource: Resource) -> bool:
     """Does the probe command contain a floating address? It may then say no on a standby for want of a route."""
     words = set(re.findall(r"\d+(?:\.\d+){3}|[0-9a-f]*:[0-9a-f:]*:[0-9a-f]*", probe_command(resource).lower()))
-    return bool(words) and any(isinstance(word, Cidr) and word.address.lower() in words
-                               for group in cluster.groups.values() for one in group.resources for word in one.words)
+    return bool(words) and any(
+        isinstance(word, Cidr) and word.address.lower() in words
+        for group in cluster.groups.values()
+        for one in group.resources
+        for word in one.words
+    )
 
 
 def only_tests_a_file(resource: Resource) -> bool:
@@ -66,7 +71,7 @@ class ProbeTrust:
         self._path = path
         self._facts: dict[str, set[str]] = {}
         self._is_saved = True
-        self._believed: set[str] = set()        # a yes needs no earlier no, until the next start or a reboot
+        self._believed: set[str] = set()  # a yes needs no earlier no, until the next start or a reboot
         with contextlib.suppress(OSError, ValueError, TypeError, AttributeError), open(path, encoding="utf-8") as file:
             self._facts = {key: set(facts) for key, facts in json.load(file).items()}
 

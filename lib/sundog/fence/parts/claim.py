@@ -4,6 +4,7 @@ A key is put there only while nothing that could write runs here: so a node that
 meanwhile, never gets it back by itself. A disk is reserved only when every node of the cluster has its key there: a
 running one that has not would lose its pools.
 """
+
 import time
 from typing import Callable, Mapping, NamedTuple, Optional, Sequence, Union
 
@@ -21,14 +22,16 @@ KEYLESS = "keyless"
 class Claim(NamedTuple):
     """HELD: our key is there and the disk is reserved. OPEN: our key is there, the disk is not reserved.
     BARRED: others hold it, and we have no key and may not take one. KEYLESS: nor is it reserved."""
+
     state: str
     text: str = ""
-    put: bool = False                   # our key was put there just now
+    put: bool = False  # our key was put there just now
 
 
 class Claimant(NamedTuple):
     """Who claims. `members`: the nodes in the cluster, with their keys. `may`: lease, membership, nothing runs.
     `known`: disks on which this run of the daemon has its key."""
+
     cluster: str
     key: int
     members: Mapping[str, int]
@@ -36,8 +39,9 @@ class Claimant(NamedTuple):
     known: frozenset[str] = frozenset()
 
 
-def claim_all(paths: Sequence[str], by: Claimant, within_s: float,
-              run: Run = run) -> Mapping[str, Union[Claim, FenceFailed]]:
+def claim_all(
+    paths: Sequence[str], by: Claimant, within_s: float, run: Run = run
+) -> Mapping[str, Union[Claim, FenceFailed]]:
     """Path -> what came of it, or what went wrong. Blocks for `within_s` at most."""
     until = time.monotonic() + within_s
     return dict(zip(paths, each([Disk(path, run) for path in paths], lambda disk: claim(disk, by, until), until)))
@@ -71,8 +75,10 @@ def _lost(disk: Disk, held: Optional[Reservation]) -> str:
 def _lasting(disk: Disk, until: float) -> bool:
     able = disk.abilities(left(until))
     if not able.registrants_only:
-        raise FenceFailed(f"disk {disk.path} has no reservations of type '{REGISTRANTS_ONLY}'",
-                          "use another type of fence device for the nodes on this disk")
+        raise FenceFailed(
+            f"disk {disk.path} has no reservations of type '{REGISTRANTS_ONLY}'",
+            "use another type of fence device for the nodes on this disk",
+        )
     return able.lasting
 
 

@@ -1,4 +1,5 @@
 """What every fence device can be asked, and how it says that it cannot."""
+
 import os
 from typing import Optional
 
@@ -34,11 +35,12 @@ class Device:
 
     One that `bars` does not end the node but keeps it from writing to its disks; OFF means that it is kept so.
     """
+
     bars = False
-    resumes = False                     # OFF may mean suspended: then it goes on where it was when it is switched on
+    resumes = False  # OFF may mean suspended: then it goes on where it was when it is switched on
     found = "says that it was off already"
     done = "switched it off and says so"
-    unsaid = "ask it by hand: it must say one of them"      # what to do about UNKNOWN
+    unsaid = "ask it by hand: it must say one of them"  # what to do about UNKNOWN
 
     def __init__(self, level: FenceLevel, node: str) -> None:
         self.level = level

@@ -1,4 +1,5 @@
 """Asking shared disks about their keys: all at once, within a time, and failing as a fence device does."""
+
 import threading
 import time
 from typing import Callable, Optional, Sequence, TypeVar, Union
@@ -22,9 +23,11 @@ def refuse_strangers(disk: Disk, cluster: str, keys: frozenset[int], held: Optio
         what = f"a reservation of another type: {held.type}"
     else:
         return
-    raise FenceFailed(f"disk {disk.path} has {what}",
-                      f"if nobody else uses the disk, take all keys off it: sg_persist --out --register-ignore "
-                      f"--param-sark=0x1 {disk.path}, then sg_persist --out --clear --param-rk=0x1 {disk.path}")
+    raise FenceFailed(
+        f"disk {disk.path} has {what}",
+        f"if nobody else uses the disk, take all keys off it: sg_persist --out --register-ignore "
+        f"--param-sark=0x1 {disk.path}, then sg_persist --out --clear --param-rk=0x1 {disk.path}",
+    )
 
 
 def left(until: float) -> float:
@@ -42,7 +45,8 @@ def each(disks: Sequence[Disk], call: Callable[[Disk], T], until: float) -> list
     """
     outcomes: dict[str, Union[T, FenceFailed]] = {
         disk.path: NoAnswer(f"disk {disk.path} did not answer in time", "check the path to it on this node: format")
-        for disk in disks}
+        for disk in disks
+    }
 
     def one(disk: Disk) -> None:
         try:
@@ -71,8 +75,10 @@ def _refuse_hanging(disk: Disk) -> None:
     """Each process that waits for a disk stays until the disk answers: one of them is enough. Raises NoAnswer."""
     pids = unended.about(disk.path)
     if pids:
-        raise NoAnswer(f"disk {disk.path} does not answer: what it was asked before was killed, and waits for it still",
-                       f"check the path to it on this node: format, ps -fp {','.join(map(str, pids))}")
+        raise NoAnswer(
+            f"disk {disk.path} does not answer: what it was asked before was killed, and waits for it still",
+            f"check the path to it on this node: format, ps -fp {','.join(map(str, pids))}",
+        )
 
 
 def _not_asked(disk: Disk, error: Exception) -> FenceFailed:

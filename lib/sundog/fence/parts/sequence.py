@@ -1,4 +1,5 @@
 """Power is believed to be off, or on again, only when the device reads so. Blocks; durations are seconds."""
+
 import contextlib
 import time
 from typing import Callable, NamedTuple, Optional
@@ -16,6 +17,7 @@ _ON_AGAIN_S = 1.0
 
 class Off(NamedTuple):
     """A node that is off, or `barred` from its disks. `acted`: by this call. `said` is for the journal."""
+
     acted: bool
     said: str
     barred: bool = False
@@ -36,9 +38,13 @@ def reading(device: Device) -> str:
     return state
 
 
-def switch_off(device: Device, clock: Callable[[], float] = time.monotonic,
-               sleep: Callable[[float], None] = time.sleep,
-               wanted: Callable[[], bool] = lambda: True, doubted: bool = False) -> Off:
+def switch_off(
+    device: Device,
+    clock: Callable[[], float] = time.monotonic,
+    sleep: Callable[[float], None] = time.sleep,
+    wanted: Callable[[], bool] = lambda: True,
+    doubted: bool = False,
+) -> Off:
     """Have the node off, within the level's timeout (twice that where it `resumes`). Raises FenceFailed, CommandNotRun.
 
     A node that is off already is left alone, unless it may only be suspended: that one is switched on first, which does
@@ -49,8 +55,10 @@ def switch_off(device: Device, clock: Callable[[], float] = time.monotonic,
     until = clock() + device.level.timeout_s
     was_off = device.status(device.level.timeout_s) == OFF
     if was_off and doubted:
-        raise FenceFailed(f"{device.name} says 'off' of {device.node}, as it did when {device.node} was heard",
-                          f"is it {device.node}'s device? sundog fence test {device.node}")
+        raise FenceFailed(
+            f"{device.name} says 'off' of {device.node}, as it did when {device.node} was heard",
+            f"is it {device.node}'s device? sundog fence test {device.node}",
+        )
     if was_off and not device.resumes:
         return Off(False, f"{device.name} {device.found}", device.bars)
     if not wanted():
@@ -58,12 +66,12 @@ def switch_off(device: Device, clock: Callable[[], float] = time.monotonic,
         raise FenceFailed("it is not needed any more", "")
     if was_off:
         _switch_on(device, until, clock, sleep)
-        until = clock() + device.level.timeout_s        # a cloud may need all of it for each
+        until = clock() + device.level.timeout_s  # a cloud may need all of it for each
     trouble: Optional[SundogError] = None
     try:
         device.off(_left(device, until, clock, trouble))
     except NoAnswer as error:
-        trouble = error                                 # what was lost may be the answer, not the order
+        trouble = error  # what was lost may be the answer, not the order
     while True:
         try:
             state = device.status(_left(device, until, clock, trouble))
@@ -76,8 +84,9 @@ def switch_off(device: Device, clock: Callable[[], float] = time.monotonic,
         sleep(_AGAIN_S)
 
 
-def switch_on(device: Device, clock: Callable[[], float] = time.monotonic,
-              sleep: Callable[[float], None] = time.sleep) -> None:
+def switch_on(
+    device: Device, clock: Callable[[], float] = time.monotonic, sleep: Callable[[float], None] = time.sleep
+) -> None:
     """Have the node on, within the level's timeout. Raises FenceFailed, CommandNotRun.
 
     A BMC may refuse it for some seconds after it has cut the power, or take it and do nothing.
@@ -101,12 +110,15 @@ def _switch_on(device: Device, until: float, clock: Callable[[], float], sleep: 
         sleep(_ON_AGAIN_S)
 
 
-def _left(device: Device, until: float, clock: Callable[[], float], trouble: Optional[SundogError],
-          wanted: str = OFF) -> float:
+def _left(
+    device: Device, until: float, clock: Callable[[], float], trouble: Optional[SundogError], wanted: str = OFF
+) -> float:
     left_s = until - clock()
     if left_s > 0:
         return left_s
     if trouble is not None:
         raise trouble
-    raise NoAnswer(f"{device.name} does not read back '{wanted}' within {device.level.timeout_s:g} s",
-                   f"sundog fence test {device.node}")
+    raise NoAnswer(
+        f"{device.name} does not read back '{wanted}' within {device.level.timeout_s:g} s",
+        f"sundog fence test {device.node}",
+    )

@@ -7,6 +7,7 @@ as such. A slot of another key looks torn: the label is what tells that two keys
 refused, or either would take the disk's vote for its own. What counts is flushed from the disk's cache too: O_DSYNC
 does not do that on a raw device, fsync(3C) does (illumos: specvnops.c). Blocking: runs in a thread of its own.
 """
+
 import errno
 import hmac
 import os
@@ -28,12 +29,12 @@ from sundog.link.partition.label import found, pool_of_disk
 UNIT = disklabel.SIZE
 SLOT = 32 * 1024
 _SLOT_MAGIC = b"SUNDOGS1"
-_FAMILY = 7                                     # bytes of a magic that all versions share
-_SLOT_HEAD = struct.Struct(">8s8sQI")           # magic, cluster, sequence, length
+_FAMILY = 7  # bytes of a magic that all versions share
+_SLOT_HEAD = struct.Struct(">8s8sQI")  # magic, cluster, sequence, length
 _MAC = 32
-_FLUSHED_EACH = 10                              # pulses of a node: so a copy that is put back is known to be older
+_FLUSHED_EACH = 10  # pulses of a node: so a copy that is put back is known to be older
 _BY_ITSELF = "it is tried again by itself"
-UNNAMED = "unknown"                             # what stands for a cluster's name that a damaged label does not tell
+UNNAMED = "unknown"  # what stands for a cluster's name that a damaged label does not tell
 
 
 class DiskUnusable(ConfigProblem, HolderRefused):
@@ -54,7 +55,7 @@ class SlotDisk(Passive):
         self.device = device
         self.name = name
         self.key = key
-        self._sealing = accepted(key)[0]                # what the label was made with: all who use the disk have that
+        self._sealing = accepted(key)[0]  # what the label was made with: all who use the disk have that
         self.cluster_name = cluster
         self.cluster = cluster_id(cluster)
         self.nodes = nodes
@@ -63,16 +64,16 @@ class SlotDisk(Passive):
         self._label_raw = b""
         self._slots: tuple[str, ...] = ()
         self._sequence = 0
-        self._first_sequence = 0                        # of this opening
-        self._kept: Optional[Block] = None              # what our own slots hold
-        self._flushed = 0                               # the newest sequence that outlives a power failure of the disk
+        self._first_sequence = 0  # of this opening
+        self._kept: Optional[Block] = None  # what our own slots hold
+        self._flushed = 0  # the newest sequence that outlives a power failure of the disk
         self._whole: dict[tuple[str, int], tuple[bytes, int, Block]] = {}
 
     def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
         """Write `block` durably into our older slot, then read everybody's newest whole block; None: only read."""
         try:
             if self._fd is not None and self._pread(UNIT, 0) != self._label_raw:
-                self.close()                            # labelled anew by somebody: begin again with what is there
+                self.close()  # labelled anew by somebody: begin again with what is there
             if self._fd is None:
                 self.open()
             if block is not None:
@@ -121,8 +122,11 @@ class SlotDisk(Passive):
             return None
         if seen.cluster != self.cluster:
             whose = f"the Sundog cluster {seen.name}" if seen.name else "another Sundog cluster, its label is damaged"
-            raise DiskUnusable(f"{self.device}: belongs to {whose}", "give every cluster a partition of its own; if it "
-                               f"is only left over: {self._give_up(f'sundog:{seen.name or UNNAMED}')}")
+            raise DiskUnusable(
+                f"{self.device}: belongs to {whose}",
+                "give every cluster a partition of its own; if it "
+                f"is only left over: {self._give_up(f'sundog:{seen.name or UNNAMED}')}",
+            )
         if not seen.current:
             raise self._of_another_version("its label")
         if not seen.whole:
@@ -130,9 +134,11 @@ class SlotDisk(Passive):
             return None
         self._sealing = seen.made_with(self.key)
         if not self._sealing:
-            raise DiskUnusable(f"{self.device}: labelled with another key for a cluster of the same name",
-                               "put the same key_file on every node; if the partition is left over from an earlier key "
-                               f"or cluster: {self._give_up('sundog')}")
+            raise DiskUnusable(
+                f"{self.device}: labelled with another key for a cluster of the same name",
+                "put the same key_file on every node; if the partition is left over from an earlier key "
+                f"or cluster: {self._give_up('sundog')}",
+            )
         return seen.label()
 
     def _read_back(self) -> Label:
@@ -150,12 +156,16 @@ class SlotDisk(Passive):
             return
         if self._pread(UNIT, 0) != self._label_raw:
             raise DiskFailed(f"{self.device}: several nodes label it at once", _BY_ITSELF)
-        raise DiskUnusable(f"{self.device}: holds {what.text}", "choose another partition, or if nothing on it "
-                           f"matters: {self._give_up(what.kind)}")
+        raise DiskUnusable(
+            f"{self.device}: holds {what.text}",
+            f"choose another partition, or if nothing on it matters: {self._give_up(what.kind)}",
+        )
 
     def _of_another_version(self, what: str) -> DiskUnusable:
-        return DiskUnusable(f"{self.device}: {what} was written by another version of Sundog",
-                            f"run the same version on every node; if it is only left over: {self._give_up('sundog')}")
+        return DiskUnusable(
+            f"{self.device}: {what} was written by another version of Sundog",
+            f"run the same version on every node; if it is only left over: {self._give_up('sundog')}",
+        )
 
     def _give_up(self, kind: str) -> str:
         return f"sundog quorum init-disk {self.device} --force {kind}"
@@ -163,8 +173,9 @@ class SlotDisk(Passive):
     def _write_label(self, label: Label) -> None:
         raw = disklabel.sealed(label, self._sealing)
         if len(raw) > UNIT:
-            raise DiskUnusable(f"{self.device}: {len(label.slots)} nodes do not fit into its label",
-                               "use shorter node names")
+            raise DiskUnusable(
+                f"{self.device}: {len(label.slots)} nodes do not fit into its label", "use shorter node names"
+            )
         self._pwrite(raw, 0)
         os.fsync(self._file())
 
@@ -173,8 +184,9 @@ class SlotDisk(Passive):
         have = os.lseek(self._file(), 0, os.SEEK_END)
         # A raw device may not tell its size this way; then the first write beyond the end says it.
         if 0 < have < need:
-            raise DiskUnusable(f"{self.device}: {have} bytes, {need} needed for {len(self._slots)} nodes",
-                               "make the partition larger")
+            raise DiskUnusable(
+                f"{self.device}: {have} bytes, {need} needed for {len(self._slots)} nodes", "make the partition larger"
+            )
 
     # ---- slots
 
@@ -194,8 +206,10 @@ class SlotDisk(Passive):
         text = _SLOT_HEAD.pack(_SLOT_MAGIC, self.cluster, sequence, len(packed)) + packed
         raw = text + self._mac(self.name, text)
         if len(raw) > SLOT:
-            raise DiskFailed(f"{self.device}: a block of {len(raw)} bytes does not fit into a slot of {SLOT}",
-                             "make the configuration smaller: fewer groups in one cluster")
+            raise DiskFailed(
+                f"{self.device}: a block of {len(raw)} bytes does not fit into a slot of {SLOT}",
+                "make the configuration smaller: fewer groups in one cluster",
+            )
         # Odd sequences go to slot A, even ones to B: the newest whole block is never overwritten.
         self._pwrite(raw.ljust(-(-len(raw) // UNIT) * UNIT, b"\0"), self._at(self.name, 1 - sequence % 2))
         if not self._flushed or sequence >= self._flushed + _FLUSHED_EACH or _counts(self._kept, block):
@@ -212,13 +226,15 @@ class SlotDisk(Passive):
         if self._first_sequence < self._sequence and self._is_older():
             self._write_label(Label(self.cluster_name, _new_life(), self._slots))
             self.close()
-            raise DiskFailed(f"{self.device}: an older copy was put back under the running cluster",
-                             "it has a new life now, and votes again when the cluster has taken it in")
+            raise DiskFailed(
+                f"{self.device}: an older copy was put back under the running cluster",
+                "it has a new life now, and votes again when the cluster has taken it in",
+            )
 
     def _is_older(self) -> bool:
         """Is our other slot older than what was flushed there? Then the disk has forgotten what it acknowledged."""
         # A whole unit: a raw device refuses what does not end at a sector.
-        head = self._pread(UNIT, self._at(self.name, self._sequence % 2))[:_SLOT_HEAD.size]
+        head = self._pread(UNIT, self._at(self.name, self._sequence % 2))[: _SLOT_HEAD.size]
         if head[:8] == _SLOT_MAGIC:
             return int(_SLOT_HEAD.unpack(head)[2]) < self._flushed - (self._sequence - 1 - self._flushed) % 2
         return not head.strip(b"\0")
@@ -236,8 +252,7 @@ class SlotDisk(Passive):
         pair = self._pread(2 * SLOT, self._at(name, 0))
         halves = pair[:SLOT], pair[SLOT:]
         found = [self._read_slot(name, side, half) for side, half in enumerate(halves)]
-        return [one for one in found if one], any(one is None and half.strip(b"\0")
-                                                  for one, half in zip(found, halves))
+        return [one for one in found if one], any(one is None and half.strip(b"\0") for one, half in zip(found, halves))
 
     def _read_slot(self, name: str, side: int, raw: bytes) -> Optional[tuple[int, Block]]:
         """(sequence, block) when the slot is whole and its writer's own, else None."""
@@ -249,13 +264,13 @@ class SlotDisk(Passive):
         _, cluster, sequence, length = _SLOT_HEAD.unpack_from(raw)
         end = _SLOT_HEAD.size + length
         text = raw[:end]
-        mac = raw[end:end + _MAC]
+        mac = raw[end : end + _MAC]
         if cluster != self.cluster or not hmac.compare_digest(self._mac(name, text), mac):
             return None
         if raw[:8] != _SLOT_MAGIC:
             raise self._of_another_version(f"the slot of {name}")
         try:
-            block: Block = unpack(Block, text[_SLOT_HEAD.size:])
+            block: Block = unpack(Block, text[_SLOT_HEAD.size :])
         except FrameError:
             raise self._of_another_version(f"the slot of {name}") from None
         if block.writer != name:
@@ -291,8 +306,10 @@ def refuse_pools_disk(device: str) -> None:
     """Raises DiskUnusable when a pool has the whole disk: what is written beside it is lost, or lies in the pool."""
     pool = pool_of_disk(device)
     if pool:
-        raise DiskUnusable(f"{device}: all of its disk belongs to the ZFS pool {pool}, which leaves no slice for votes",
-                           "choose a partition of another disk, or make the pool on a slice and not on the disk")
+        raise DiskUnusable(
+            f"{device}: all of its disk belongs to the ZFS pool {pool}, which leaves no slice for votes",
+            "choose a partition of another disk, or make the pool on a slice and not on the disk",
+        )
 
 
 def _counts(kept: Optional[Block], block: Block) -> bool:

@@ -4,6 +4,7 @@ Head, text (JSON), HMAC-SHA256 over both. The head's digest covers text and HMAC
 torn in writing; where it fits and the HMAC does not, the label was made with another key. Every version of the format
 keeps the head, and the name of the cluster in the text.
 """
+
 import hashlib
 import hmac
 import json
@@ -15,8 +16,8 @@ from sundog.link.key import accepted
 
 SIZE = 4096
 _MAGIC = b"SUNDOGL2"
-_FAMILY = 7                                     # bytes of the magic that all versions share
-_HEAD = struct.Struct(">8s8sI32s")              # magic, cluster, length of the text, SHA-256 of text and HMAC
+_FAMILY = 7  # bytes of the magic that all versions share
+_HEAD = struct.Struct(">8s8sI32s")  # magic, cluster, length of the text, SHA-256 of text and HMAC
 _DIGEST_AT = 20
 _MAC = 32
 
@@ -24,14 +25,15 @@ _MAC = 32
 class Label(NamedTuple):
     cluster: str
     life: str
-    slots: tuple[str, ...]                      # nodes, in the order of their slots
+    slots: tuple[str, ...]  # nodes, in the order of their slots
 
 
 class Seen(NamedTuple):
     """A label of whatever version, cluster and key. `name`: of its cluster, "" where it cannot be told."""
-    cluster: bytes                              # its id
+
+    cluster: bytes  # its id
     name: str
-    current: bool                               # of this version
+    current: bool  # of this version
     whole: bool
     head: bytes
     text: bytes
@@ -43,8 +45,14 @@ class Seen(NamedTuple):
 
     def made_with(self, key: bytes) -> bytes:
         """Which of the accepted keys; b"": none of them, or it is not whole or not of this version."""
-        return next((one for one in accepted(key) if self.current and self.whole
-                     and hmac.compare_digest(_mac(one, self.head, self.text), self.mac)), b"")
+        return next(
+            (
+                one
+                for one in accepted(key)
+                if self.current and self.whole and hmac.compare_digest(_mac(one, self.head, self.text), self.mac)
+            ),
+            b"",
+        )
 
     def label(self) -> Label:
         """What it says; only of one that fits."""
@@ -57,8 +65,8 @@ def seen(raw: bytes) -> Optional[Seen]:
     if len(raw) < SIZE or raw[:_FAMILY] != _MAGIC[:_FAMILY]:
         return None
     magic, cluster, length, digest = _HEAD.unpack_from(raw)
-    text = raw[_HEAD.size:_HEAD.size + length]
-    sealed_by = raw[_HEAD.size + length:_HEAD.size + length + _MAC]
+    text = raw[_HEAD.size : _HEAD.size + length]
+    sealed_by = raw[_HEAD.size + length : _HEAD.size + length + _MAC]
     current = magic == _MAGIC
     whole = current and hashlib.sha256(text + sealed_by).digest() == digest
     return Seen(cluster, _name(text) if whole or not current else "", current, whole, raw[:_DIGEST_AT], text, sealed_by)

@@ -1,4 +1,5 @@
 """Label a partition as a vote holder (`sundog quorum init-disk`). What it holds is given up only when it is named."""
+
 import hashlib
 import os
 import time
@@ -10,8 +11,8 @@ from sundog.link.partition import disklabel
 from sundog.link.partition.disk import SLOT, UNIT, UNNAMED, DiskFailed, DiskUnusable, SlotDisk, refuse_pools_disk
 from sundog.link.partition.label import Found, found
 
-_CLEARED = 320 * 1024                   # at least: every mark of what was there before, at its beginning
-_WATCHED = UNIT + 128 * 2 * SLOT        # the slots of the largest cluster
+_CLEARED = 320 * 1024  # at least: every mark of what was there before, at its beginning
+_WATCHED = UNIT + 128 * 2 * SLOT  # the slots of the largest cluster
 #: Longer than from one pulse of a node to the next, a tenth of its timeout of at most 60 s.
 IDLE_S = 8.0
 
@@ -44,8 +45,9 @@ def life(device: str, cluster: str, key: bytes) -> str:
     return label.label().life if label is not None and _ours(label, cluster, key) else ""
 
 
-def inspect(device: str, cluster: str, nodes: tuple[str, ...],
-            key: bytes) -> tuple[Optional[Found], Optional[tuple[Block, ...]]]:
+def inspect(
+    device: str, cluster: str, nodes: tuple[str, ...], key: bytes
+) -> tuple[Optional[Found], Optional[tuple[Block, ...]]]:
     """What the partition holds, and its votes if they are this cluster's under this key. Nothing is written.
 
     Raises DiskUnusable if it cannot be labelled at all, and DiskFailed.
@@ -64,7 +66,7 @@ def inspect(device: str, cluster: str, nodes: tuple[str, ...],
     disk = SlotDisk(device, cluster, slots, slots[0], key)
     try:
         return what, disk.exchange(None)
-    except DiskUnusable:                # slots of another version
+    except DiskUnusable:  # slots of another version
         return what, None
     finally:
         disk.close()
@@ -78,8 +80,9 @@ def fingerprint(device: str) -> bytes:
         raise _unreadable(device, error) from None
 
 
-def initialise(device: str, cluster: str, nodes: tuple[str, ...], key: bytes, force: str,
-               idle_s: float = IDLE_S) -> str:
+def initialise(
+    device: str, cluster: str, nodes: tuple[str, ...], key: bytes, force: str, idle_s: float = IDLE_S
+) -> str:
     """Label it for the cluster's nodes, all slots empty; returns its new life.
 
     `force`: the kind of what it holds (label.Found), which is lost. Raises DiskUnusable, DiskFailed.
@@ -93,8 +96,9 @@ def initialise(device: str, cluster: str, nodes: tuple[str, ...], key: bytes, fo
         if what is not None and what.kind != force:
             raise _occupied(device, what)
         if what is None and force:
-            raise DiskUnusable(f"{device}: holds nothing, and not {force}",
-                               "is it the right one? then leave out --force")
+            raise DiskUnusable(
+                f"{device}: holds nothing, and not {force}", "is it the right one? then leave out --force"
+            )
         if label is not None and not _ours(label, cluster, key):
             _must_be_idle(device, idle_s)
         _clear(device, UNIT + len(nodes) * 2 * SLOT)
@@ -110,8 +114,10 @@ def initialise(device: str, cluster: str, nodes: tuple[str, ...], key: bytes, fo
 
 
 def _occupied(device: str, what: Found) -> DiskUnusable:
-    return DiskUnusable(f"{device}: holds {what.text}", "choose another partition, or if nothing on it matters: "
-                        f"sundog quorum init-disk {device} --force {what.kind}")
+    return DiskUnusable(
+        f"{device}: holds {what.text}",
+        f"choose another partition, or if nothing on it matters: sundog quorum init-disk {device} --force {what.kind}",
+    )
 
 
 def _unreadable(device: str, error: OSError) -> DiskFailed:
@@ -144,8 +150,9 @@ def _must_have_room(device: str, nodes: tuple[str, ...]) -> None:
     need = UNIT + len(nodes) * 2 * SLOT
     if len(_read(device, UNIT, need - UNIT)) < UNIT:
         refuse_pools_disk(device)
-        raise DiskUnusable(f"{device}: too small for {len(nodes)} nodes, which need {need} bytes",
-                           "choose a larger partition")
+        raise DiskUnusable(
+            f"{device}: too small for {len(nodes)} nodes, which need {need} bytes", "choose a larger partition"
+        )
 
 
 def _must_be_idle(device: str, for_s: float) -> None:
@@ -153,8 +160,10 @@ def _must_be_idle(device: str, for_s: float) -> None:
     before = _read(device, _WATCHED)
     time.sleep(for_s)
     if _read(device, _WATCHED) != before:
-        raise DiskUnusable(f"{device}: is written to now, by a cluster of another name, key or version",
-                           "is it the right one? then disable the coordinators of that cluster first, on every node")
+        raise DiskUnusable(
+            f"{device}: is written to now, by a cluster of another name, key or version",
+            "is it the right one? then disable the coordinators of that cluster first, on every node",
+        )
 
 
 def _read(device: str, size: int, at: int = 0) -> bytes:

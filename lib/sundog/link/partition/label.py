@@ -4,12 +4,13 @@ Offsets in bytes from the start of the slice. Sources: ZFS On-Disk Specification
 sys/fs/ufs_fs.h, sys/dklabel.h,
 sys/vtoc.h; UEFI 2.9, 5.3 (GPT); sys/dktp/fdisk.h; ECMA-119, section 8; sys/fs/pc_label.h.
 """
+
 import os
 import re
 import struct
 from typing import Callable, NamedTuple, Optional
 
-_LOOK = 512 * 1024                      # two ZFS labels, and everything else that is looked for
+_LOOK = 512 * 1024  # two ZFS labels, and everything else that is looked for
 _SECTOR = 512
 
 _UBERBLOCK = 0x00BAB10C
@@ -28,6 +29,7 @@ _DESTROYED = 2
 
 class Found(NamedTuple):
     """What a partition holds: `kind` is what --force must name, `text` is for people."""
+
     kind: str
     text: str
 
@@ -62,8 +64,11 @@ def pool_of_disk(device: str) -> str:
     for other in (f"{own[1]}s0", f"{own[1]}s1") if own else ():
         raw = b"" if other == device else begins(other, _ZFS_LABEL)
         pairs = raw[_NVLIST_AT:_UBERBLOCKS_AT]
-        if _zfs(raw) is not None and _nvlist_number(pairs, b"state") != _DESTROYED \
-                and (_nvlist_number(pairs, b"whole_disk") == 1 or not begins(device, 4096)):
+        if (
+            _zfs(raw) is not None
+            and _nvlist_number(pairs, b"state") != _DESTROYED
+            and (_nvlist_number(pairs, b"whole_disk") == 1 or not begins(device, 4096))
+        ):
             return _nvlist_string(pairs, b"name") or "of an unknown name"
     return ""
 
@@ -89,7 +94,9 @@ def _pool(raw: bytes) -> Optional[Found]:
 def _zfs(raw: bytes) -> Optional[Found]:
     """A vdev label: 8 KiB blank, boot header, name-value pairs at 16 KiB, a ring of uberblocks at 128 KiB."""
     ring = range(_UBERBLOCKS_AT, min(_ZFS_LABEL, len(raw)) - 8, _UBERBLOCK_STEP)
-    if not any(_UBERBLOCK in struct.unpack("<Q", raw[at:at + 8]) + struct.unpack(">Q", raw[at:at + 8]) for at in ring):
+    if not any(
+        _UBERBLOCK in struct.unpack("<Q", raw[at : at + 8]) + struct.unpack(">Q", raw[at : at + 8]) for at in ring
+    ):
         return None
     name = _nvlist_string(raw[_NVLIST_AT:_UBERBLOCKS_AT], b"name")
     return Found("zfs", f"a device of the ZFS pool {name}" if name else "a device of a ZFS pool")
@@ -99,7 +106,7 @@ def _nvlist_string(raw: bytes, key: bytes) -> str:
     """The string of that name in an XDR name-value list (nvpair: size, decoded size, name, type 9, 1, string)."""
     value = _nvlist_value(raw, key, 9)
     length = struct.unpack_from(">I", value)[0] if len(value) >= 4 else 0
-    return value[4:4 + min(length, 256)].decode("utf-8", "replace")
+    return value[4 : 4 + min(length, 256)].decode("utf-8", "replace")
 
 
 def _nvlist_number(raw: bytes, key: bytes) -> int:
@@ -112,28 +119,31 @@ def _nvlist_value(raw: bytes, key: bytes, kind: int) -> bytes:
     """What follows the pair's head."""
     mark = struct.pack(">I", len(key)) + key.ljust(-(-len(key) // 4) * 4, b"\0") + struct.pack(">II", kind, 1)
     at = raw.find(mark)
-    return b"" if at < 0 else raw[at + len(mark):]
+    return b"" if at < 0 else raw[at + len(mark) :]
 
 
 def _ufs(raw: bytes) -> Optional[Found]:
     """The super-block is in sector 16; its magic number near its end, in the byte order of the host that made it."""
-    magic = raw[_UFS_AT + _UFS_MAGIC_AT:_UFS_AT + _UFS_MAGIC_AT + 4]
+    magic = raw[_UFS_AT + _UFS_MAGIC_AT : _UFS_AT + _UFS_MAGIC_AT + 4]
     known = [struct.pack(order + "I", number) for number in _UFS_MAGICS for order in "<>"]
     return Found("ufs", "a UFS file system") if magic in known else None
 
 
 def _efi(raw: bytes) -> Optional[Found]:
-    at = next((at for at in (_SECTOR, 4096) if raw[at:at + 8] == b"EFI PART"), None)
+    at = next((at for at in (_SECTOR, 4096) if raw[at : at + 8] == b"EFI PART"), None)
     return None if at is None else Found("efi", "an EFI (GPT) label: this is a whole disk, not a slice of it")
 
 
 def _vtoc(raw: bytes) -> Optional[Found]:
     """The label of a SPARC disk is its sector 0, that of an x86 Solaris partition its sector 1."""
     for at in (0, _SECTOR):
-        sector = raw[at:at + _SECTOR]
+        sector = raw[at : at + _SECTOR]
         for order in "<>":
-            if len(sector) == _SECTOR and struct.unpack_from(order + "H", sector, 508)[0] == _VTOC_MAGIC \
-                    and _even(sector):
+            if (
+                len(sector) == _SECTOR
+                and struct.unpack_from(order + "H", sector, 508)[0] == _VTOC_MAGIC
+                and _even(sector)
+            ):
                 return Found("vtoc", "a disk's VTOC label: the slice begins where the disk does")
             if len(sector) == _SECTOR and struct.unpack_from(order + "I", sector, 12)[0] == _VTOC_SANE:
                 return Found("vtoc", "a disk's VTOC label: the slice begins where the disk does")
@@ -143,7 +153,7 @@ def _vtoc(raw: bytes) -> Optional[Found]:
 def _even(sector: bytes) -> bool:
     """Is the exclusive or of its 16-bit words zero, as the checksum makes it?"""
     total = 0
-    for word, in struct.iter_unpack(">H", sector):
+    for (word,) in struct.iter_unpack(">H", sector):
         total ^= word
     return total == 0
 

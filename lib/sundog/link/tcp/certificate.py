@@ -3,6 +3,7 @@
 Python's standard library has no cipher of its own, and TLS by a common secret (PSK) only from 3.13 on. So the
 certificate proves nothing by itself: whoever uses it has a proof about the one that both ends see.
 """
+
 import os
 import shutil
 import ssl
@@ -21,7 +22,7 @@ _REQUEST = "[req]\ndistinguished_name = name\nprompt = no\n[name]\nCN = sundog\n
 
 
 class Certificate(NamedTuple):
-    context: ssl.SSLContext             # with its private key, which is in no file any more
+    context: ssl.SSLContext  # with its private key, which is in no file any more
     der: bytes
 
 
@@ -36,13 +37,31 @@ def openssl() -> str:
 def write_certificate(settings: str, days: int, key: str, made: str, run: Run = run) -> None:
     """A new key and its self-signed certificate, into these files; `settings` are openssl's. Raises SundogError."""
     tool = openssl()
-    with tempfile.TemporaryDirectory(prefix="sundog-") as folder:           # mode 0700
+    with tempfile.TemporaryDirectory(prefix="sundog-") as folder:  # mode 0700
         request = os.path.join(folder, "request")
         with open(request, "w", encoding="ascii") as file:
             file.write(settings)
         for kind in _KEYS:
-            done = run([tool, "req", "-x509", "-config", request, "-newkey", *kind, "-nodes", "-sha256",
-                        "-days", str(days), "-keyout", key, "-out", made], timeout_s=_MAKES_WITHIN_S)
+            done = run(
+                [
+                    tool,
+                    "req",
+                    "-x509",
+                    "-config",
+                    request,
+                    "-newkey",
+                    *kind,
+                    "-nodes",
+                    "-sha256",
+                    "-days",
+                    str(days),
+                    "-keyout",
+                    key,
+                    "-out",
+                    made,
+                ],
+                timeout_s=_MAKES_WITHIN_S,
+            )
             if done.ok:
                 return
     raise CommandFailed(done)
@@ -50,7 +69,7 @@ def write_certificate(settings: str, days: int, key: str, made: str, run: Run = 
 
 def certificate(run: Run = run) -> Certificate:
     """A new one. Raises SundogError."""
-    with tempfile.TemporaryDirectory(prefix="sundog-") as folder:           # mode 0700
+    with tempfile.TemporaryDirectory(prefix="sundog-") as folder:  # mode 0700
         key = os.path.join(folder, "key")
         made = os.path.join(folder, "certificate")
         write_certificate(_REQUEST, 1, key, made, run)

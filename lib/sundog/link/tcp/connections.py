@@ -2,6 +2,7 @@
 
 And what all connections may cost the process: its file descriptors. Durations are seconds.
 """
+
 import asyncio
 import resource
 from collections import Counter
@@ -21,7 +22,7 @@ class Door:
     """Of one server. Who comes while it is `full` for their address is to be sent away at once."""
 
     def __init__(self) -> None:
-        self._unproven: Counter[str] = Counter()        # by address; none of zero
+        self._unproven: Counter[str] = Counter()  # by address; none of zero
 
     def full(self, address: str) -> bool:
         return self._unproven[address] >= MOST_OF_ONE or sum(self._unproven.values()) >= MOST_UNPROVEN
@@ -57,5 +58,8 @@ def raise_limit() -> None:
 
 def could_not_accept(context: dict[str, Any]) -> bool:
     """Does the event loop only tell that it had no means to accept a connection? It tries again by itself."""
-    return isinstance(context.get("exception"), OSError) and "socket" in context \
+    return (
+        isinstance(context.get("exception"), OSError)
+        and "socket" in context
         and "socket.accept()" in str(context.get("message"))
+    )

@@ -8,6 +8,7 @@ mutual challenge and response as in ISO/IEC 9798-4, three passes. No I/O here.
 Every message after the hello has its length in front. The first byte of a message says what it is: PROOF, REFUSAL
 (with a text for the other side's operator; before the proofs nothing more rests on it than a line in a log) or SEALED.
 """
+
 import hmac
 import os
 import struct
@@ -17,7 +18,7 @@ from sundog.link.frame import cluster_id
 from sundog.text import clean, shorten_message
 
 PORT = 3122
-LARGEST = 4 << 20                       # a message: a block of every node
+LARGEST = 4 << 20  # a message: a block of every node
 LARGEST_UNPROVEN = 1024
 HELLO = struct.Struct(">7sB8s32s")
 LENGTH = struct.Struct(">I")
@@ -54,15 +55,14 @@ def challenge(key: bytes, said: bytes) -> bytes:
 
 def proves(key: bytes, said: bytes, challenged: bytes) -> bool:
     """Has the witness that sent this challenge the key?"""
-    fresh = challenged[1:1 + _FRESH]
-    proof = challenged[1 + _FRESH:]
-    return challenged[:1] == PROOF \
-        and hmac.compare_digest(hmac.digest(key, b"witness" + said + fresh, "sha256"), proof)
+    fresh = challenged[1 : 1 + _FRESH]
+    proof = challenged[1 + _FRESH :]
+    return challenged[:1] == PROOF and hmac.compare_digest(hmac.digest(key, b"witness" + said + fresh, "sha256"), proof)
 
 
 def answer(key: bytes, said: bytes, challenged: bytes, name: str) -> bytes:
     """The node's answer to the witness's challenge. Raises NotProven when the witness has another key."""
-    fresh = challenged[1:1 + _FRESH]
+    fresh = challenged[1 : 1 + _FRESH]
     if not proves(key, said, challenged):
         raise NotProven("the witness has another key for this cluster")
     return PROOF + hmac.digest(key, b"node" + said + fresh + name.encode(), "sha256") + name.encode()
@@ -70,9 +70,9 @@ def answer(key: bytes, said: bytes, challenged: bytes, name: str) -> bytes:
 
 def prover(key: bytes, said: bytes, challenged: bytes, answered: bytes) -> str:
     """The name of the node that gave this answer. Raises NotProven."""
-    fresh = challenged[1:1 + _FRESH]
-    proof = answered[1:1 + _MAC]
-    name = answered[1 + _MAC:]
+    fresh = challenged[1 : 1 + _FRESH]
+    proof = answered[1 : 1 + _MAC]
+    name = answered[1 + _MAC :]
     wanted = hmac.digest(key, b"node" + said + fresh + name, "sha256")
     if answered[:1] != PROOF or not hmac.compare_digest(wanted, proof):
         raise NotProven("the node has another key for this cluster")
@@ -91,8 +91,8 @@ class Seal:
 
     def open(self, message: bytes) -> bytes:
         """Raises NotProven."""
-        mac = message[1:1 + _MAC]
-        text = message[1 + _MAC:]
+        mac = message[1 : 1 + _MAC]
+        text = message[1 + _MAC :]
         if message[:1] != SEALED or not hmac.compare_digest(self._mac(text), mac):
             raise NotProven("a message that the other side did not send here")
         return text
@@ -112,7 +112,7 @@ def framed(message: bytes) -> bytes:
 
 
 def refusal(text: str) -> bytes:
-    return framed(REFUSAL + shorten_message(text, LARGEST_UNPROVEN - 1).encode()[:LARGEST_UNPROVEN - 1])
+    return framed(REFUSAL + shorten_message(text, LARGEST_UNPROVEN - 1).encode()[: LARGEST_UNPROVEN - 1])
 
 
 def printable(raw: bytes) -> str:

@@ -4,6 +4,7 @@ No node may be a step ahead of one that has yet to make the step before: the two
 is made only when every coordinator has shown, over the network, that it is there. What keeps votes has one key at a
 time: a partition is labelled anew, a witness is given its file.
 """
+
 import asyncio
 from typing import Iterable
 
@@ -55,7 +56,7 @@ async def _standing(address: str, port: int, key: bytes, new: bytes) -> str:
         try:
             await sealed.Ciphered(reader, writer, guests_context(), server=False).shake_hands()
         except (OSError, asyncio.IncompleteReadError):
-            return REFUSES                              # it has hung up on the proof
+            return REFUSES  # it has hung up on the proof
         return ACCEPTS
     finally:
         writer.close()

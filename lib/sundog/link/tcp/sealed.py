@@ -6,6 +6,7 @@ before. Any other asks for TLS with a first proof, so that no stranger costs a h
 with the process: what counts is that each side proves to have the key, about the certificate that it sees. So nobody
 stands in between.
 """
+
 import asyncio
 import hashlib
 import hmac
@@ -16,7 +17,7 @@ from typing import Any, Callable, Optional
 from sundog.link.key import accepted
 from sundog.link.tcp.certificate import Certificate, guests_context
 
-SIZE = 32                                       # bytes of a challenge, a digest, a proof
+SIZE = 32  # bytes of a challenge, a digest, a proof
 WISH = hashlib.sha256(b"sundog: go on in TLS").digest()
 _FRESH = 16
 _AT_ONCE = 1 << 16
@@ -44,7 +45,7 @@ def holds(given: bytes, key: bytes, *about: bytes) -> bool:
 
 
 def _mark(key: bytes, fresh: bytes) -> bytes:
-    return hmac.digest(key, b"knows TLS" + fresh, "sha256")[:SIZE - _FRESH]
+    return hmac.digest(key, b"knows TLS" + fresh, "sha256")[: SIZE - _FRESH]
 
 
 class Ciphered:
@@ -53,8 +54,9 @@ class Ciphered:
     Not asyncio's own: a StreamWriter changes to TLS from Python 3.11 on only.
     """
 
-    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, context: ssl.SSLContext,
-                 server: bool) -> None:
+    def __init__(
+        self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, context: ssl.SSLContext, server: bool
+    ) -> None:
         self._reader = reader
         self._writer = writer
         self._in = ssl.MemoryBIO()
@@ -73,7 +75,7 @@ class Ciphered:
     async def write(self, text: bytes) -> None:
         rest = memoryview(text)
         while rest:
-            rest = rest[await self._carry_out(self._tls.write, rest[:_AT_ONCE]):]
+            rest = rest[await self._carry_out(self._tls.write, rest[:_AT_ONCE]) :]
 
     async def _carry_out(self, call: Callable[..., Any], *arguments: Any) -> Any:
         while True:
@@ -99,8 +101,9 @@ class Ciphered:
         return self._tls.getpeercert(binary_form=True) or b""
 
 
-async def served(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, certificate: Certificate, key: bytes,
-                 challenged: bytes) -> Ciphered:
+async def served(
+    reader: asyncio.StreamReader, writer: asyncio.StreamWriter, certificate: Certificate, key: bytes, challenged: bytes
+) -> Ciphered:
     """The server's end, when it has proven itself."""
     line = Ciphered(reader, writer, certificate.context, server=True)
     await line.shake_hands()
@@ -108,8 +111,9 @@ async def served(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, cer
     return line
 
 
-async def asked(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, challenged: bytes,
-                digest: bytes) -> Optional[Ciphered]:
+async def asked(
+    reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, challenged: bytes, digest: bytes
+) -> Optional[Ciphered]:
     """The client's end, when the server has proven itself and has been asked for `digest`; None: it has another key."""
     writer.write(WISH + proof(key, challenged, WISH))
     line = Ciphered(reader, writer, guests_context(), server=False)

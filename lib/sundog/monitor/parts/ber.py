@@ -1,4 +1,5 @@
 """Values as LDAP and certificates have them: a tag, a length, and what is in it (BER; X.690)."""
+
 from typing import Iterator
 
 INTEGER = 0x02
@@ -33,5 +34,5 @@ def parts(data: bytes) -> Iterator[tuple[int, bytes]]:
         head, length = head_of(data)
         if len(data) < head + length:
             raise ValueError("it ends too early")
-        yield data[0], data[head:head + length]
-        data = data[head + length:]
+        yield data[0], data[head : head + length]
+        data = data[head + length :]

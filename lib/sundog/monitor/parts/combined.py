@@ -1,10 +1,11 @@
 """The verdict of an `any` or `all` monitor, from those of its members. Pure."""
+
 from typing import Mapping
 
 from sundog.config.model import Monitor
 from sundog.kinds import MONITORS
 
-Verdict = tuple[str, str]               # state, and what was said
+Verdict = tuple[str, str]  # state, and what was said
 
 
 def combined(monitor: Monitor, members: Mapping[str, Verdict]) -> Verdict:

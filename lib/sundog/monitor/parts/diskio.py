@@ -1,4 +1,5 @@
 """One timed read of a raw device, or one synchronous write. A child process does it: hung I/O cannot be killed."""
+
 import errno
 import os
 import sys
@@ -29,10 +30,12 @@ except OSError as error:
 print(time.monotonic() - began)
 """
 #: A zone need not have Python. dd(8) follows links, so it writes in a new directory that only root can change.
-IN_ZONE = {"read": f'exec {DD} if="$1" of=/dev/null bs=8k count=1',
-           "write": f'mkdir -m 700 "$1" && cd "$1" && test -O . -a ! -k . || exit; '
-                    f'{DD} if=/dev/zero of={FILE} bs=8k count=1 oflag=sync; status=$?; '
-                    f'rm -f {FILE}; cd /; rmdir "$1"; exit $status'}
+IN_ZONE = {
+    "read": f'exec {DD} if="$1" of=/dev/null bs=8k count=1',
+    "write": f'mkdir -m 700 "$1" && cd "$1" && test -O . -a ! -k . || exit; '
+    f"{DD} if=/dev/zero of={FILE} bs=8k count=1 oflag=sync; status=$?; "
+    f'rm -f {FILE}; cd /; rmdir "$1"; exit $status',
+}
 #: The disk or the path to it has failed. A full file system or a wrong name would be the same on any host.
 FAILURES = ("I/O error", *map(os.strerror, (errno.EIO, errno.ENXIO, errno.ENODEV, errno.EROFS, errno.ESTALE)))
 #: From this exit status on, the command itself could not be run.
@@ -49,8 +52,11 @@ def write(call: Call, directory: str, slow: Duration) -> str:
 
 
 def _timed(call: Call, what: str, slow: Duration, how: str, path: str) -> str:
-    done = call.run(["/bin/bash", "-c", IN_ZONE[how], "bash", path]) if call.zone else \
-        call.here([sys.executable, "-IS", "-c", PROGRAM, how, path])
+    done = (
+        call.run(["/bin/bash", "-c", IN_ZONE[how], "bash", path])
+        if call.zone
+        else call.here([sys.executable, "-IS", "-c", PROGRAM, how, path])
+    )
     if done.timed_out:
         raise NotTold(f"{what} did not end within {call.within_s:g} s", silent=True)
     if done.rc:

@@ -1,4 +1,5 @@
 """A conversation as the file of a socket, for drivers and http.client: what they read keeps to its bounds."""
+
 import io
 from contextlib import suppress
 from typing import Any
@@ -17,7 +18,7 @@ class Raw(io.RawIOBase):
 
     def readinto(self, buffer: "memoryview") -> int:  # type: ignore[override]
         data = self._talk.some(len(buffer))
-        buffer[:len(data)] = data
+        buffer[: len(data)] = data
         return len(data)
 
 
@@ -40,7 +41,7 @@ class File:
     def flush(self) -> None:
         data = self._out
         self._out = b""
-        with suppress(NotServed):       # why it has hung up stands in what it has said
+        with suppress(NotServed):  # why it has hung up stands in what it has said
             self._talk.send(data)
 
     def close(self) -> None:

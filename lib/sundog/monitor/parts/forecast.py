@@ -1,4 +1,5 @@
 """When will a pool be full? A trend through hourly samples of its used space. Times are seconds since 1970."""
+
 import contextlib
 import json
 import os
@@ -16,7 +17,7 @@ KEPT = 72
 FEWEST = 6
 WEEKDAYS = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
 
-Sample = tuple[int, int]                # time, bytes in use
+Sample = tuple[int, int]  # time, bytes in use
 
 
 def sampled(pool: str, now: float, used: int) -> list[Sample]:
@@ -27,7 +28,7 @@ def sampled(pool: str, now: float, used: int) -> list[Sample]:
         samples = [(int(at), int(size)) for at, size in json.load(file) if now - KEPT * HOUR_S < at <= now]
     if not samples or now >= samples[-1][0] + HOUR_S:
         samples.append((int(now), used))
-        with contextlib.suppress(OSError):      # a full root pool must still be reported
+        with contextlib.suppress(OSError):  # a full root pool must still be reported
             os.makedirs(FOLDER, 0o700, exist_ok=True)
             write_whole(path, json.dumps(samples).encode())
     return samples
@@ -44,7 +45,7 @@ def seconds_left(samples: Sequence[Sample], available: int) -> Optional[float]:
 
 
 def day(now: float, then: float) -> str:
-    """"today", "on Thursday", or a date, by this host's calendar."""
+    """ "today", "on Thursday", or a date, by this host's calendar."""
     today = time.localtime(now)
     other = time.localtime(then)
     if today[:3] == other[:3]:

@@ -1,4 +1,5 @@
 """What host monitors share: system commands within the monitor's time, kernel statistics, and thresholds."""
+
 from typing import Optional, Sequence
 
 from sundog.config.fields import DIGITS, Field, strangers
@@ -13,6 +14,7 @@ PGREP = "/usr/bin/pgrep"
 
 class Percent(Field):
     """A part of a capacity; the sign may be left out."""
+
     kind = "a percentage"
     example = "90%; from 1% to 100%"
 
@@ -28,6 +30,7 @@ class Percent(Field):
 
 class SystemName(Field):
     """An operand of a system command."""
+
     kind = "the name of a link or an interface"
     example = "net0"
 
@@ -38,12 +41,14 @@ class SystemName(Field):
 
 class Pool(SystemName):
     """Any imported pool, also the root pool."""
+
     kind = "a pool's name"
     example = "data"
 
 
 class Program(Field):
     """As ps -o fname shows it."""
+
     kind = "the name of a program"
     example = "httpd"
 

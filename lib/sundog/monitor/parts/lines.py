@@ -1,4 +1,5 @@
 """Protocols of lines: a server greets, each line that is said has one reply. What tells them apart is a small table."""
+
 from typing import Any, Callable, NamedTuple
 
 from sundog.errors import SundogError
@@ -10,16 +11,17 @@ Beginnings = tuple[bytes, ...]
 
 class Speech(NamedTuple):
     """Replies are told by what they begin with."""
+
     name: str
-    ports: tuple[int, int]              # the second by TLS from the beginning
+    ports: tuple[int, int]  # the second by TLS from the beginning
     greeting: Beginnings
-    no: Beginnings                      # not good, and yet of this protocol
-    busy: Beginnings                    # a no that passes by itself
-    starttls: tuple[str, bytes]         # what asks for TLS, and the good reply
+    no: Beginnings  # not good, and yet of this protocol
+    busy: Beginnings  # a no that passes by itself
+    starttls: tuple[str, bytes]  # what asks for TLS, and the good reply
     bye: str
-    ends: Callable[[bytes, bool], bool] = lambda line, is_first: True       # is it the last line of a reply?
-    asides: Beginnings = ()             # lines that may greet, but answer no command
-    hello: str = ""                     # said before TLS is asked for
+    ends: Callable[[bytes, bool], bool] = lambda line, is_first: True  # is it the last line of a reply?
+    asides: Beginnings = ()  # lines that may greet, but answer no command
+    hello: str = ""  # said before TLS is asked for
 
 
 def of_codes(line: bytes, is_first: bool) -> bool:
@@ -68,8 +70,11 @@ def login(talk: Talk, speech: Speech, say: str, *good: bytes) -> bytes:
     """The same of a part of a login: a server that refuses one serves."""
     reply = _reply(talk, speech, say)
     if not reply.startswith(good):
-        raise NotTold(f"it refuses the login: {shown(reply)}", "correct user and password_file",
-                      tells=not reply.startswith(speech.busy))
+        raise NotTold(
+            f"it refuses the login: {shown(reply)}",
+            "correct user and password_file",
+            tells=not reply.startswith(speech.busy),
+        )
     return reply
 
 
@@ -78,7 +83,7 @@ def bye(talk: Talk, speech: Speech) -> None:
     try:
         _reply(talk, speech, speech.bye)
     except SundogError:
-        pass                            # it has served
+        pass  # it has served
 
 
 def _must_be(reply: bytes, speech: Speech, good: Beginnings) -> None:

@@ -1,4 +1,5 @@
 """One HTTP GET, with a Basic or Digest login. Redirections are not followed."""
+
 import codecs
 import re
 from contextlib import suppress
@@ -18,8 +19,15 @@ _OTHER_COMPRESSIONS = ("br", "zstd", "compress")
 #: How far into a page its own word on its character set is looked for.
 HEAD_BYTES = 4096
 #: What browsers take these names for (WHATWG Encoding): pages use the additions of Windows without saying so.
-AS_BROWSERS = {"shift_jis": "cp932", "shift-jis": "cp932", "windows-31j": "cp932", "x-sjis": "cp932",
-               "gb2312": "gb18030", "euc-kr": "cp949", "iso-8859-1": "cp1252"}
+AS_BROWSERS = {
+    "shift_jis": "cp932",
+    "shift-jis": "cp932",
+    "windows-31j": "cp932",
+    "x-sjis": "cp932",
+    "gb2312": "gb18030",
+    "euc-kr": "cp949",
+    "iso-8859-1": "cp1252",
+}
 #: Codecs of Python that no page is written in; punycode takes quadratic time.
 NO_CHARSETS = ("punycode", "idna", "unicode-escape", "raw-unicode-escape")
 
@@ -30,6 +38,7 @@ class Page(NamedTuple):
     `charset`: as its Content-Type says. `is_cut`: the page is longer than `body`. `encoding`: a Content-Encoding that
     could not be undone.
     """
+
     status: int
     reason: str
     body: bytes
@@ -44,8 +53,11 @@ class Page(NamedTuple):
 
     def in_utf8(self) -> bytes:
         """The body, from the character set that the header or the page declares; as it is where none is known."""
-        own = re.search(rb"""<(?:meta|\?xml)\s[^<>]*?(?:charset|encoding)\s*=\s*["']?([\w-]+)""",
-                        self.body[:HEAD_BYTES], re.IGNORECASE)
+        own = re.search(
+            rb"""<(?:meta|\?xml)\s[^<>]*?(?:charset|encoding)\s*=\s*["']?([\w-]+)""",
+            self.body[:HEAD_BYTES],
+            re.IGNORECASE,
+        )
         name = self.charset or (own[1].decode().lower() if own else "utf-8")
         try:
             name = codecs.lookup(AS_BROWSERS.get(name, name)).name
@@ -56,6 +68,7 @@ class Page(NamedTuple):
     def json(self) -> Any:
         """None where it is no JSON."""
         import json
+
         try:
             return json.loads(self.body)
         except (ValueError, RecursionError):
@@ -65,8 +78,9 @@ class Page(NamedTuple):
         return NotTold(f"it is no status page of {product}: {shown(self.body)}", "correct the url", tells=True)
 
 
-def get(call: Call, p: Any, url: str, name: str = "", reads: bool = True, accept: str = "*/*",
-        basic: bool = True) -> Page:
+def get(
+    call: Call, p: Any, url: str, name: str = "", reads: bool = True, accept: str = "*/*", basic: bool = True
+) -> Page:
     """`p` has user, password_file and certificate. `basic`: send a Basic login without being asked for it.
 
     `name`: the Host header, with or without a port.
@@ -74,18 +88,21 @@ def get(call: Call, p: Any, url: str, name: str = "", reads: bool = True, accept
     if p.user is None:
         return _get(call, p, url, name, reads, accept, "")
     from base64 import b64encode
+
     password = password_of(p.password_file) if p.password_file else ""
     login = "Basic " + b64encode(f"{p.user}:{password}".encode()).decode()
     page = _get(call, p, url, name, reads, accept, login if basic else "")
     if page.status != 401 or basic and not page.challenge:
         return page
-    return _get(call, p, url, name, reads, accept,
-                _digest(page.challenge, url, p.user, password) if page.challenge else login)
+    return _get(
+        call, p, url, name, reads, accept, _digest(page.challenge, url, p.user, password) if page.challenge else login
+    )
 
 
 def refuses_logins_with_401(call: Call, p: Any, url: str, name: str = "") -> bool:
     """Try a user who does not exist. If that gives 401, a 403 for the monitor's user is no wrong password."""
     from base64 import b64encode
+
     login = "Basic " + b64encode(f"{NO_USER}:{NO_USER}".encode()).decode()
     return _get(call, p, url, name, False, "*/*", login).status == 401
 
@@ -104,23 +121,37 @@ def status_page(call: Call, p: Any, path: str, remedy: str, basic: bool = True) 
 def _get(call: Call, p: Any, address: str, name: str, reads: bool, accept: str, login: str) -> Page:
     from http.client import HTTPException, HTTPResponse
     from urllib.parse import urlsplit
+
     url = urlsplit(address)
     path = (url.path or "/") + (f"?{url.query}" if url.query else "")
-    lines = [f"GET {path} HTTP/1.1", f"Host: {name or url.netloc}", "User-Agent: sundog-monitor", f"Accept: {accept}",
-             "Accept-Encoding: identity", "Connection: close", *([f"Authorization: {login}"] if login else [])]
+    lines = [
+        f"GET {path} HTTP/1.1",
+        f"Host: {name or url.netloc}",
+        "User-Agent: sundog-monitor",
+        f"Accept: {accept}",
+        "Accept-Encoding: identity",
+        "Connection: close",
+        *([f"Authorization: {login}"] if login else []),
+    ]
     with call.to(url.hostname or "", url.port or (443 if url.scheme == "https" else 80)) as talk:
         if url.scheme == "https":
             talk.encrypt(p.certificate, urlsplit(f"//{name}").hostname or "")
         talk.send("\r\n".join([*lines, "", ""]).encode())
-        response = HTTPResponse(talk)   # type: ignore[arg-type]
+        response = HTTPResponse(talk)  # type: ignore[arg-type]
         try:
             body = _read(response, reads)
         except HTTPException as error:
             raise _no_http(talk, error) from None
     offers = response.headers.get_all("WWW-Authenticate") or []
-    challenge = next((one[len("digest "):] for one in offers if one.lower().startswith("digest ")), "")
-    page = Page(response.status, response.reason, body, " ".join(challenge.splitlines()),
-                response.headers.get_content_charset(""), len(body) >= MOST_BYTES)
+    challenge = next((one[len("digest ") :] for one in offers if one.lower().startswith("digest ")), "")
+    page = Page(
+        response.status,
+        response.reason,
+        body,
+        " ".join(challenge.splitlines()),
+        response.headers.get_content_charset(""),
+        len(body) >= MOST_BYTES,
+    )
     encoding = response.headers.get("Content-Encoding", "").strip().lower()
     return _decompressed(page, encoding) if reads and body and encoding not in ("", "identity") else page
 
@@ -128,6 +159,7 @@ def _get(call: Call, p: Any, address: str, name: str, reads: bool, accept: str, 
 def _decompressed(page: Page, encoding: str) -> Page:
     """Some servers compress whatever the request accepts. At most MOST_BYTES are unpacked."""
     import zlib
+
     if encoding not in _COMPRESSIONS:
         # Browsers ignore a value that names no compression, such as "none" or "utf-8".
         return page._replace(encoding=encoding) if encoding in _OTHER_COMPRESSIONS or "," in encoding else page
@@ -136,7 +168,7 @@ def _decompressed(page: Page, encoding: str) -> Page:
         body = b""
         rest = page.body
         with suppress(zlib.error):
-            while rest and len(body) < MOST_BYTES:      # gzip allows several members in a row
+            while rest and len(body) < MOST_BYTES:  # gzip allows several members in a row
                 stream = zlib.decompressobj(window_bits)
                 body += stream.decompress(rest, MOST_BYTES - len(body))
                 rest = stream.unused_data
@@ -148,9 +180,10 @@ def _decompressed(page: Page, encoding: str) -> Page:
 def _read(response: Any, wanted: bool) -> bytes:
     """The final answer's body; if it is not `wanted`, only to see that a short one is whole. Raises HTTPException."""
     from http.client import IncompleteRead
+
     response.begin()
-    while response.status < 200 and response.status != 101:     # http.client passes over 100 alone
-        response.headers = None         # or begin() takes it for read
+    while response.status < 200 and response.status != 101:  # http.client passes over 100 alone
+        response.headers = None  # or begin() takes it for read
         response.begin()
     # Of an error the status tells more than its page.
     promised = response.length if response.status < 400 and response.length else 0
@@ -164,6 +197,7 @@ def _read(response: Any, wanted: bool) -> bytes:
 
 def _digest(challenge: str, url: str, user: str, password: str) -> str:
     from urllib import request
+
     handler = request.HTTPDigestAuthHandler(passwords := request.HTTPPasswordMgrWithDefaultRealm())
     passwords.add_password(None, url, user, password)
     try:
@@ -176,6 +210,7 @@ def _digest(challenge: str, url: str, user: str, password: str) -> str:
 def _no_http(talk: Talk, error: Exception) -> Exception:
     """What to think of an answer that http.client does not read."""
     from http.client import IncompleteRead, RemoteDisconnected
+
     if isinstance(error, RemoteDisconnected):
         return NotServed(f"{talk.where} hangs up without an answer")
     if isinstance(error, IncompleteRead):

@@ -1,4 +1,5 @@
 """Database connections that stay open between looks, so that a monitor has one when the server has none free."""
+
 import threading
 from typing import Any, Hashable, Mapping, Optional
 

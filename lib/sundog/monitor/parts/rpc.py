@@ -1,4 +1,5 @@
 """ONC RPC over TCP (RFC 5531), and the XDR that NFS needs (RFC 4506)."""
+
 import os
 from typing import Optional
 
@@ -35,19 +36,21 @@ class Reply:
         return self.take(self.word())
 
     def take(self, count: int) -> bytes:
-        data = self._data[self._at:self._at + count]
+        data = self._data[self._at : self._at + count]
         if len(data) < count:
             raise foreign(self._data, "RPC")
         self._at += count + -count % 4
         return data
 
 
-def called(talk: Talk, name: str, program: int, version: int, procedure: int, arguments: bytes = b"",
-           uid: Optional[int] = None) -> Reply:
+def called(
+    talk: Talk, name: str, program: int, version: int, procedure: int, arguments: bytes = b"", uid: Optional[int] = None
+) -> Reply:
     """The results of a procedure. `uid`: call as this user, and the group of that number."""
     mark = os.urandom(4)
-    user = packed(0, 0) if uid is None else \
-        packed(_AUTH_SYS) + opaque(packed(0) + opaque(b"sundog") + packed(uid, uid, 0))
+    user = (
+        packed(0, 0) if uid is None else packed(_AUTH_SYS) + opaque(packed(0) + opaque(b"sundog") + packed(uid, uid, 0))
+    )
     message = mark + packed(0, 2, program, version, procedure) + user + packed(0, 0) + arguments
     talk.send(packed(_LAST_FRAGMENT | len(message)) + message)
     record = _record(talk)
@@ -59,7 +62,7 @@ def called(talk: Talk, name: str, program: int, version: int, procedure: int, ar
             raise NotTold(f"{name} speaks another version of RPC than 2", "correct the monitor's port", tells=True)
         raise NotTold(f"{name} refuses the monitor's credentials", "allow sec=sys from unprivileged ports", tells=True)
     reply.word()
-    reply.opaque()                      # the verifier
+    reply.opaque()  # the verifier
     _check_accepted(reply, name, version)
     return reply
 
@@ -75,11 +78,15 @@ def _check_accepted(reply: Reply, name: str, version: int) -> None:
         lowest = reply.word()
         highest = reply.word()
         served = f"version {lowest}" if lowest == highest else f"versions {lowest} to {highest}"
-        raise NotTold(f"{name} serves {served}, not {version}",
-                      "set the monitor's 'version' to the NFS version that clients use", tells=True)
+        raise NotTold(
+            f"{name} serves {served}, not {version}",
+            "set the monitor's 'version' to the NFS version that clients use",
+            tells=True,
+        )
     if status:
-        raise NotTold(f"{name} does not understand the call (status {status})", "correct the monitor's port",
-                      tells=True)
+        raise NotTold(
+            f"{name} does not understand the call (status {status})", "correct the monitor's port", tells=True
+        )
 
 
 def _record(talk: Talk) -> bytes:

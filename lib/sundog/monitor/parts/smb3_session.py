@@ -3,6 +3,7 @@
 The library has its own socket and a thread that reads it. Here it speaks through a Talk in the caller's thread, and so
 keeps the monitor's limits of time and bytes, and can start inside a zone.
 """
+
 import uuid
 from contextlib import contextmanager
 from typing import Any, Iterator
@@ -43,6 +44,7 @@ _SHARED_WITH_ALL = ShareAccess.FILE_SHARE_READ | ShareAccess.FILE_SHARE_WRITE | 
 
 class TalkTransport:
     """Takes the place of smbprotocol's Tcp. `recv` gives the message that `fetch` has read, and then the end."""
+
     connected = True
 
     def __init__(self, talk: Talk) -> None:
@@ -56,11 +58,11 @@ class TalkTransport:
         """The Talk's owner closes it."""
 
     def send(self, request: Any) -> None:
-        message = request if isinstance(request, bytes) else request.pack()     # an encrypted one is a structure
+        message = request if isinstance(request, bytes) else request.pack()  # an encrypted one is a structure
         self._talk.send(len(message).to_bytes(4, "big") + message)
 
     def fetch(self) -> None:
-        self._talk.heard = False        # a file operation may hang though the login was answered
+        self._talk.heard = False  # a file operation may hang though the login was answered
         head = self._talk.exactly(4)
         length = int.from_bytes(head, "big")
         if not 0 < length <= MOST_BYTES:
@@ -116,8 +118,9 @@ class Smb3Session:
                 self._session = login.Session(self._connection, credential, require_encryption=False)
                 self._session.connect()
             except SMBResponseException as error:
-                raise NotTold(f"{LOGIN_REFUSED}: {describe_status(error.status)}", LOGIN_REMEDY,
-                              tells=error.status not in PASSES) from None
+                raise NotTold(
+                    f"{LOGIN_REFUSED}: {describe_status(error.status)}", LOGIN_REMEDY, tells=error.status not in PASSES
+                ) from None
             except NotServed as error:
                 raise HungUpOnLogin(error.what) from None
         # SMB 3.1.1 wants a signed tree connect even where signing is optional. A guest has no key.
@@ -128,8 +131,12 @@ class Smb3Session:
         try:
             with _file_errors(f"share {share} cannot be read"):
                 self._tree.connect(require_secure_negotiate=False)
-                self._open("", FilePipePrinterAccessMask.FILE_READ_ATTRIBUTES, CreateDisposition.FILE_OPEN,
-                           CreateOptions.FILE_DIRECTORY_FILE).close()
+                self._open(
+                    "",
+                    FilePipePrinterAccessMask.FILE_READ_ATTRIBUTES,
+                    CreateDisposition.FILE_OPEN,
+                    CreateOptions.FILE_DIRECTORY_FILE,
+                ).close()
         except Missing as error:
             if self._password and not self._session.signing_key:
                 # A server may let a wrong password in as a guest, who lacks the user's own shares.
@@ -138,16 +145,25 @@ class Smb3Session:
 
     def write_share(self, share: str) -> None:
         with _file_errors(f"share {share} cannot be written"):
-            file = self._open(WRITTEN, FilePipePrinterAccessMask.FILE_WRITE_DATA | FilePipePrinterAccessMask.DELETE,
-                              CreateDisposition.FILE_OVERWRITE_IF,
-                              CreateOptions.FILE_NON_DIRECTORY_FILE | CreateOptions.FILE_DELETE_ON_CLOSE)
+            file = self._open(
+                WRITTEN,
+                FilePipePrinterAccessMask.FILE_WRITE_DATA | FilePipePrinterAccessMask.DELETE,
+                CreateDisposition.FILE_OVERWRITE_IF,
+                CreateOptions.FILE_NON_DIRECTORY_FILE | CreateOptions.FILE_DELETE_ON_CLOSE,
+            )
             file.write(b"sundog\n")
             file.close()
 
     def _open(self, name: str, access: int, disposition: int, options: int) -> Any:
         file = Open(self._tree, name)
-        file.create(ImpersonationLevel.Impersonation, access, FileAttributes.FILE_ATTRIBUTE_NORMAL, _SHARED_WITH_ALL,
-                    disposition, options)
+        file.create(
+            ImpersonationLevel.Impersonation,
+            access,
+            FileAttributes.FILE_ATTRIBUTE_NORMAL,
+            _SHARED_WITH_ALL,
+            disposition,
+            options,
+        )
         return file
 
 

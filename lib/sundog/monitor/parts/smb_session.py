@@ -1,4 +1,5 @@
 """An SMB 2.0.2 session by pysmb, for hosts without `cryptography`. It speaks through a Talk, and keeps its limits."""
+
 import io
 from contextlib import contextmanager
 from typing import Iterator
@@ -22,7 +23,7 @@ class Session(SMBConnection):  # type: ignore[misc]
         self.sock.send(data)
 
     def _pollForNetBIOSPacket(self, timeout: float) -> None:
-        self.sock.heard = False         # a file operation may hang though the login was answered
+        self.sock.heard = False  # a file operation may hang though the login was answered
         head = self.sock.exactly(4)
         if head[0] or head[1] > 1:
             raise foreign(head + self.sock.rest(), "SMB")

@@ -1,19 +1,39 @@
 """What the status of an SMB reply means for a health check (NTSTATUS: MS-ERREF, 2.3.1)."""
+
 from sundog.errors import SundogError
 from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold
 
 WRITTEN = "sundog-monitor.tmp"
-FAILS = {0xC0000185: "I/O error", 0xC00000E9: "I/O error", 0xC0000032: "the disk is corrupt",
-         0xC000026E: "the volume is not mounted"}
-PASSES = {0xC000009A: "no free connection", 0xC00000D0: "no free connection", 0xC0000043: "the file is in use",
-          0xC00000CF: "sharing is paused"}
-MISSING = {0xC00000CC: "no such share", 0xC00000C9: "the share was removed", 0xC0000034: "its folder does not exist",
-           0xC000003A: "its folder does not exist"}
+FAILS = {
+    0xC0000185: "I/O error",
+    0xC00000E9: "I/O error",
+    0xC0000032: "the disk is corrupt",
+    0xC000026E: "the volume is not mounted",
+}
+PASSES = {
+    0xC000009A: "no free connection",
+    0xC00000D0: "no free connection",
+    0xC0000043: "the file is in use",
+    0xC00000CF: "sharing is paused",
+}
+MISSING = {
+    0xC00000CC: "no such share",
+    0xC00000C9: "the share was removed",
+    0xC0000034: "its folder does not exist",
+    0xC000003A: "its folder does not exist",
+}
 #: These, and any that is not listed, are for an operator to correct.
-REFUSES = {0xC0000022: "access denied", 0xC000007F: "no space left", 0xC00000A2: "read-only",
-           0xC000005E: "no domain controller answers", 0xC000006D: "wrong user or password",
-           0xC0000071: "the password has expired", 0xC0000072: "the account is disabled",
-           0xC0000234: "the account is locked", 0xC0000418: "NTLM is disabled, and the monitor cannot use Kerberos"}
+REFUSES = {
+    0xC0000022: "access denied",
+    0xC000007F: "no space left",
+    0xC00000A2: "read-only",
+    0xC000005E: "no domain controller answers",
+    0xC000006D: "wrong user or password",
+    0xC0000071: "the password has expired",
+    0xC0000072: "the account is disabled",
+    0xC0000234: "the account is locked",
+    0xC0000418: "NTLM is disabled, and the monitor cannot use Kerberos",
+}
 LOGIN_REFUSED = "it refuses the login"
 LOGIN_REMEDY = "correct user and password_file, or unlock the account"
 

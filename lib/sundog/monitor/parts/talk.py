@@ -2,6 +2,7 @@
 
 Nothing that a server sends is trusted: not its length, not its language, not that it ever ends. Durations are seconds.
 """
+
 import io
 import socket
 import time
@@ -37,7 +38,7 @@ class Call:
         self._until = clock() + within_s
         self._warnings: list[str] = []
         self.reserve: Optional[Reserve] = None
-        self.verified = False           # the same question has had a good result
+        self.verified = False  # the same question has had a good result
         self._heard_at = clock()
 
     @property
@@ -82,6 +83,7 @@ class Call:
             done = run(inside.command(self.zone, user, argv, left_s), timeout_s=left_s, most=MOST_IN_ALL)
             return inside.outcome(done, left_s)
         from sundog.solaris.user import run_as
+
         return run_as(_account(user), argv, timeout_s=self.left_s(argv[0], True))
 
     def here(self, argv: Sequence[str]) -> Done:
@@ -117,11 +119,13 @@ class Call:
 
 def _account(user: str) -> Any:
     import pwd
+
     try:
         return pwd.getpwnam(user) if user else None
     except KeyError:
-        raise NotTold(f"there is no user {user} on this host", f"useradd {user}, or correct the name",
-                      tells=True) from None
+        raise NotTold(
+            f"there is no user {user} on this host", f"useradd {user}, or correct the name", tells=True
+        ) from None
 
 
 def named(host: str, port: int) -> str:
@@ -137,8 +141,11 @@ def _places(host: str, port: int) -> list[Any]:
     try:
         return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError) as error:
-        raise NotTold(f"{host} has no address: {getattr(error, 'strerror', None) or error}",
-                      "ask by an address, so that no name server can hide the answer", tells=True) from None
+        raise NotTold(
+            f"{host} has no address: {getattr(error, 'strerror', None) or error}",
+            "ask by an address, so that no name server can hide the answer",
+            tells=True,
+        ) from None
 
 
 class Talk:
@@ -149,7 +156,7 @@ class Talk:
         self.host = host
         self.where = named(host, port) + (f" in zone {call.zone}" if call.zone else "")
         self.heard = False
-        self._carrier = 0               # the process that brings us into a zone
+        self._carrier = 0  # the process that brings us into a zone
         self._read = b""
         self._received = 0
         if call.zone:
@@ -188,7 +195,7 @@ class Talk:
         try:
             while not said.endswith(inside.OPEN + b"\n") and len(said) < LONGEST_LINE:
                 more = b""
-                for _ in range(2):      # what it has not read of ours hides, once, what it says
+                for _ in range(2):  # what it has not read of ours hides, once, what it says
                     with suppress(NotServed):
                         more = self.receive(1)
                         break
@@ -198,7 +205,7 @@ class Talk:
         except BaseException:
             self.close()
             raise
-        self.heard = False              # not from the server yet
+        self.heard = False  # not from the server yet
         if not said.endswith(inside.OPEN + b"\n"):
             self.close()
             if b"refused" in said:
@@ -295,13 +302,14 @@ class Talk:
         try:
             self._line.settimeout(self.call.left_s(self.where, self.heard))
             return act() or b""
-        except (socket.timeout, NotTold):       # a driver's goodbye after a time-out must give the same verdict
+        except (socket.timeout, NotTold):  # a driver's goodbye after a time-out must give the same verdict
             raise self.call.unanswered(self.where, self.heard) from None
         except OSError as error:
             # TLS 1.3 refuses a client only after the handshake.
             if "CERTIFICATE" in str(getattr(error, "reason", "")):
-                raise NotTold(f"{self.where} wants a client certificate", "ask a port that needs none",
-                              tells=True) from None
+                raise NotTold(
+                    f"{self.where} wants a client certificate", "ask a port that needs none", tells=True
+                ) from None
             raise NotServed(f"{self.where} breaks the connection off: {error.strerror or error}") from None
 
     # ---- as a socket, for drivers and http.client
@@ -323,6 +331,7 @@ class Talk:
     def encrypt(self, certificate: str, name: str = "") -> None:
         """Go on by TLS. `certificate`: "any", or "trusted": as this host's clients do, for `name`. Raises Untrusted."""
         import ssl
+
         context = _context(certificate == "trusted" and not self.call.trusts)
         self._line.settimeout(self.call.left_s(self.where, self.heard))
         try:
@@ -333,8 +342,10 @@ class Talk:
             raise Untrusted(f"the certificate of {self.where} is not trusted: {error.verify_message}") from None
         except ssl.SSLError as error:
             # Some Pythons pass OpenSSL 3's unexpected end on as a plain SSLError.
-            if (isinstance(error, (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError))
-                    or error.reason == "UNEXPECTED_EOF_WHILE_READING"):
+            if (
+                isinstance(error, (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError))
+                or error.reason == "UNEXPECTED_EOF_WHILE_READING"
+            ):
                 raise NotServed(f"{self.where} hangs up instead of TLS") from None
             said = (error.reason or str(error)).replace("_", " ").lower()
             if context.verify_mode != ssl.CERT_NONE and error.reason not in (*_NO_TLS, _UNKNOWN_NAME):
@@ -348,6 +359,7 @@ class Talk:
         self.heard = True
         self._read = b""
         from sundog.monitor.parts.certificate import end_of
+
         ends_at = end_of(line.getpeercert(True) or b"")
         if ends_at is not None and ends_at - time.time() < ENDS_SOON_S:
             on = time.strftime("%Y-%m-%d", time.gmtime(ends_at))
@@ -358,9 +370,11 @@ class Talk:
 def _context(checks: bool) -> Any:
     """Made once: it reads all certificates that this host trusts."""
     import ssl
+
     if checks:
         context = ssl.create_default_context()
-        context.verify_flags &= ~ssl.VERIFY_X509_STRICT     # Python 3.13's default refuses what other clients accept
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # Python 3.13's default refuses what other clients accept
         return context
     from sundog.link import pinned
-    return pinned.context()             # any certificate, and TLS as old as this host's OpenSSL speaks
+
+    return pinned.context()  # any certificate, and TLS as old as this host's OpenSSL speaks

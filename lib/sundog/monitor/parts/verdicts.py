@@ -1,4 +1,5 @@
 """What a conversation with a server may come to besides a good answer, and how its words are quoted."""
+
 from typing import Union
 
 from sundog.errors import SundogError

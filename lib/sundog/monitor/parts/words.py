@@ -1,9 +1,11 @@
 """The kinds of word that monitors are configured with."""
+
 from sundog.config.fields import DIGITS, LETTERS, AbsPath, Field, Word, strangers
 
 
 class Host(Field):
     """Whom a monitor asks. By an address no name server can hide the answer."""
+
     kind = "an address or a host's name"
     example = "10.0.0.100 or www.example.com"
 
@@ -12,6 +14,7 @@ class Host(Field):
         if ":" not in text:
             return strangers(text, "-_.") or ("" if text and text[0] in LETTERS | DIGITS else "it begins with a sign")
         import ipaddress
+
         try:
             ipaddress.ip_address(text)
         except ValueError:
@@ -21,6 +24,7 @@ class Host(Field):
 
 class Port(Field):
     """A port of TCP or UDP."""
+
     kind = "a port"
     example = "8080; from 1 to 65535"
 
@@ -31,6 +35,7 @@ class Port(Field):
 
 class Status(Field):
     """What an HTTP server answers first."""
+
     kind = "an HTTP status"
     example = "200"
 
@@ -41,6 +46,7 @@ class Status(Field):
 
 class Pattern(Field):
     """A text to be found, in order: no regular expression, which can take for ever."""
+
     kind = "a text to be found"
     example = "'Welcome * to the shop', where * is anything"
 
@@ -56,12 +62,14 @@ class Pattern(Field):
 
 class Url(Field):
     """A page to ask for."""
+
     kind = "the address of a page"
     example = "http://10.0.0.100/ or https://10.0.0.100:8443/health"
 
     @classmethod
     def objection(cls, text: str) -> str:
         from urllib.parse import urlsplit
+
         try:
             parts = urlsplit(text)
             port = parts.port
@@ -78,32 +86,38 @@ class Url(Field):
 
 class Certificate(Word):
     """What is asked of a server's certificate; what is wrong is a warning."""
+
     allowed = ("any", "trusted")
 
 
 class Tls(Word):
     """When a conversation goes on by TLS."""
+
     allowed = ("direct", "starttls")
 
 
 class Level(Word):
     """How deep a database is asked."""
+
     allowed = ("connect", "read", "write")
 
 
 class FileLevel(Word):
     """What is done in a share."""
+
     allowed = ("read", "write")
 
 
 class Secret(AbsPath):
     """A file that only its owner can read."""
+
     kind = "the path of a file with a password"
     example = "/etc/sundog/monitor-password"
 
 
 class User(Field):
     """Who runs a command."""
+
     kind = "the name of a user"
     example = "app"
 
@@ -114,6 +128,7 @@ class User(Field):
 
 class Count(Field):
     """So many."""
+
     kind = "a number"
     example = "2"
 

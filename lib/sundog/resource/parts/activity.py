@@ -1,4 +1,5 @@
 """Asks whether resources are active on this host, by their types or by an operator's probe command. Calls block."""
+
 from typing import Any, Mapping, Optional, Sequence
 
 from sundog import resource

@@ -4,6 +4,7 @@ Every parameter of a type is written on each instance, empty where it is absent,
 dependency group: so a change is only ever setprop, and nothing has to be known of what was there but the names of the
 instance and of its property groups. layout.py gives the batches to the host.
 """
+
 from typing import AbstractSet, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import fmris
@@ -23,8 +24,9 @@ COORDINATOR = "svc:/system/sundog/coordinator:default"
 GROUPS = "svc:/system/sundog/group:"
 GROUP_METHODS_S = (60, 60)
 #: For each service. `recovery.restarts` limits restarts; illumos would also refuse any fifth start within 40 minutes.
-NO_THROTTLE = ("setprop startd/critical_failure_count = integer: 1000000\n"
-               "setprop startd/critical_failure_period = integer: 1\n")
+NO_THROTTLE = (
+    "setprop startd/critical_failure_count = integer: 1000000\nsetprop startd/critical_failure_period = integer: 1\n"
+)
 
 
 class Present(NamedTuple):
@@ -32,6 +34,7 @@ class Present(NamedTuple):
 
     `unfinished`: instances that svc.startd has not taken up yet.
     """
+
     instances: AbstractSet[str] = frozenset()
     property_groups: Mapping[str, AbstractSet[str]] = {}
     unfinished: AbstractSet[str] = frozenset()
@@ -39,6 +42,7 @@ class Present(NamedTuple):
 
 class Settings(NamedTuple):
     """Of one instance: its property groups as "NAME TYPE", and the subcommands that set all its properties."""
+
     property_groups: list[str]
     lines: list[str]
 
@@ -51,8 +55,9 @@ def batch(cluster: Cluster, existing: AbstractSet[str], made: Mapping[str, Group
     """
     groups = cluster.groups.values()
     wanted = {fmri for group in groups for fmri in of_group(group)}
-    return "".join(group_batch(group, Present(existing), made.get(group.name)) for group in groups) \
-        + deletion(existing - wanted)
+    return "".join(group_batch(group, Present(existing), made.get(group.name)) for group in groups) + deletion(
+        existing - wanted
+    )
 
 
 def group_batch(group: Group, present: Present, made_from: Optional[Group] = None) -> str:
@@ -62,8 +67,14 @@ def group_batch(group: Group, present: Present, made_from: Optional[Group] = Non
     for fmri, wanted in settings(group).items():
         if fmri not in present.instances:
             service, _, name = fmri.rpartition(":")
-            lines += [f"select {service}", f"add {name}", f"select {name}", *_rewritten(wanted, set()),
-                      *_finished(fmri), "refresh"]
+            lines += [
+                f"select {service}",
+                f"add {name}",
+                f"select {name}",
+                *_rewritten(wanted, set()),
+                *_finished(fmri),
+                "refresh",
+            ]
             continue
         if fmri in present.property_groups:
             changes = _rewritten(wanted, present.property_groups[fmri])
@@ -96,8 +107,9 @@ def settings(group: Group) -> dict[str, Settings]:
     for resource in group.resources:
         common = instance(properties(group, resource), needed(group, resource))
         own = own_groups(resource)
-        found[resource.instance(group.name)] = Settings(common.property_groups + own.property_groups,
-                                                        [*common.lines, *own.lines, allowed])
+        found[resource.instance(group.name)] = Settings(
+            common.property_groups + own.property_groups, [*common.lines, *own.lines, allowed]
+        )
     if group.rules.before or group.rules.together:
         # Its stop or move takes other groups along, and SMF cannot ask for the rights to several.
         allowed = authorisation([AUTHORISATIONS[MANAGE], AUTHORISATIONS[CONFIGURE]])
@@ -125,8 +137,10 @@ def service_batch(type_name: str) -> str:
     lines = [f"select {GROUPS.rstrip(':') if is_group else fmris.RESOURCES + type_name}"]
     lines += [f'setprop sundog/{key} = astring: ""' for key in _keys(type_name)]
     for method, limit_s in zip(("start", "stop"), GROUP_METHODS_S if is_group else trait(type_name, "METHODS_S")):
-        lines += [f"setprop {method}/exec = astring: {quoted(method_line(type_name, method))}",
-                  f"setprop {method}/timeout_seconds = count: {limit_s}"]
+        lines += [
+            f"setprop {method}/exec = astring: {quoted(method_line(type_name, method))}",
+            f"setprop {method}/timeout_seconds = count: {limit_s}",
+        ]
     in_contract = not is_group and trait(type_name, "IN_CONTRACT")
     lines.append(f"setprop startd/duration = astring: {'contract' if in_contract else 'transient'}")
     return "".join(line + "\n" for line in lines)
@@ -134,8 +148,12 @@ def service_batch(type_name: str) -> str:
 
 def zones_of(group: Group) -> list[str]:
     """The names of the zones that the group boots."""
-    return [value for resource in group.resources for value in resource.params
-            if isinstance(value, ZoneName) and value.exclusive]
+    return [
+        value
+        for resource in group.resources
+        for value in resource.params
+        if isinstance(value, ZoneName) and value.exclusive
+    ]
 
 
 def authorisation(names: Sequence[str]) -> str:
@@ -152,12 +170,16 @@ def time_limits(cluster: Cluster, factors: Mapping[str, float]) -> str:
     every = [(group.name, one) for group in cluster.groups.values() for one in group.resources]
     for service, kind in {one.instance(group).rpartition(":")[0]: one.type for group, one in every}.items():
         lines.append(f"select {service}")
-        lines += [f"setprop {method}/timeout_seconds = count: {limit_s * most:.0f}"
-                  for method, limit_s in zip(("start", "stop"), trait(kind, "METHODS_S"))]
+        lines += [
+            f"setprop {method}/timeout_seconds = count: {limit_s * most:.0f}"
+            for method, limit_s in zip(("start", "stop"), trait(kind, "METHODS_S"))
+        ]
     for group, one in every:
         lines.append(f"select {one.instance(group)}")
-        lines += [f"setprop {method}/timeout_seconds = count: {limit_s * factors.get(group, 1.0):.0f}"
-                  for method, limit_s in _own_limits_s(one).items()]
+        lines += [
+            f"setprop {method}/timeout_seconds = count: {limit_s * factors.get(group, 1.0):.0f}"
+            for method, limit_s in _own_limits_s(one).items()
+        ]
         lines.append("refresh")
     return "".join(line + "\n" for line in lines)
 
@@ -173,8 +195,11 @@ def _own_limits_s(resource: Resource) -> dict[str, int]:
 def running(run: Run) -> list[str]:
     """The names of the groups that run on this host, or are about to. Raises CommandFailed."""
     found = smf.states(run, f"{GROUPS}*")
-    return sorted(fmri[len(GROUPS):] for fmri, seen in found.items()
-                  if seen.state not in (smf.DISABLED, *smf.UNFINISHED) or seen.moving)
+    return sorted(
+        fmri[len(GROUPS) :]
+        for fmri, seen in found.items()
+        if seen.state not in (smf.DISABLED, *smf.UNFINISHED) or seen.moving
+    )
 
 
 def deletion(obsolete: AbstractSet[str]) -> str:
@@ -201,9 +226,12 @@ def instance(values: Mapping[str, str], needs: Sequence[str]) -> Settings:
     lines = [f"setprop sundog/{key} = astring: {quoted(value)}" for key, value in values.items()]
     # What needs nothing of its group needs the coordinator, to ask it; it goes on when that is restarted.
     entities, restart_on = (needs, "restart") if needs else ([COORDINATOR], "none")
-    lines += ["setprop needs/grouping = astring: require_all", f"setprop needs/restart_on = astring: {restart_on}",
-              "setprop needs/type = astring: service",
-              f"setprop needs/entities = fmri: ({' '.join(quoted(fmri) for fmri in entities)})"]
+    lines += [
+        "setprop needs/grouping = astring: require_all",
+        f"setprop needs/restart_on = astring: {restart_on}",
+        "setprop needs/type = astring: service",
+        f"setprop needs/entities = fmri: ({' '.join(quoted(fmri) for fmri in entities)})",
+    ]
     return Settings(["general framework", "sundog application", "needs dependency"], lines)
 
 
@@ -211,8 +239,14 @@ def own_groups(resource: Resource) -> Settings:
     """The property groups that a type gives its instances besides."""
     own = hook(resource.type, "in_smf")
     groups = own(resource.params) if own is not None else {}
-    return Settings(list(groups), [f"setprop {group.partition(' ')[0]}/{name} = {value}"
-                                   for group, values in groups.items() for name, value in values.items()])
+    return Settings(
+        list(groups),
+        [
+            f"setprop {group.partition(' ')[0]}/{name} = {value}"
+            for group, values in groups.items()
+            for name, value in values.items()
+        ],
+    )
 
 
 def method_line(type_name: str, method: str) -> str:

@@ -3,6 +3,7 @@
 All groups go to svccfg in one batch. svccfg stops at its first error and keeps what it has done, so after an error
 each group gets a batch of its own: a group that SMF refuses does not cost the others their instances.
 """
+
 import contextlib
 import hashlib
 from dataclasses import replace
@@ -26,8 +27,11 @@ class LayoutFailed(SundogError):
         groups: dict[str, list[str]] = {}
         for name, cause in causes.items():
             groups.setdefault(cause, []).append(name)
-        super().__init__("; ".join(f"cannot set up the SMF instances of {', '.join(names)}: {cause}"
-                                   for cause, names in groups.items()))
+        super().__init__(
+            "; ".join(
+                f"cannot set up the SMF instances of {', '.join(names)}: {cause}" for cause, names in groups.items()
+            )
+        )
         self.causes = dict(causes)
 
 
@@ -35,8 +39,8 @@ class Layout:
     """What one run of the coordinator has written to SMF. Its first `apply` writes everything."""
 
     def __init__(self) -> None:
-        self._made: dict[str, Group] = {}               # what the instances were made from, where that is certain
-        self._services: set[str] = set()                # types whose service has this release's methods
+        self._made: dict[str, Group] = {}  # what the instances were made from, where that is certain
+        self._services: set[str] = set()  # types whose service has this release's methods
         self._factors: Mapping[str, float] = {}
 
     def apply(self, run: Run, cluster: Cluster) -> None:
@@ -50,7 +54,7 @@ class Layout:
                 raise
             causes = {group.name: _cause(error) for group in groups}
         if self._factors:
-            self.stretch(run, cluster, self._factors)   # the batch has written the limits without their factors
+            self.stretch(run, cluster, self._factors)  # the batch has written the limits without their factors
         if causes:
             raise LayoutFailed(causes)
 
@@ -58,8 +62,11 @@ class Layout:
         """Multiply SMF's time limits of methods by these factors, by group. Raises CommandFailed."""
         self._factors = factors
         states = smf.states(run, *OURS)
-        present = {name: group for name, group in cluster.groups.items()
-                   if all(fmri in states for fmri in instances.of_group(group))}
+        present = {
+            name: group
+            for name, group in cluster.groups.items()
+            if all(fmri in states for fmri in instances.of_group(group))
+        }
         smf.configure(run, instances.time_limits(replace(cluster, groups=present), factors))
 
     def _write_all(self, run: Run, cluster: Cluster, groups: Sequence[Group]) -> dict[str, str]:
@@ -94,8 +101,9 @@ class Layout:
         found = svccfg.add_instances(run, others, existing=states.keys())
         unfinished = {fmri for fmri in others if fmri not in states or states[fmri].state in smf.UNFINISHED}
         present = instances.Present(known | set(others), found, unfinished)
-        svccfg.run_batch(run, "".join(_group_batch(group, present, made) for group in groups)
-                         + instances.deletion(obsolete))
+        svccfg.run_batch(
+            run, "".join(_group_batch(group, present, made) for group in groups) + instances.deletion(obsolete)
+        )
         self._made.update({group.name: group for group in groups})
 
 
@@ -103,7 +111,7 @@ def fingerprint(cluster: Cluster) -> str:
     """Differs if this release would write anything else for the configuration than another has."""
     digest = hashlib.sha256()
     for group in cluster.groups.values():
-        with contextlib.suppress(SundogError):          # `apply` reports it
+        with contextlib.suppress(SundogError):  # `apply` reports it
             digest.update(_group_batch(group, instances.Present(), {}).encode())
     for kind in sorted({kind for group in cluster.groups.values() for kind in instances.types_of(group)}):
         digest.update(_service_batch(kind).encode())

@@ -3,6 +3,7 @@
 A look reads the mount table, which asks no file system; only then df(1) asks the one it is about, in a process that is
 ended in time. df finds that by the device numbers of the table (df.c, devid_matches), so no other one can hang it.
 """
+
 import os
 import re
 import time
@@ -20,9 +21,9 @@ UMOUNT = "/usr/sbin/umount"
 DF = "/usr/sbin/df"
 UNMOUNT_S = 120.0
 ANSWER_S = 10.0
-SECOND_LOOK_S = 600.0                   # watch.within shortens it
+SECOND_LOOK_S = 600.0  # watch.within shortens it
 BUSY_PAUSES_S = (0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2.0, 2.0, 2.0)
-FULL = 95                               # percent, from which an operator is told
+FULL = 95  # percent, from which an operator is told
 
 
 class PlaceTaken(ConfigProblem):
@@ -35,6 +36,7 @@ class FileSystemBusy(SundogError):
 
 class Mountpoint(TablePath):
     """Where a file system is mounted."""
+
     kind = "the place of a file system"
     example = "/shop"
     exclusive = "mountpoint"
@@ -42,6 +44,7 @@ class Mountpoint(TablePath):
 
 class MountOptions(Field):
     """What follows -o of mount(8)."""
+
     kind = "options of mount(8)"
     example = "noatime,logging"
 
@@ -74,8 +77,10 @@ def is_mounted(host: Host, source: str, place: str) -> bool:
 def refuse_link(place: str) -> None:
     """Raises ConfigProblem."""
     if os.path.realpath(place) != place:
-        raise ConfigProblem(f"a part of {place} is a symbolic link, and this host does not list it by that name",
-                            f"write {os.path.realpath(place)}")
+        raise ConfigProblem(
+            f"a part of {place} is a symbolic link, and this host does not list it by that name",
+            f"write {os.path.realpath(place)}",
+        )
 
 
 def mount(host: Host, kind: str, source: str, place: str, options: str, timeout_s: float) -> Done:
@@ -85,8 +90,9 @@ def mount(host: Host, kind: str, source: str, place: str, options: str, timeout_
         raise ConfigProblem(f"{source} is not mounted: {refusal}", "remove that option")
     refuse_link(place)
     os.makedirs(place, 0o755, exist_ok=True)
-    return host.run([mnttab.MOUNT, "-F", kind, *(["-o", options] if options else []), source, place],
-                    timeout_s=timeout_s)
+    return host.run(
+        [mnttab.MOUNT, "-F", kind, *(["-o", options] if options else []), source, place], timeout_s=timeout_s
+    )
 
 
 def unmount(host: Host, source: str, place: str, within_s: float = UNMOUNT_S, deaf: bool = False) -> None:
@@ -120,8 +126,10 @@ def busy(host: Host, source: str, place: str, pool: str = "") -> FileSystemBusy:
     except SundogError as error:
         # Busy is what the operator must know first.
         named = f"by whom could not be found out: {error.what}"
-    return FileSystemBusy(f"{source} is not unmounted: {place} is in use{f' ({named})' if named else ''}",
-                          f"end what uses it: fuser -cu {place}")
+    return FileSystemBusy(
+        f"{source} is not unmounted: {place} is in use{f' ({named})' if named else ''}",
+        f"end what uses it: fuser -cu {place}",
+    )
 
 
 def holders(host: Host, place: str, pool: str = "", everybody: bool = False) -> list[str]:
@@ -148,8 +156,11 @@ def look(host: Host, source: str, place: str) -> State:
         return State(Condition.FAILED, f"{place}: {done.last_line}")
     used = re.search(r"\s(\d+)%", done.out)
     full = used is not None and int(used[1]) >= FULL
-    return State(Condition.ONLINE, f"mounted on {place}",
-                 warning=f"{source} is more than {FULL - 1} % full: free space on {place}" if full else "")
+    return State(
+        Condition.ONLINE,
+        f"mounted on {place}",
+        warning=f"{source} is more than {FULL - 1} % full: free space on {place}" if full else "",
+    )
 
 
 def left_here(host: Host, source: str, place: str) -> list[Problem]:

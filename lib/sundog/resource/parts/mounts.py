@@ -1,4 +1,5 @@
 """The places where a pool's file systems are mounted: what is in the way there, and what may be cleared away."""
+
 import contextlib
 import os
 from typing import AbstractSet, Sequence
@@ -34,8 +35,11 @@ def complete(run: Run, pool: str) -> list[str]:
     places = [one.mountpoint for one in lacking]
     # Where the upper one could not be mounted, ZFS has made folders in its place, and mounted the lower ones there.
     lower = [one for one in systems if one.mounted and any(is_below(one.mountpoint, place) for place in places)]
-    guests = [one for one in mnttab.mounts(run) if any(is_below(one.place, place) for place in places)
-              and _is_clusters(run, pool, one)]
+    guests = [
+        one
+        for one in mnttab.mounts(run)
+        if any(is_below(one.place, place) for place in places) and _is_clusters(run, pool, one)
+    ]
     for place in places:
         refuse_taken(run, pool, place, [*(one.mountpoint for one in systems), *(one.place for one in guests)])
     moved: list[str] = []
@@ -78,12 +82,16 @@ def refuse_taken(run: Run, pool: str, place: str, own: Sequence[str] = ()) -> No
         other = one.source.partition("/")[0] if pools else one.source
         raise PlaceTaken(
             f"{place}, where pool {pool} is to be mounted, has {one.place} of {'pool ' if pools else ''}{other} in it",
-            f"give one another place: zfs set mountpoint=PLACE {one.source}" if pools else f"umount {one.place}")
+            f"give one another place: zfs set mountpoint=PLACE {one.source}" if pools else f"umount {one.place}",
+        )
     things = contents(place, frozenset(one.place for one in mounted))
     if things:
         more = f" and {len(things) - SHOWN} more" if len(things) > SHOWN else ""
-        raise PlaceTaken(f"{place}, where pool {pool} is to be mounted, is not empty on this host: it has "
-                         f"{', '.join(things[:SHOWN])}{more}", f"look at it and move it away: ls -la {place}")
+        raise PlaceTaken(
+            f"{place}, where pool {pool} is to be mounted, is not empty on this host: it has "
+            f"{', '.join(things[:SHOWN])}{more}",
+            f"look at it and move it away: ls -la {place}",
+        )
 
 
 def contents(place: str, mounted: AbstractSet[str]) -> list[str]:
@@ -92,8 +100,11 @@ def contents(place: str, mounted: AbstractSet[str]) -> list[str]:
     for path, folders, files in os.walk(place):
         folders[:] = sorted(name for name in folders if os.path.join(path, name) not in mounted)
         links = [name for name in folders if os.path.islink(os.path.join(path, name))]
-        found += [os.path.relpath(os.path.join(path, name), place) for name in sorted([*files, *links])
-                  if not os.path.join(path, name).endswith(TRACE)]
+        found += [
+            os.path.relpath(os.path.join(path, name), place)
+            for name in sorted([*files, *links])
+            if not os.path.join(path, name).endswith(TRACE)
+        ]
         if len(found) > 100:
             break
     return found

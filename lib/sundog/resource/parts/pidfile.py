@@ -3,6 +3,7 @@
 The server writes the file; Sundog never does. A number in it counts only while that process is in a contract of the
 resource's instance. So a stale file never makes a resource look healthy, and no other process gets a signal.
 """
+
 import contextlib
 import os
 import re
@@ -14,19 +15,20 @@ from sundog.kinds import CommandStatus
 from sundog.solaris import contract
 from sundog.solaris.run import Run
 
-_LONGEST = 64                           # bytes that are read
+_LONGEST = 64  # bytes that are read
 _PAUSE_S = 0.05
 _LONGEST_LISTING_PAUSE_S = 2.0
-_SKEW_S = 30.0                          # between this host's clock and that of a file server
-_ELAPSED = re.compile(r"(?:(\d+)-)?(?:(\d+):)?(\d+):(\d+)")     # ps -o etime: [[dd-]hh:]mm:ss
+_SKEW_S = 30.0  # between this host's clock and that of a file server
+_ELAPSED = re.compile(r"(?:(\d+)-)?(?:(\d+):)?(\d+):(\d+)")  # ps -o etime: [[dd-]hh:]mm:ss
 
 
 class Content(NamedTuple):
     """`pid` is 0 if the file names none, and `problem` says why. `version` changes whenever the file is written."""
+
     pid: int
     problem: str = ""
     version: Optional[tuple[int, int]] = None
-    has_more: bool = False              # than the number, as PostgreSQL's file has
+    has_more: bool = False  # than the number, as PostgreSQL's file has
 
 
 def read(path: str) -> Content:
@@ -67,8 +69,9 @@ def remove_if_reused(run: Run, fmri: str, path: str) -> None:
     if not found.pid or found.has_more or found.version is None or not contract.exists(found.pid):
         return
     asked_at = time.time()
-    elapsed = _ELAPSED.fullmatch(run([contract.PS, "-o", "etime=", "-p", str(found.pid)],
-                                     timeout_s=contract.LOOK_S).out.strip())
+    elapsed = _ELAPSED.fullmatch(
+        run([contract.PS, "-o", "etime=", "-p", str(found.pid)], timeout_s=contract.LOOK_S).out.strip()
+    )
     if elapsed is None:
         return
     age_s = sum(int(number or 0) * unit_s for number, unit_s in zip(elapsed.groups(), (86400, 3600, 60, 1)))
@@ -104,8 +107,10 @@ def wait_until_written(run: Run, fmri: str, path: str, stale: Content, deadline:
                 return
             if not has_processes or now >= deadline:
                 when = "when all its processes had ended" if not has_processes else "when its time was over"
-                raise CommandStatus(f"{found.problem or f'pid file {path} was not written anew'}, {when}",
-                                    "see the log of this instance (svcs -L); correct pidfile, or raise timeout")
+                raise CommandStatus(
+                    f"{found.problem or f'pid file {path} was not written anew'}, {when}",
+                    "see the log of this instance (svcs -L); correct pidfile, or raise timeout",
+                )
             version = found.version
             pause_s = min(2 * pause_s, _LONGEST_LISTING_PAUSE_S)
             list_at = time.monotonic() + pause_s

@@ -2,6 +2,7 @@
 
 Labels are only read, so nothing is written to a device that is refused.
 """
+
 import os
 import time
 from typing import Mapping, NamedTuple, Sequence
@@ -16,7 +17,7 @@ from sundog.solaris.log import log
 from sundog.solaris.run import Run
 from sundog.solaris.storage import pooldisks, poolstatus, zpool
 
-_NAMED = 3                              # devices in a message
+_NAMED = 3  # devices in a message
 
 
 class PoolStale(ConfigProblem):
@@ -33,9 +34,10 @@ class LabelUnreadable(SundogError):
 
 class Selection(NamedTuple):
     """The devices to import from. `has_outsiders`: former devices of the pool are visible, and must be kept out."""
+
     labels: Sequence[Label]
     has_outsiders: bool
-    is_stale: bool                      # and accepted by an operator
+    is_stale: bool  # and accepted by an operator
 
     def folder(self) -> str:
         """What `zpool import` may search; "" for all devices. Raises OSError."""
@@ -57,8 +59,9 @@ class PoolCheck:
         current = self._record.current
         found = {(label.vdev, devices.tag(label.guid)) for label in labels}
         members = {(label.vdev, devices.tag(guid)) for label in labels for guid in staleness.leaves(label.tree)}
-        return found == members == {(vdev, tag) for vdev in range(len(current))
-                                    for tag in devices.tags_of(current, vdev)}
+        return (
+            found == members == {(vdev, tag) for vdev in range(len(current)) for tag in devices.tags_of(current, vdev)}
+        )
 
     def survey(self) -> Verdict:
         """Judge all devices of this host by the record alone. Raises CommandFailed."""
@@ -74,7 +77,8 @@ class PoolCheck:
             raise PoolDiverged(
                 f"pool {self._pool} has two histories here: {names(verdict.diverged)} is not current, but ZFS would "
                 f"prefer it (last written {last_written(verdict.diverged)})",
-                "disconnect that device, or erase it with 'zpool labelclear -f', and the group starts by itself")
+                "disconnect that device, or erase it with 'zpool labelclear -f', and the group starts by itself",
+            )
         return Selection(verdict.usable, len(verdict.usable) < len(labels), bool(verdict.stale))
 
     def import_pool(self, force: bool, timeout_s: float) -> None:
@@ -84,8 +88,14 @@ class PoolCheck:
             raise zpool.not_found(self._pool)
         folder = selection.folder()
         # A stale half has missed the export too, so it names the host that it was lost on as its user.
-        zpool.import_pool(self._run, self._pool, force=force or selection.is_stale, timeout_s=timeout_s,
-                          guid=self._guid, folder=folder)
+        zpool.import_pool(
+            self._run,
+            self._pool,
+            force=force or selection.is_stale,
+            timeout_s=timeout_s,
+            guid=self._guid,
+            folder=folder,
+        )
         if folder:
             pooldisks.imported(selection.labels[0].pool_guid)
 
@@ -114,16 +124,19 @@ class PoolCheck:
         labels = self._own(list(found.values()))
         unread = [name for name in working if name not in found]
         if unread and not staleness.is_covered(self._record.current, labels):
-            raise LabelUnreadable(f"pool {self._pool} may be on stale devices: the label of {unread[0]} cannot be read",
-                                  "check that device and its paths: iostat -En; fmadm faulty")
+            raise LabelUnreadable(
+                f"pool {self._pool} may be on stale devices: the label of {unread[0]} cannot be read",
+                "check that device and its paths: iostat -En; fmadm faulty",
+            )
         return labels
 
     def _own(self, labels: Sequence[Label]) -> list[Label]:
         """Without the GUID, as after `sundog group accept`, the record still holds for the devices that it is about."""
         if self._guid:
             return [label for label in labels if label.pool_guid == self._guid]
-        return [label for label in labels
-                if label.pool == self._pool and staleness.belongs(label, self._record.current)]
+        return [
+            label for label in labels if label.pool == self._pool and staleness.belongs(label, self._record.current)
+        ]
 
     def _is_accepted(self, labels: Sequence[Label]) -> bool:
         """Has an operator accepted these devices? One that has turned up since needs a consent of its own."""
@@ -142,7 +155,8 @@ class PoolCheck:
             f"pool {self._pool} has only stale devices here, last written {last_written(verdict.stale)}; "
             f"stale: {names(verdict.stale)}{age}",
             "the group starts by itself when a current device is back; to give up all newer data, run "
-            f"'sundog group online {own_group()} --accept-loss'")
+            f"'sundog group online {own_group()} --accept-loss'",
+        )
 
 
 def disk_names(labels: Sequence[Label]) -> list[str]:

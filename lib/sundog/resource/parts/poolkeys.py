@@ -2,6 +2,7 @@
 
 One that is in a file must be so on each host; one that is given by hand is not given at a start.
 """
+
 import os
 from typing import Iterator, Mapping
 
@@ -34,7 +35,7 @@ def told(host: Host, pool: str) -> dict[str, str]:
     """Where the host itself has those that are in files, if anything in its pool is encrypted. Raises CommandFailed."""
     if not zpool.encrypts(host.run, pool):
         return {}
-    places = [one.place[len(FILE):] for one in zfs.keys(host.run, pool) if one.place.startswith(FILE)]
+    places = [one.place[len(FILE) :] for one in zfs.keys(host.run, pool) if one.place.startswith(FILE)]
     own = zoneneeds.own(host, list(dict.fromkeys(places)))
     return {thing(pool): " ".join(place for place in own if " " not in place)}
 
@@ -43,5 +44,7 @@ def problems(pool: str, known: Mapping[str, str]) -> Iterator[Problem]:
     """Those that this host lacks."""
     for place in known.get(thing(pool), "").split():
         if not os.path.exists(place):
-            yield Problem(f"this host has no {place}, a key of what is encrypted in pool {pool}",
-                          "copy it from the host that has the pool, for root alone")
+            yield Problem(
+                f"this host has no {place}, a key of what is encrypted in pool {pool}",
+                "copy it from the host that has the pool, for root alone",
+            )

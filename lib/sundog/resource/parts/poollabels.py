@@ -1,4 +1,5 @@
 """Reads the ZFS labels of this host's devices, through solaris/storage/label_reader.py."""
+
 import json
 import os
 import sys
@@ -10,8 +11,14 @@ from sundog.core.group.staleness import Label, Vdev
 from sundog.solaris.run import CommandFailed, Run
 from sundog.solaris.storage import pooldisks
 
-READER = (sys.executable, "-I", "-S", os.path.join(os.path.dirname(version.__file__), "launch.py"), "-m",
-          "sundog.solaris.storage.label_reader")
+READER = (
+    sys.executable,
+    "-I",
+    "-S",
+    os.path.join(os.path.dirname(version.__file__), "launch.py"),
+    "-m",
+    "sundog.solaris.storage.label_reader",
+)
 ALL_DISKS_S = 60.0
 OWN_DISKS_S = 8.0
 
@@ -41,10 +48,24 @@ def _read(run: Run, paths: Sequence[str], timeout_s: float) -> tuple[Label, ...]
 def _parse(output: str) -> tuple[Label, ...]:
     """The preflight checks of all pools share one output. Its last line may be cut off."""
     found = (json.loads(line) for line in output.splitlines(keepends=True) if line.endswith("\n"))
-    return tuple(sorted(
-        (Label(one["path"], one["pool"], str(one["pool_guid"]), one["guid"], one["vdev"], _vdev(one["tree"]),
-               frozenset(map(tuple, one["uberblocks"])), one["written_at"]) for one in found),
-        key=lambda label: label.path))
+    return tuple(
+        sorted(
+            (
+                Label(
+                    one["path"],
+                    one["pool"],
+                    str(one["pool_guid"]),
+                    one["guid"],
+                    one["vdev"],
+                    _vdev(one["tree"]),
+                    frozenset(map(tuple, one["uberblocks"])),
+                    one["written_at"],
+                )
+                for one in found
+            ),
+            key=lambda label: label.path,
+        )
+    )
 
 
 def _vdev(tree: list[Any]) -> Vdev:

@@ -7,6 +7,7 @@ destroyed, renamed, locked or reconfigured the file system since. File systems c
 Only a pool without its data has failed: its top file system is not mounted, or none of the recorded ones is. Anything
 less is a warning, since a restart would interrupt the whole group for what an operator has probably done on purpose.
 """
+
 import contextlib
 import json
 import os
@@ -20,12 +21,14 @@ SHOWN = 3
 
 class Expected(NamedTuple):
     """The names of the file systems that should be mounted, and the shares that should exist."""
+
     mounts: list[str]
     shares: list[zfs.WantedShare]
 
 
 class MountHealth(NamedTuple):
     """Both texts are empty if all is as expected."""
+
     failure: str = ""
     warning: str = ""
 
@@ -63,12 +66,15 @@ def check(run: Run, pool: str) -> MountHealth:
     if pool in unmounted or unmounted and not mounted and recorded is not None:
         return MountHealth(failure=f"pool {pool} is imported, but its data is not mounted: {_listed(unmounted)}")
     if unmounted:
-        return MountHealth(warning=f"{_are(unmounted)} not mounted: run 'zfs mount {unmounted[0]}', or set "
-                                   "canmount=noauto if that is intended")
+        return MountHealth(
+            warning=f"{_are(unmounted)} not mounted: run 'zfs mount {unmounted[0]}', or set "
+            "canmount=noauto if that is intended"
+        )
     unshared = list(dict.fromkeys(one.name for one in zfs.unshared(shares)))
     if unshared:
-        return MountHealth(warning=f"{_are(unshared)} not shared as sharenfs or sharesmb asks: run 'zfs share "
-                                   f"{unshared[0]}'")
+        return MountHealth(
+            warning=f"{_are(unshared)} not shared as sharenfs or sharesmb asks: run 'zfs share {unshared[0]}'"
+        )
     return MountHealth()
 
 

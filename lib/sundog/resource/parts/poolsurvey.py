@@ -3,6 +3,7 @@
 `zpool status` tells the state of each device, and its label tells its GUID. Labels are read once and kept, so that a
 failure is recorded without waiting for any disk.
 """
+
 import time
 from typing import Callable, Collection, Mapping, NamedTuple, Optional
 
@@ -25,6 +26,7 @@ HEALTHY_EACH_S = 30.0
 
 class Survey(NamedTuple):
     """`current` is empty if no label could be read. `stale` has the names of the devices that are not current."""
+
     current: Tags
     stale: tuple[str, ...]
 
@@ -57,11 +59,14 @@ class PoolSurveyor:
             self.postpone()
             return None
         if status.is_suspended:
-            return None                 # it acknowledges no write, and the states of its devices mean little
+            return None  # it acknowledges no write, and the states of its devices mean little
         working = [row for row in status.devices if row.state in zpool.WORKING and not row.is_resilvering]
         self._identify(status, working)
-        self._healthy_since = {row.name: self._healthy_since.get(row.name, now) for row in working
-                               if row.state == "ONLINE" and row.write_errors == "0" and not status.needs_resilver}
+        self._healthy_since = {
+            row.name: self._healthy_since.get(row.name, now)
+            for row in working
+            if row.state == "ONLINE" and row.write_errors == "0" and not status.needs_resilver
+        }
         states = [self._state(row, now) for row in working if row.name in self._labels]
         self._write_errors = {row.name: row.write_errors for row in status.devices}
         self.current = staleness.current_devices(self.current, states)
@@ -85,8 +90,12 @@ class PoolSurveyor:
         return row.write_errors not in ("0", self._write_errors.get(row.name, row.write_errors))
 
     def _state(self, row: DeviceRow, now: float) -> DeviceState:
-        return DeviceState(self._labels[row.name], row.write_errors != "0", self._is_failing(row),
-                           now >= self._healthy_since.get(row.name, now) + SETTLE_S)
+        return DeviceState(
+            self._labels[row.name],
+            row.write_errors != "0",
+            self._is_failing(row),
+            now >= self._healthy_since.get(row.name, now) + SETTLE_S,
+        )
 
     def _is_current(self, name: str) -> bool:
         label = self._labels.get(name)
@@ -95,7 +104,7 @@ class PoolSurveyor:
     def _without_removed_vdevs(self) -> Tags:
         present = {label.vdev for label in self._labels.values()}
         kept = tuple(tags if vdev in present else "" for vdev, tags in enumerate(self.current))
-        return kept[:max(present) + 1] if present else self.current
+        return kept[: max(present) + 1] if present else self.current
 
 
 def survey_pools(run: Run, surveyors: Mapping[str, PoolSurveyor], forced: Collection[str] = ()) -> dict[str, Survey]:
@@ -110,6 +119,7 @@ def survey_pools(run: Run, surveyors: Mapping[str, PoolSurveyor], forced: Collec
         for pool in due:
             surveyors[pool].postpone()
         raise
-    surveys = {pool: surveyor.survey(found.get(pool)) for pool, surveyor in surveyors.items()
-               if pool in found or pool in due}
+    surveys = {
+        pool: surveyor.survey(found.get(pool)) for pool, surveyor in surveyors.items() if pool in found or pool in due
+    }
     return {pool: survey for pool, survey in surveys.items() if survey is not None}

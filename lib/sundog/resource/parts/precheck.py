@@ -1,4 +1,5 @@
 """What the start of a new or changed resource would refuse, beyond its preflight. Nothing is changed."""
+
 from typing import Iterator, Mapping, NamedTuple, Sequence
 
 from sundog import resource
@@ -12,11 +13,12 @@ from sundog.solaris.host import Host
 
 class Planned(NamedTuple):
     """A resource of a configuration that is not in force yet, and how things stand for it on this host."""
+
     group: Group
     resource: Resource
-    has_preflight: bool                 # else its previous form is active here, or its file is not written yet
-    is_supported: bool                  # all that its start needs is running here
-    is_unclaimed: bool                  # no running group has what it holds
+    has_preflight: bool  # else its previous form is active here, or its file is not written yet
+    is_supported: bool  # all that its start needs is running here
+    is_unclaimed: bool  # no running group has what it holds
 
 
 class Finding(NamedTuple):
@@ -24,6 +26,7 @@ class Finding(NamedTuple):
 
     `is_adoptable`: the resource was started here by hand. Its preflight objects, but the group's start takes it over.
     """
+
     group: str
     text: str
     is_conflict: bool

@@ -1,4 +1,5 @@
 """What speaks against a group on a host where it does not run: each of its resources is asked for its preflight."""
+
 import contextlib
 import re
 import threading
@@ -29,19 +30,23 @@ def once(run: Run, over: Callable[[], bool] = never) -> Run:
             if over() or words not in answers:
                 answers[words] = run(argv, timeout_s=timeout_s, input=input)
             return answers[words]
+
     return asked
 
 
-def problems_of(host: Host, group: Group, known: Mapping[str, str] = {},
-                only: Optional[Sequence[Resource]] = None) -> list[tuple[str, str]]:
+def problems_of(
+    host: Host, group: Group, known: Mapping[str, str] = {}, only: Optional[Sequence[Resource]] = None
+) -> list[tuple[str, str]]:
     """Each with the name of its resource. `known`: what the cluster tells its things by. `only`: those to be asked."""
     problems: list[tuple[str, str]] = []
     asked = group.resources if only is None else only
     known = {**known, **brought(host, group)} if asked else known
     for one in asked:
         try:
-            found = [*resource.RESOURCES.lacking(one.type),
-                     *resource.module(one.type).preflight(host, one.params, known)]
+            found = [
+                *resource.RESOURCES.lacking(one.type),
+                *resource.module(one.type).preflight(host, one.params, known),
+            ]
             # A type does not know of which group it is asked (kinds.own_group).
             problems += [(one.name, _COMMAND_FOR_GROUP.sub(rf"\1 {group.name}", str(problem))) for problem in found]
         except SundogError as error:
@@ -57,7 +62,7 @@ def brought(host: Host, group: Group) -> dict[str, str]:
     """What the group's resources would make on this host."""
     found: dict[str, str] = {}
     for one in group.resources:
-        with contextlib.suppress(Exception):            # its own preflight says what is wrong with it
+        with contextlib.suppress(Exception):  # its own preflight says what is wrong with it
             brings = resource.hook(one.type, "brings")
             found.update(brings(host, one.params) if brings is not None else {})
     return found

@@ -3,6 +3,7 @@
 A program may be on a pool or a file system of its group, so that a host without the group has not got it. Where it is
 tells the host that runs it; below /usr and the like there is none such.
 """
+
 import os
 import shlex
 from typing import Iterable, Mapping, Optional
@@ -59,11 +60,16 @@ def must_be_executable(command: str) -> None:
 
 
 def _missing(program: str) -> Problem:
-    return Problem(f"this host has no {program}, which the resource runs",
-                   "install it here as well, or keep it on the group's pool")
+    return Problem(
+        f"this host has no {program}, which the resource runs",
+        "install it here as well, or keep it on the group's pool",
+    )
 
 
 def problems(commands: Iterable[Optional[str]], known: Mapping[str, str]) -> list[Problem]:
     """Those that this host lacks and that no pool will bring."""
-    return [_missing(one) for one in of(commands)
-            if (one.startswith(SYSTEM) or known.get(thing(one)) == OWN) and not os.path.exists(one)]
+    return [
+        _missing(one)
+        for one in of(commands)
+        if (one.startswith(SYSTEM) or known.get(thing(one)) == OWN) and not os.path.exists(one)
+    ]

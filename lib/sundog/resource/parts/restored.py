@@ -4,6 +4,7 @@ A restored cluster has a new ledger. It does not know who had a pool last, or wh
 until the ledger knows the pool again, the pool is imported only without force, with all its devices, and with the GUID
 of the backup. `sundog group accept` ends that for a group.
 """
+
 import contextlib
 import os
 from typing import Iterable, Mapping, Sequence
@@ -82,16 +83,31 @@ def problems(pool: str, listed: Sequence[zpool.Importable], known: Mapping[str, 
     found = named[0]
     guid = pending().get(pool, "")
     if len(named) > 1:
-        return [Problem(f"after a restore, this host sees {len(named)} pools named {pool}",
-                        "rename those that are not current: zpool import ID NEWNAME && zpool export NEWNAME")]
+        return [
+            Problem(
+                f"after a restore, this host sees {len(named)} pools named {pool}",
+                "rename those that are not current: zpool import ID NEWNAME && zpool export NEWNAME",
+            )
+        ]
     if guid not in ("", found.guid):
-        return [Problem(f"pool {pool} has GUID {found.guid}, and the restored backup has {guid}",
-                        f"connect the right disks; if the pool was replaced on purpose: {accept()}")]
+        return [
+            Problem(
+                f"pool {pool} has GUID {found.guid}, and the restored backup has {guid}",
+                f"connect the right disks; if the pool was replaced on purpose: {accept()}",
+            )
+        ]
     if found.state == "DEGRADED":
-        return [Problem(f"after a restore, pool {pool} lacks a device, which may hold newer data",
-                        f"connect all its disks; or, to serve it as it is: {accept()}")]
+        return [
+            Problem(
+                f"after a restore, pool {pool} lacks a device, which may hold newer data",
+                f"connect all its disks; or, to serve it as it is: {accept()}",
+            )
+        ]
     if found.elsewhere or "last accessed by another system" in found.status:
-        return [Problem(f"pool {pool} was not exported before the restore, and another host may still write to it",
-                        f"switch the old hosts off, then: zpool import -f -N -o cachefile=none {pool} && "
-                        f"zpool export {pool}")]
+        return [
+            Problem(
+                f"pool {pool} was not exported before the restore, and another host may still write to it",
+                f"switch the old hosts off, then: zpool import -f -N -o cachefile=none {pool} && zpool export {pool}",
+            )
+        ]
     return []

@@ -1,4 +1,5 @@
 """What the types that share have in common: the folder, the row in sharetab(5), the service that answers clients."""
+
 import contextlib
 import os
 from typing import Optional
@@ -16,6 +17,7 @@ from sundog.solaris.storage import shares
 
 class SharedFolder(TablePath):
     """What clients of the group see. It is to be shared before they can ask: its address needs it."""
+
     kind = "the path of a folder"
     example = "/shop/files"
     before_address = True
@@ -23,6 +25,7 @@ class SharedFolder(TablePath):
 
 class ShareOptions(Field):
     """What follows -o of share(8)."""
+
     kind = "options of share(8)"
     example = "rw=@10.0.0.0/24,root=10.0.0.5"
 
@@ -34,15 +37,22 @@ class ShareOptions(Field):
 
 def found(kind: str, place: str, name: str = "") -> Optional[shares.Share]:
     """A row without a name may be of any."""
-    return next((one for one in shares.shares()
-                 if (one.kind, one.place) == (kind, place) and (not name or one.name in ("", name))), None)
+    return next(
+        (
+            one
+            for one in shares.shares()
+            if (one.kind, one.place) == (kind, place) and (not name or one.name in ("", name))
+        ),
+        None,
+    )
 
 
 def check_folder(place: str) -> None:
     """Raises ConfigProblem."""
     if not os.path.isdir(place):
-        raise ConfigProblem(f"there is no folder {place} to be shared",
-                            "have the resource need that of the file system it is on")
+        raise ConfigProblem(
+            f"there is no folder {place} to be shared", "have the resource need that of the file system it is on"
+        )
     refuse_link(place)
 
 
@@ -50,7 +60,7 @@ def serve(host: Host, server: str) -> None:
     """Have the server run, with what it requires: rpc/bind, idmap. Raises ConfigProblem, ServiceFailed."""
     p = service.Params(Fmri(server))
     if not service.settled(service.seen(host, p), *service.RUNNING):
-        with contextlib.suppress(CommandFailed):        # the server's state counts, not a complaint of a dependency
+        with contextlib.suppress(CommandFailed):  # the server's state counts, not a complaint of a dependency
             smf.act(host.run, "enable", ["-rt"], [server])
         service.start(host, p, Permit(0, False, ""))
 
@@ -68,5 +78,8 @@ def lacking(host: Host, server: str, package: str) -> list[Problem]:
     seen = smf.states(host.run, server).get(server)
     if seen is None:
         return [Problem(f"this host has no {server}", f"pkg install {package}")]
-    return [Problem(f"{server} is in maintenance on this host", f"svcs -x {server}")] \
-        if seen.state == smf.MAINTENANCE else []
+    return (
+        [Problem(f"{server} is in maintenance on this host", f"svcs -x {server}")]
+        if seen.state == smf.MAINTENANCE
+        else []
+    )

@@ -4,6 +4,7 @@ A share made by share(8) lives in the server's memory, and its row in the table 
 restart of the server while the share does not (smb_share.c, smb_shr_unload). A start therefore records when the server
 was started, and the health check compares that.
 """
+
 import contextlib
 import os
 
@@ -67,7 +68,7 @@ def withdraw(run: Run, place: str, name: str) -> None:
             log(f"sundog: the SMB server may still have the share {name}: {failed}")
             return
     except shares.ShareUnchanged:
-        pass                            # stored, but not given to the server
+        pass  # stored, but not given to the server
     try:
         shares.unshare(run, "smb", place, persistent=True)
     except CommandFailed as failed:
@@ -78,10 +79,17 @@ def withdraw(run: Run, place: str, name: str) -> None:
 def nested_with(run: Run, place: str) -> list[shares.Share]:
     """The cluster's active SMB shares above or below a folder, with their names. Raises CommandFailed."""
     paths, names, options = (smf.each(run, f"sundog/{key}", INSTANCES) for key in ("path", "name", "options"))
-    ours = [shares.Share(decoded(path), decoded(names.get(fmri, "")), "smb", decoded(options.get(fmri, "")))
-            for fmri, path in paths.items()]
-    return [one for one in ours if one.place != place and (is_below(one.place, place) or is_below(place, one.place))
-            and shares.is_listed("smb", one.place)]
+    ours = [
+        shares.Share(decoded(path), decoded(names.get(fmri, "")), "smb", decoded(options.get(fmri, "")))
+        for fmri, path in paths.items()
+    ]
+    return [
+        one
+        for one in ours
+        if one.place != place
+        and (is_below(one.place, place) or is_below(place, one.place))
+        and shares.is_listed("smb", one.place)
+    ]
 
 
 def _path(name: str) -> str:

@@ -1,4 +1,5 @@
 """Attaching a zone by the rules of its brand, and letting go of one that cannot be detached."""
+
 import os
 import shutil
 import time
@@ -14,7 +15,7 @@ from sundog.solaris.zone.zones import ZoneFailed
 
 ATTACH_S = 900.0
 MARK_S = 60.0
-CONFIGURED = ("-F", "configured")       # Solaris 11.4 knows "unavailable" instead (zoneadm(8) of both)
+CONFIGURED = ("-F", "configured")  # Solaris 11.4 knows "unavailable" instead (zoneadm(8) of both)
 #: No further way is tried after that: the start method has 40 min.
 TRY_S = 1200.0
 #: An attach without -u needs no catalog, but its script fetches them first (pkg copy-publishers-from) and goes on if
@@ -67,11 +68,13 @@ def without_files(name: str, zonepath: str, said: Optional[str]) -> ZoneNotInsta
     while path and not os.path.exists(path):
         missing = path
         path = os.path.dirname(path)
-    return ZoneNotInstalled(f"zone {name} has no files at {zonepath}: "
-                            + (f"{missing} is not there" if missing else "it is empty"),
-                            "its pool or file system must start first: name that resource in the zone's needs. Only "
-                            f"for a new zone, once, where its pool is imported: zoneadm -z {name} install; then "
-                            f"zoneadm -z {name} detach; then zonecfg -z {name} delete -F", said)
+    return ZoneNotInstalled(
+        f"zone {name} has no files at {zonepath}: " + (f"{missing} is not there" if missing else "it is empty"),
+        "its pool or file system must start first: name that resource in the zone's needs. Only "
+        f"for a new zone, once, where its pool is imported: zoneadm -z {name} install; then "
+        f"zoneadm -z {name} detach; then zonecfg -z {name} delete -F",
+        said,
+    )
 
 
 def remove(zonepath: str, below: str) -> None:

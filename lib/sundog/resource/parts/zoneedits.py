@@ -2,6 +2,7 @@
 
 zonecfg is asked only when the time of the zone's XML file is a new one. Nothing here raises: it is worth no start.
 """
+
 import contextlib
 import os
 from typing import Iterator
@@ -36,7 +37,7 @@ def _compare(host: Host, zone: str, copy: str) -> str:
     at, _, found = (text_of(copy + COMPARED) or "").partition(" ")
     if at != saved:
         found = SAME if zones.exported(host.run, zone) == kept else EDITED
-        with contextlib.suppress(OSError):              # a full /var must not hide the answer
+        with contextlib.suppress(OSError):  # a full /var must not hide the answer
             _write(copy + COMPARED, f"{saved} {found}")
     return found
 
@@ -61,7 +62,7 @@ def _keep(host: Host, zone: str, copy: str) -> None:
             _write(copy + EXPORT, zones.exported(host.run, zone))
             _write(copy + COMPARED, compared)
     except _TROUBLE:
-        forget(copy)                    # an older export would blame a person for what the brand did
+        forget(copy)  # an older export would blame a person for what the brand did
 
 
 def forget(copy: str) -> None:

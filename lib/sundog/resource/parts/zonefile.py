@@ -1,4 +1,5 @@
 """A zone's file of zonecfg(8) subcommands: what it sets, and whether a zone made by hand is another one."""
+
 import os
 import re
 import shlex
@@ -13,12 +14,33 @@ from sundog.solaris.zone.zones import Zone
 from sundog.text import shorten
 
 #: The templates that bring a brand: OmniOS's as NAME or OMNINAME, and Solaris's. All have ip-type=exclusive.
-BRAND_TEMPLATES = {**{form.format(name): name for name in (*BRANDS, "emu")
-                      for form in ("{}", "OMNI{}", "SYS{}", "SYS{}-minimal")},
-                   "SUNWipkg": "ipkg", "lx26": "lx", "OMNIlx26": "lx"}
+BRAND_TEMPLATES = {
+    **{form.format(name): name for name in (*BRANDS, "emu") for form in ("{}", "OMNI{}", "SYS{}", "SYS{}-minimal")},
+    "SUNWipkg": "ipkg",
+    "lx26": "lx",
+    "OMNIlx26": "lx",
+}
 #: All that zonecfg(8) has, on illumos or on Solaris 11.4.
-SUBCOMMANDS = ("add", "cancel", "clear", "commit", "create", "delete", "end", "exit", "export", "help", "?", "info",
-               "reload", "remove", "revert", "select", "set", "verify")
+SUBCOMMANDS = (
+    "add",
+    "cancel",
+    "clear",
+    "commit",
+    "create",
+    "delete",
+    "end",
+    "exit",
+    "export",
+    "help",
+    "?",
+    "info",
+    "reload",
+    "remove",
+    "revert",
+    "select",
+    "set",
+    "verify",
+)
 EXPORT = "write it where the zone is configured: zonecfg -z NAME export"
 ROOT_PARENT = "the zone cannot be attached: the parent of its zonepath is /, and must be a dataset of its own"
 
@@ -32,19 +54,33 @@ class ZoneFile(ZoneDescription):
         name = settings(text).get("brand", "")
         found = [(f"a zone of brand {name}: {what}", remedy) for what, remedy in brand(name).cannot]
         if name == "solaris-kz" and "keysource" not in text:
-            found.append(("a zone of brand solaris-kz starts on another host only with the key of its host data, and "
-                          "this file has none", "write the file where the zone is installed: zonecfg -z NAME export"))
+            found.append(
+                (
+                    "a zone of brand solaris-kz starts on another host only with the key of its host data, and "
+                    "this file has none",
+                    "write the file where the zone is installed: zonecfg -z NAME export",
+                )
+            )
         if name in ("bhyve", "kvm") and any("global-nic" in one and "mac-addr" not in one for _, one in parts(text)):
             # OmniOS makes the VNIC with any address, and notes it on that host alone (vnic.ksh, config_vnics).
-            found.append((f"a zone of brand {name}: the network card of its guest has another MAC address on each host",
-                          "set mac-addr beside global-nic, as 'zonecfg -z NAME info net' shows it where it has run"))
+            found.append(
+                (
+                    f"a zone of brand {name}: the network card of its guest has another MAC address on each host",
+                    "set mac-addr beside global-nic, as 'zonecfg -z NAME info net' shows it where it has run",
+                )
+            )
         if name and name not in BRANDS:
             found.append((f"brand {name} is not one that Sundog knows", "try a move before you rely on it"))
         if not name and is_in_root_directory(text):
             found.append((f"on illumos {ROOT_PARENT}", zoneparent.REMEDY))
         for number, character in invisible_characters(text):
-            found.append((f"line {number} of the zone's file has the character U+{ord(character):04X}, which zonecfg "
-                          "takes for part of a word", "remove it, or write a plain space"))
+            found.append(
+                (
+                    f"line {number} of the zone's file has the character U+{ord(character):04X}, which zonecfg "
+                    "takes for part of a word",
+                    "remove it, or write a plain space",
+                )
+            )
         return found
 
     @classmethod
@@ -99,8 +135,9 @@ def mistakes(text: str) -> list[tuple[str, str]]:
     if "create" not in words:
         found.append(("the zone's file has no 'create'", EXPORT))
     if sets_autoboot(text):
-        found.append(("the zone's file sets autoboot=true, so a host would boot the zone on its own",
-                      "set autoboot=false"))
+        found.append(
+            ("the zone's file sets autoboot=true, so a host would boot the zone on its own", "set autoboot=false")
+        )
     scopes = [word for word in words if word in ("add", "select", "end", "cancel")]
     if scopes and scopes[-1] in ("add", "select"):
         found.append((f"the last '{scopes[-1]}' of the zone's file has no 'end'", "is the file complete?"))
@@ -175,7 +212,7 @@ def _template_option(options: str) -> str:
 
 
 def zonepath(zone: str, text: str) -> str:
-    """"" if the file sets none."""
+    """ "" if the file sets none."""
     return settings(text).get("zonepath", "").replace("%{zonename}", zone)
 
 
@@ -188,7 +225,7 @@ def parts(text: str) -> Iterator[tuple[str, dict[str, str]]]:
     inner: dict[str, str] = {}
     kind = ""
     for word, rest in subcommands(text):
-        if word in ("add", "select") and not kind:      # within one, `add options` begins no other
+        if word in ("add", "select") and not kind:  # within one, `add options` begins no other
             kind = rest.partition(" ")[0]
             inner = {}
         elif word == "set":
@@ -204,23 +241,35 @@ def parts(text: str) -> Iterator[tuple[str, dict[str, str]]]:
 
 def places(text: str) -> list[str]:
     """Paths of the host that the zone is given: folders and disks mounted in it, and devices that are named whole."""
-    named = [one.get("match", "") if kind == "device" else one.get("special", "") for kind, one in parts(text)
-             if kind == "device" or kind == "fs" and one.get("type") != "zfs"]
-    return [place for place in named if place.startswith("/") and not place.startswith("/dev/zvol/")
-            and not set(place) & set(" *?[")]
+    named = [
+        one.get("match", "") if kind == "device" else one.get("special", "")
+        for kind, one in parts(text)
+        if kind == "device" or kind == "fs" and one.get("type") != "zfs"
+    ]
+    return [
+        place
+        for place in named
+        if place.startswith("/") and not place.startswith("/dev/zvol/") and not set(place) & set(" *?[")
+    ]
 
 
 def datasets(text: str) -> list[str]:
     """File systems of ZFS that it is given."""
-    named = [one.get("name", "") if kind == "dataset" else one.get("special", "") for kind, one in parts(text)
-             if kind == "dataset" or kind == "fs" and one.get("type") == "zfs"]
+    named = [
+        one.get("name", "") if kind == "dataset" else one.get("special", "")
+        for kind, one in parts(text)
+        if kind == "dataset" or kind == "fs" and one.get("type") == "zfs"
+    ]
     return [name for name in named if name and not set(name) & set(" *?[")]
 
 
 def links(text: str) -> list[str]:
     """Links and interfaces of the host that its network is made on. OmniOS makes a VNIC itself on its `global-nic`."""
-    found = [one.get("global-nic") or one.get("physical") if kind == "net" else one.get("lower-link")
-             for kind, one in parts(text) if kind in ("net", "anet")]
+    found = [
+        one.get("global-nic") or one.get("physical") if kind == "net" else one.get("lower-link")
+        for kind, one in parts(text)
+        if kind in ("net", "anet")
+    ]
     return [name for name in found if name and name != "auto"]
 
 
@@ -232,12 +281,15 @@ def borrowed_links(text: str) -> list[str]:
 
 def on_demand_vnics(text: str) -> list[str]:
     """The VNICs that the brand makes at a boot: `physical` of each `net` with `global-nic` and without `address`."""
-    return [one["physical"] for kind, one in parts(text)
-            if kind == "net" and one.get("global-nic") and one.get("physical") and not one.get("address")]
+    return [
+        one["physical"]
+        for kind, one in parts(text)
+        if kind == "net" and one.get("global-nic") and one.get("physical") and not one.get("address")
+    ]
 
 
 def ip_type(text: str) -> str:
-    """"shared" or "exclusive", also by its brand's template or by what only such a zone may have; else ""."""
+    """ "shared" or "exclusive", also by its brand's template or by what only such a zone may have; else ""."""
     networks = [(kind, one) for kind, one in parts(text) if kind in ("net", "anet")]
     own = any(kind == "anet" or {"allowed-address", "global-nic"} & set(one) for kind, one in networks)
     return settings(text).get("ip-type", "exclusive" if own or template(text) in BRAND_TEMPLATES else "")
@@ -264,12 +316,18 @@ def objection(zone: str, text: str, found: Zone) -> Optional[Problem]:
     wanted = settings(text)
     path = wanted.get("zonepath", "")
     brand = wanted.get("brand", "")
-    remedy = (f"if nothing on this host needs it: zonecfg -z {zone} delete -F, and the cluster configures it when it "
-              "starts here; else give one of them another name")
+    remedy = (
+        f"if nothing on this host needs it: zonecfg -z {zone} delete -F, and the cluster configures it when it "
+        "starts here; else give one of them another name"
+    )
     if path and "%" not in path and os.path.normpath(path) != os.path.normpath(found.path):
-        return Problem(f"zone {zone} was made by hand on this host, with the zonepath {found.path}; the group's is at "
-                       f"{path}", remedy)
+        return Problem(
+            f"zone {zone} was made by hand on this host, with the zonepath {found.path}; the group's is at {path}",
+            remedy,
+        )
     if brand and found.brand and brand != found.brand:
-        return Problem(f"zone {zone} was made by hand on this host, of brand {found.brand}; the group's is of brand "
-                       f"{brand}", remedy)
+        return Problem(
+            f"zone {zone} was made by hand on this host, of brand {found.brand}; the group's is of brand {brand}",
+            remedy,
+        )
     return None

@@ -1,4 +1,5 @@
 """What a zone needs of a host beside its pool, as told by the one where it runs: its release, and paths of the host."""
+
 import os
 from typing import Iterator, Mapping, Optional, Sequence
 
@@ -13,9 +14,9 @@ from sundog.solaris.storage.pooldisks import is_below
 from sundog.solaris.zone.brands import brand
 from sundog.solaris.zone.zones import Zone
 
-ANY = "-"                               # release: its packages are its own
+ANY = "-"  # release: its packages are its own
 LOCAL = ("ufs", "tmpfs", "dev", "devfs")
-MOST = 8                                # paths; all of it goes into the ledger
+MOST = 8  # paths; all of it goes into the ledger
 
 
 def told(host: Host, found: Zone, text: str) -> str:
@@ -52,8 +53,11 @@ def own(host: Host, places: Sequence[str]) -> list[str]:
 
 def own_datasets(host: Host, names: Sequence[str]) -> list[str]:
     """Those of the pool that the host itself is on, which no group takes along."""
-    root = next((one.source for one in mnttab.mounts(host.run) if one.place == "/" and one.kind == "zfs"), "") \
-        if names else ""
+    root = (
+        next((one.source for one in mnttab.mounts(host.run) if one.place == "/" and one.kind == "zfs"), "")
+        if names
+        else ""
+    )
     return [name for name in names if root and name.partition("/")[0] == root.partition("/")[0]]
 
 
@@ -63,18 +67,24 @@ def problems(host: Host, name: str, known: Mapping[str, str], text: str) -> Iter
     if wanted not in ("", ANY):
         here = release.release(host.run)
         if release.is_later(wanted, here):
-            yield Problem(f"zone {name} has the packages of {wanted}, and this host is older: {here}",
-                          f"update this host, as a zone does not go back; to have it tried all the same: {accept()}")
+            yield Problem(
+                f"zone {name} has the packages of {wanted}, and this host is older: {here}",
+                f"update this host, as a zone does not go back; to have it tried all the same: {accept()}",
+            )
     named = zonefile.places(text)
     datasets = zonefile.datasets(text)
     zonepath = zonefile.zonepath(name, text)
     for place in rest.split():
         if place == zonepath and not has_files(place):
-            yield Problem(f"zone {name} is at {place}, on the disks of the host where it runs, and cannot come here",
-                          f"move it to the group's pool, and correct its file: zoneadm -z {name} move PATH")
+            yield Problem(
+                f"zone {name} is at {place}, on the disks of the host where it runs, and cannot come here",
+                f"move it to the group's pool, and correct its file: zoneadm -z {name} move PATH",
+            )
         elif place in named and not os.path.exists(place) or place in datasets and not zfs.exists(host.run, place):
-            yield Problem(f"zone {name} uses {place}, which this host has not",
-                          "make it here as well, or keep it on the group's pool")
+            yield Problem(
+                f"zone {name} uses {place}, which this host has not",
+                "make it here as well, or keep it on the group's pool",
+            )
     yield from lacking_links(host, name, [one for one in zonefile.links(text) if link(one) not in known])
     yield from links_in_use(host, name, [one for one in zonefile.borrowed_links(text) if link(one) not in known])
 
@@ -101,8 +111,10 @@ def lacking_links(host: Host, name: str, wanted: Sequence[str]) -> Iterator[Prob
     there = {*dladm.links(host.run), *ipadm.interfaces(host.run)} if wanted else set()
     for one in wanted:
         if one not in there:
-            yield Problem(f"zone {name} has its network on {one}, which this host has not",
-                          f"dladm show-link names its links; if it is a VNIC: dladm create-vnic -l LINK {one}")
+            yield Problem(
+                f"zone {name} has its network on {one}, which this host has not",
+                f"dladm show-link names its links; if it is a VNIC: dladm create-vnic -l LINK {one}",
+            )
 
 
 def links_in_use(host: Host, name: str, borrowed: Sequence[str]) -> Iterator[Problem]:
@@ -110,8 +122,10 @@ def links_in_use(host: Host, name: str, borrowed: Sequence[str]) -> Iterator[Pro
     interfaces = ipadm.interfaces(host.run) if borrowed else {}
     for one in borrowed:
         if interfaces.get(one, "disabled") != "disabled":
-            yield Problem(f"zone {name} needs link {one} for itself, and this host has an IP interface on it",
-                          f"give the zone a VNIC over {one}; or, if the host does not need it: ipadm delete-ip {one}")
+            yield Problem(
+                f"zone {name} needs link {one} for itself, and this host has an IP interface on it",
+                f"give the zone a VNIC over {one}; or, if the host does not need it: ipadm delete-ip {one}",
+            )
 
 
 def thing(name: str) -> str:

@@ -3,6 +3,7 @@
 It must be the mount point of a dataset outside the boot environment (omniosorg/pkg5, ipkg/attach). Install and detach
 do not check that, so a wrong layout would otherwise show only at the first start, or at a failover.
 """
+
 import os
 from typing import Optional, Sequence
 
@@ -26,8 +27,11 @@ def parent(zonepath: str) -> str:
 def problem(zone: str, zonepath: str) -> Problem:
     above = parent(zonepath)
     otherwise = f", or give each host a dataset there: zfs create -o mountpoint={above} rpool/NAME"
-    return Problem(f"zone {zone} cannot be attached: {above}, the parent of its zonepath, is not the mount point of a "
-                   "dataset outside the boot environment", REMEDY if above == "/" else REMEDY + otherwise)
+    return Problem(
+        f"zone {zone} cannot be attached: {above}, the parent of its zonepath, is not the mount point of a "
+        "dataset outside the boot environment",
+        REMEDY if above == "/" else REMEDY + otherwise,
+    )
 
 
 def dataset_at(mounts: Sequence[mnttab.Mount], place: str) -> str:
@@ -37,9 +41,11 @@ def dataset_at(mounts: Sequence[mnttab.Mount], place: str) -> str:
 def is_hosts_own(host: Host, zonepath: str) -> bool:
     """On the host that runs the zone: does the parent stay here when the zone's pool moves? Raises CommandFailed."""
     from sundog.resource.parts.holding import POOLS
+
     mounts = mnttab.mounts(host.run)
-    own, above, root = (dataset_at(mounts, place).partition("/")[0]
-                        for place in (os.path.normpath(zonepath), parent(zonepath), "/"))
+    own, above, root = (
+        dataset_at(mounts, place).partition("/")[0] for place in (os.path.normpath(zonepath), parent(zonepath), "/")
+    )
     if not own or own == above:
         return False
     return above in ("", root) or above not in smf.each(host.run, "sundog/pool", POOLS).values()

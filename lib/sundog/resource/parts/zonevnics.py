@@ -4,6 +4,7 @@ They are persistent and only a halt deletes them, so a host that crashed with th
 Frames for the MAC address of a local VNIC never reach the wire: while it exists, this host and its other zones cannot
 reach the zone on the host that has taken over.
 """
+
 from typing import Iterator, Sequence
 
 from sundog.errors import SundogError
@@ -41,5 +42,8 @@ def delete(host: Host, zone: str, texts: Sequence[str]) -> None:
 def problems(host: Host, zone: str, texts: Sequence[str]) -> Iterator[Problem]:
     """For a zone that is not up here. Raises CommandFailed."""
     for name in existing(host, zone, texts):
-        yield Problem(f"VNIC {name} of zone {zone} is on this host although the zone does not run here, and can keep "
-                      "this host from reaching the zone", f"dladm delete-vnic {name}")
+        yield Problem(
+            f"VNIC {name} of zone {zone} is on this host although the zone does not run here, and can keep "
+            "this host from reaching the zone",
+            f"dladm delete-vnic {name}",
+        )

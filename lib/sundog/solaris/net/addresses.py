@@ -1,4 +1,5 @@
 """IP addresses as numbers, without the import time of the module ipaddress."""
+
 import socket
 
 

@@ -1,4 +1,5 @@
 """IP addresses and interfaces through ipadm(8). Addresses are only ever made temporary (-t)."""
+
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -26,6 +27,7 @@ class NameTaken(SundogError):
 
 class AddressObject(NamedTuple):
     """One address object: "net0/web", its kind, its state (ok, tentative, duplicate, down, …), its address/prefix."""
+
     name: str
     kind: str
     state: str
@@ -57,7 +59,7 @@ def addresses(run: Run, *names: str) -> list[AddressObject]:
     return list(_listed(done.out))
 
 
-@lru_cache(2)                           # a monitor reads one answer for each of hundreds of addresses
+@lru_cache(2)  # a monitor reads one answer for each of hundreds of addresses
 def _listed(text: str) -> list[AddressObject]:
     return [AddressObject(*(fields(line) + [""] * 4)[:4]) for line in text.splitlines() if line]
 
@@ -76,13 +78,17 @@ def create_address(run: Run, name: str, cidr: str, up: bool = True) -> None:
 
     Raises InterfaceMissing, NoLinkLocal, NameTaken, CommandFailed.
     """
-    done = run([IPADM, "create-addr", "-t", "-T", "static", *([] if up else ["-d"]), "-a", cidr, name],
-               timeout_s=PATIENCE_S)
+    done = run(
+        [IPADM, "create-addr", "-t", "-T", "static", *([] if up else ["-d"]), "-a", cidr, name], timeout_s=PATIENCE_S
+    )
     if done.ok:
         return
     if ":" in cidr and "assign requested address" in done.said:
-        raise NoLinkLocal(f"interface {name.partition('/')[0]} has no link-local address",
-                          f"ipadm create-addr -T addrconf {name.partition('/')[0]}/v6", done.last_line)
+        raise NoLinkLocal(
+            f"interface {name.partition('/')[0]} has no link-local address",
+            f"ipadm create-addr -T addrconf {name.partition('/')[0]}/v6",
+            done.last_line,
+        )
     if "object already exists" in done.said:
         raise NameTaken(f"there is an address object {name}", f"ipadm delete-addr {name}", done.last_line)
     if "nterface" in done.said and ("not exist" in done.said or "No such" in done.said or "not found" in done.said):
@@ -93,8 +99,10 @@ def create_address(run: Run, name: str, cidr: str, up: bool = True) -> None:
 
 def create_link_local(run: Run, interface: str) -> None:
     """The link-local address alone: nothing that routers announce. Raises CommandFailed."""
-    done = run([IPADM, "create-addr", "-t", "-T", "addrconf", "-p", "stateless=no,stateful=no",
-                f"{interface}/linklocal"], timeout_s=PATIENCE_S)
+    done = run(
+        [IPADM, "create-addr", "-t", "-T", "addrconf", "-p", "stateless=no,stateful=no", f"{interface}/linklocal"],
+        timeout_s=PATIENCE_S,
+    )
     if not done.ok and "already exists" not in done.said:
         raise CommandFailed(done)
 

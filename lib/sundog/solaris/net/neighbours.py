@@ -2,6 +2,7 @@
 
 One probe on the interface (RFC 5227, 2.1.1; RFC 4862, 5.4), which changes no table, sent by libdlpi(3LIB).
 """
+
 import contextlib
 import ctypes
 import errno
@@ -38,6 +39,7 @@ Heard = tuple[bytes, bytes]
 
 class Dlpi:
     """dlpi_open(3DLPI) and its like. They answer with 10000 when all is well."""
+
     # DLPI_SUCCESS, DL_CURR_PHYS_ADDR, DLPI_PHYSADDR_MAX
     FINE = 10000
     CURRENT = 2
@@ -59,7 +61,7 @@ class Dlpi:
         except OSError:
             self.close()
             raise
-        self.mac = own.raw[:length.value]
+        self.mac = own.raw[: length.value]
 
     def must(self, result: int) -> None:
         if result == self.SYSTEM_ERROR:
@@ -68,20 +70,24 @@ class Dlpi:
             raise OSError(f"libdlpi says {result}")
 
     def send(self, to: bytes, message: bytes) -> None:
-        self.must(self.library.dlpi_send(self.handle, to, ctypes.c_size_t(len(to)), message,
-                                         ctypes.c_size_t(len(message)), None))
+        self.must(
+            self.library.dlpi_send(
+                self.handle, to, ctypes.c_size_t(len(to)), message, ctypes.c_size_t(len(message)), None
+            )
+        )
 
     def receive(self, within_s: float) -> Optional[Heard]:
         sender = ctypes.create_string_buffer(self.MOST)
         length = ctypes.c_size_t(self.MOST)
         message = ctypes.create_string_buffer(1514)
         size = ctypes.c_size_t(1514)
-        result = self.library.dlpi_recv(self.handle, sender, ctypes.byref(length), message, ctypes.byref(size),
-                                        max(1, int(within_s * 1000)), None)
+        result = self.library.dlpi_recv(
+            self.handle, sender, ctypes.byref(length), message, ctypes.byref(size), max(1, int(within_s * 1000)), None
+        )
         if result == self.TIMED_OUT or result == self.SYSTEM_ERROR and ctypes.get_errno() == errno.EINTR:
             return None
-        self.must(result)               # a link that cannot be read is no proof that nobody answers
-        return sender.raw[:length.value], message.raw[:size.value]
+        self.must(result)  # a link that cannot be read is no proof that nobody answers
+        return sender.raw[: length.value], message.raw[: size.value]
 
     def close(self) -> None:
         self.library.dlpi_close(self.handle)
@@ -107,8 +113,14 @@ def macs(links: Sequence[str], connect: Callable[[str, int], Any]) -> list[bytes
     return found
 
 
-def rivals(interface: str, address: str, connect: Callable[[str, int], Any] = wire, most: int = 2,
-           source: str = "", beside: Sequence[str] = ()) -> list[str]:
+def rivals(
+    interface: str,
+    address: str,
+    connect: Callable[[str, int], Any] = wire,
+    most: int = 2,
+    source: str = "",
+    beside: Sequence[str] = (),
+) -> list[str]:
     """The MAC addresses of up to `most` other machines that answer for it, as arp(8) writes them. Raises OSError.
 
     `beside`: this host's other links in that network.
@@ -151,16 +163,20 @@ def solicitation(raw: bytes, source: bytes = bytes(16), mac: bytes = b"") -> byt
     """The question of duplicate address detection, or with a source that of who wants to send (RFC 4861, 4.3)."""
     to = socket.inet_pton(socket.AF_INET6, "ff02::1:ff00:0")[:13] + raw[13:]
     body = struct.pack("!BBHI16s", SOLICITATION, 0, 0, 0, raw) + (b"\1\1" + mac if any(source) else b"")
-    total = sum(struct.unpack(f"!{20 + len(body) // 2}H",
-                              source + to + struct.pack("!II", len(body), ICMPV6) + body))
+    total = sum(struct.unpack(f"!{20 + len(body) // 2}H", source + to + struct.pack("!II", len(body), ICMPV6) + body))
     while total >> 16:
         total = (total & 0xFFFF) + (total >> 16)
-    return (struct.pack("!IHBB16s16s", 6 << 28, len(body), ICMPV6, 255, source, to)
-            + body[:2] + struct.pack("!H", 0xFFFF - total) + body[4:])
+    return (
+        struct.pack("!IHBB16s16s", 6 << 28, len(body), ICMPV6, 255, source, to)
+        + body[:2]
+        + struct.pack("!H", 0xFFFF - total)
+        + body[4:]
+    )
 
 
-def watched(interface: str, address: str, ask: Callable[[str, str], str], each_s: float = ASK_EACH_S,
-            mark: str = "") -> str:
+def watched(
+    interface: str, address: str, ask: Callable[[str, str], str], each_s: float = ASK_EACH_S, mark: str = ""
+) -> str:
     """As `ask` has found out last; it is not asked at each call. "" where it cannot be. `mark` tells asks apart."""
     path = f"{ASKED}/{mark}{address.replace(':', '.')}"
     try:

@@ -6,6 +6,7 @@ hangs cannot be interrupted. It opens devices read-only.
 Solaris 11.4 has no `zpool status -g`, and `zpool import` shows no GUID of a device that is present. The label format
 is the same on both systems (sys/vdev_impl.h, sys/uberblock_impl.h, and the XDR encoding in nvpair.c).
 """
+
 import json
 import os
 import re
@@ -28,7 +29,7 @@ NVLIST_ARRAY = 20
 ACTIVE = 0
 EXPORTED = 1
 THREADS = 32
-_ROOT_POINTER = slice(40, 168)          # of an uberblock
+_ROOT_POINTER = slice(40, 168)  # of an uberblock
 _SLICE = re.compile(r"[sp]\d+$")
 
 Pairs = dict[str, Any]
@@ -36,16 +37,16 @@ Pairs = dict[str, Any]
 
 def unpack_string(data: bytes, at: int) -> tuple[str, int]:
     """The string, and the offset behind it."""
-    length, = struct.unpack_from(">I", data, at)
-    return data[at + 4:at + 4 + length].decode("utf-8", "replace"), at + 4 + (length + 3) // 4 * 4
+    (length,) = struct.unpack_from(">I", data, at)
+    return data[at + 4 : at + 4 + length].decode("utf-8", "replace"), at + 4 + (length + 3) // 4 * 4
 
 
 def unpack_pairs(data: bytes, at: int) -> tuple[Pairs, int]:
     """A name-value list, and the offset behind it. Pairs of other types are skipped. Raises struct.error."""
     pairs: Pairs = {}
-    at += 8                             # version and flags
+    at += 8  # version and flags
     while True:
-        size, = struct.unpack_from(">I", data, at)
+        (size,) = struct.unpack_from(">I", data, at)
         if size == 0:
             return pairs, at + 8
         name, type_at = unpack_string(data, at + 8)
@@ -53,7 +54,7 @@ def unpack_pairs(data: bytes, at: int) -> tuple[Pairs, int]:
         value_at = type_at + 8
         at = at + size
         if kind == UINT64:
-            pairs[name], = struct.unpack_from(">Q", data, value_at)
+            (pairs[name],) = struct.unpack_from(">Q", data, value_at)
         elif kind == STRING:
             pairs[name] = unpack_string(data, value_at)[0]
         elif kind == NVLIST:
@@ -77,10 +78,16 @@ def config_of(label: bytes) -> Optional[Pairs]:
         return None
     try:
         pairs = unpack_pairs(label[:UBERBLOCKS_AT], CONFIG_AT + 4)[0]
-        if pairs["state"] not in (ACTIVE, EXPORTED) or pairs["txg"] == 0:       # 0: detached, or not yet attached
+        if pairs["state"] not in (ACTIVE, EXPORTED) or pairs["txg"] == 0:  # 0: detached, or not yet attached
             return None
-        return {"pool": pairs["name"], "pool_guid": pairs["pool_guid"], "guid": pairs["guid"], "txg": pairs["txg"],
-                "vdev": pairs["vdev_tree"]["id"], "tree": tree_of(pairs["vdev_tree"])}
+        return {
+            "pool": pairs["name"],
+            "pool_guid": pairs["pool_guid"],
+            "guid": pairs["guid"],
+            "txg": pairs["txg"],
+            "vdev": pairs["vdev_tree"]["id"],
+            "tree": tree_of(pairs["vdev_tree"]),
+        }
     except (struct.error, KeyError, TypeError, RecursionError):
         return None
 
@@ -91,7 +98,7 @@ def uberblocks_of(label: bytes) -> Iterator[tuple[int, int, int]]:
         for order in "<>":
             magic, _, txg, _, written_at = struct.unpack_from(f"{order}5Q", label, at)
             if magic == UBERBLOCK_MAGIC:
-                yield txg, crc32(label[at:at + UBERBLOCK_STEP][_ROOT_POINTER]), written_at
+                yield txg, crc32(label[at : at + UBERBLOCK_STEP][_ROOT_POINTER]), written_at
 
 
 def read_device(path: str) -> Optional[Pairs]:
@@ -108,8 +115,12 @@ def read_device(path: str) -> Optional[Pairs]:
     if not valid:
         return None
     uberblocks = {one for _, label in valid for one in uberblocks_of(label)}
-    return {**max((config for config, _ in valid), key=lambda config: config["txg"]), "path": path,
-            "uberblocks": sorted(one[:2] for one in uberblocks), "written_at": max(uberblocks, default=(0, 0, 0))[2]}
+    return {
+        **max((config for config, _ in valid), key=lambda config: config["txg"]),
+        "path": path,
+        "uberblocks": sorted(one[:2] for one in uberblocks),
+        "written_at": max(uberblocks, default=(0, 0, 0))[2],
+    }
 
 
 def by_disk(paths: Sequence[str]) -> list[list[str]]:

@@ -1,4 +1,5 @@
 """What is mounted on this host, by mount(8). It reads mnttab(5) alone, and touches no file system."""
+
 import re
 from typing import NamedTuple
 
@@ -11,10 +12,10 @@ _ROW = re.compile(r"(.+?) - (/.*) (\S+) - no (\S*)$")
 
 
 class Mount(NamedTuple):
-    source: str                         # a device, a file system of ZFS, for lofs a folder
+    source: str  # a device, a file system of ZFS, for lofs a folder
     place: str
-    kind: str                           # zfs, lofs, nfs, …
-    in_zone: bool = False               # it came with a zone, and goes with it
+    kind: str  # zfs, lofs, nfs, …
+    in_zone: bool = False  # it came with a zone, and goes with it
 
 
 def mounts(run: Run) -> list[Mount]:

@@ -3,6 +3,7 @@
 A folder of symbolic links for each pool, by its GUID, since `zpool import -d` takes nothing but a folder on illumos
 (zpool_find_import_impl). What is missing there is found by the search of all disks.
 """
+
 import contextlib
 import os
 import re

@@ -1,4 +1,5 @@
 """The devices of imported pools, as `zpool status` shows them."""
+
 import re
 from typing import NamedTuple, Sequence
 
@@ -14,17 +15,18 @@ _FAILED_RESILVER = re.compile(r"resilver.* with [1-9]\d* errors")
 
 class DeviceRow(NamedTuple):
     """A data or log device. `name` is its GUID if it was missing at the import."""
+
     name: str
     state: str
-    write_errors: str                   # as printed: "0", "1.2K"
+    write_errors: str  # as printed: "0", "1.2K"
     is_resilvering: bool
 
 
 class PoolStatus(NamedTuple):
     devices: tuple[DeviceRow, ...]
-    is_redundant: bool                  # it has a mirror, a raidz, a spare in use or a replacement under way
+    is_redundant: bool  # it has a mirror, a raidz, a spare in use or a replacement under way
     is_suspended: bool
-    scan: str                           # the first line about the last scrub or resilver
+    scan: str  # the first line about the last scrub or resilver
 
     @property
     def needs_resilver(self) -> bool:

@@ -1,4 +1,5 @@
 """What this host shares: sharetab(5) tells, share(8) and unshare(8) change it."""
+
 from typing import NamedTuple
 
 from sundog.errors import SundogError
@@ -22,6 +23,7 @@ class NestedShare(CommandFailed):
 
 class Share(NamedTuple):
     """A row of the table; `name`: what SMB clients call it, "" where the table does not tell."""
+
     place: str
     name: str
     kind: str
@@ -53,15 +55,34 @@ def share(run: Run, kind: str, place: str, name: str = "", options: str = "", pe
 
     share(8) ends with status 0 and does nothing where its group of sharemgr(8) is disabled (sa_legacy_share).
     """
-    done = run([SHARE, "-F", kind, *(["-p"] if persistent else []), *(["-o", options] if options else []), place,
-                *([name] if name else [])], timeout_s=SHARE_S)
+    done = run(
+        [
+            SHARE,
+            "-F",
+            kind,
+            *(["-p"] if persistent else []),
+            *(["-o", options] if options else []),
+            place,
+            *([name] if name else []),
+        ],
+        timeout_s=SHARE_S,
+    )
     if not done.ok:
         nested = any(words in done.said for words in _NESTED)
-        raise (NestedShare(done, "NFS refuses a folder above or below another share of the same file system: "
-                                 f"'cat {TABLE}' lists them") if nested else CommandFailed(done))
+        raise (
+            NestedShare(
+                done,
+                f"NFS refuses a folder above or below another share of the same file system: 'cat {TABLE}' lists them",
+            )
+            if nested
+            else CommandFailed(done)
+        )
     if not is_listed(kind, place):
-        raise ShareUnchanged(f"{place} is not shared by {kind.upper()}, although share(8) has reported success",
-                             "see whether its group is disabled: sharemgr list -v; svcs -x", done.last_line or None)
+        raise ShareUnchanged(
+            f"{place} is not shared by {kind.upper()}, although share(8) has reported success",
+            "see whether its group is disabled: sharemgr list -v; svcs -x",
+            done.last_line or None,
+        )
 
 
 def unshare(run: Run, kind: str, place: str, persistent: bool = False) -> None:
@@ -73,5 +94,8 @@ def unshare(run: Run, kind: str, place: str, persistent: bool = False) -> None:
     if not done.ok:
         raise CommandFailed(done)
     if is_listed(kind, place):
-        raise ShareUnchanged(f"{place} is still shared by {kind.upper()}, although unshare(8) has reported success",
-                             f"grep {place} {TABLE}; sharemgr show -v", done.last_line or None)
+        raise ShareUnchanged(
+            f"{place} is still shared by {kind.upper()}, although unshare(8) has reported success",
+            f"grep {place} {TABLE}; sharemgr show -v",
+            done.last_line or None,
+        )

@@ -2,6 +2,7 @@
 
 A volume of a pool that is a logical unit keeps the pool from being exported. Texts: stmfadm.c and itadm.c of illumos.
 """
+
 import os
 
 from sundog.solaris.run import CommandFailed, Done, Run
@@ -29,7 +30,7 @@ def served(run: Run, online: bool = False) -> dict[str, str]:
     done = run([STMFADM, "list-lu", "-v"], timeout_s=LOOK_S)
     if not done.ok:
         raise CommandFailed(done, "svcadm enable svc:/system/stmf:default")
-    if BUSY in done.err:                # its status is that of the last unit, and a busy one is listed without its file
+    if BUSY in done.err:  # its status is that of the last unit, and a busy one is listed without its file
         raise CommandFailed(done._replace(rc=1))
     return _volumes(done, online)
 
@@ -44,7 +45,7 @@ def _volumes(done: Done, online: bool = False) -> dict[str, str]:
             unit = value
         elif key == "Operational Status":
             state = value
-        volume = next((value[len(folder):] for folder in VOLUMES if value.startswith(folder)), "")
+        volume = next((value[len(folder) :] for folder in VOLUMES if value.startswith(folder)), "")
         if key == "Data File" and volume and (state == "Online" or not online):
             found[volume] = unit
     return found

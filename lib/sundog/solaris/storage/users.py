@@ -1,4 +1,5 @@
 """Who uses file systems, through fuser(8), and what they are, through ps(1)."""
+
 import re
 from typing import NamedTuple, Sequence
 
@@ -10,8 +11,13 @@ PS = "/usr/bin/ps"
 LOOK_S = 20.0
 #: Of a process its letters and its user, as in "co(ann)": fuser.c, report_process.
 _WHO = re.compile(r"([a-z]*)\(([^)]*)\)")
-_HOW = {"c": "sits in", "o": "has a file open in", "t": "runs a program of", "m": "has mapped a file of",
-        "r": "has its root in"}
+_HOW = {
+    "c": "sits in",
+    "o": "has a file open in",
+    "t": "runs a program of",
+    "m": "has mapped a file of",
+    "r": "has its root in",
+}
 
 
 class User(NamedTuple):
@@ -27,9 +33,13 @@ def users(run: Run, places: Sequence[str]) -> list[User]:
         return []
     done = run([FUSER, "-cu", *places], timeout_s=LOOK_S)
     pids = [int(word) for word in done.out.split() if word.isdigit()]
-    told = [(place, letters, login) for line in done.err.splitlines() for place, _, rest in [line.partition(": ")]
-            for letters, login in _WHO.findall(rest)]
-    if len(told) != len(pids):          # one of them has a user without a name
+    told = [
+        (place, letters, login)
+        for line in done.err.splitlines()
+        for place, _, rest in [line.partition(": ")]
+        for letters, login in _WHO.findall(rest)
+    ]
+    if len(told) != len(pids):  # one of them has a user without a name
         told = [(places[0], "", "")] * len(pids)
     found: dict[int, User] = {}
     for pid, (place, letters, login) in zip(pids, told):

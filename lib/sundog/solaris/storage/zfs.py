@@ -1,4 +1,5 @@
 """ZFS file systems through zfs(8)."""
+
 from typing import NamedTuple, Sequence
 
 from sundog.errors import SundogError
@@ -22,21 +23,24 @@ class FileSystem(NamedTuple):
     name: str
     mountpoint: str
     mounted: bool
-    wanted: bool                        # import mounts it: canmount=on, a mount point of ZFS's own, and in no zone
-    noauto: bool = False                # canmount=noauto
+    wanted: bool  # import mounts it: canmount=on, a mount point of ZFS's own, and in no zone
+    noauto: bool = False  # canmount=noauto
 
 
 class WantedShare(NamedTuple):
     """A share that the property sharenfs or sharesmb of a mounted file system asks for."""
+
     name: str
     place: str
-    kind: str                           # nfs, smb
+    kind: str  # nfs, smb
 
 
 def file_systems(run: Run, pool: str) -> list[FileSystem]:
     """The file systems of an imported pool, parents first. Raises CommandFailed."""
-    done = run([ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", "name,mounted,canmount,zoned,mountpoint", pool],
-               timeout_s=LOOK_S)
+    done = run(
+        [ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", "name,mounted,canmount,zoned,mountpoint", pool],
+        timeout_s=LOOK_S,
+    )
     if not done.ok:
         raise CommandFailed(done)
     found = []
@@ -90,8 +94,11 @@ def filled(run: Run) -> dict[str, int]:
         name, prop, value = (line.split("\t") + [""] * 3)[:3]
         if value.isdigit():
             space.setdefault(name, {})[prop] = int(value)
-    return {name: 100 * one["used"] // max(1, one["used"] + one["available"]) for name, one in space.items()
-            if len(one) == 2}
+    return {
+        name: 100 * one["used"] // max(1, one["used"] + one["available"])
+        for name, one in space.items()
+        if len(one) == 2
+    }
 
 
 def dataset(run: Run, path: str) -> str:
@@ -122,6 +129,7 @@ def created(run: Run, path: str) -> str:
 
 class Key(NamedTuple):
     """Of a file system or volume. `status`: available | unavailable; `place`: prompt, a URL, none if another has it."""
+
     name: str
     status: str
     place: str
@@ -129,8 +137,9 @@ class Key(NamedTuple):
 
 def keys(run: Run, pool: str) -> list[Key]:
     """Of a pool that has something encrypted (zpool.encrypts). Raises CommandFailed."""
-    done = run([ZFS, "list", "-H", "-r", "-t", "filesystem,volume", "-o", "name,keystatus,keylocation", pool],
-               timeout_s=LOOK_S)
+    done = run(
+        [ZFS, "list", "-H", "-r", "-t", "filesystem,volume", "-o", "name,keystatus,keylocation", pool], timeout_s=LOOK_S
+    )
     if not done.ok:
         raise CommandFailed(done)
     return [Key(*(line.split("\t") + [""] * 3)[:3]) for line in done.out.splitlines()]
@@ -161,8 +170,11 @@ def wanted_shares(run: Run, top: str) -> list[WantedShare]:
     for line in done.out.splitlines():
         name, mounted, zoned, place, *values = (line.split("\t") + [""] * 6)[:6]
         if mounted == "yes" and zoned != "on" and place.startswith("/"):
-            found += [WantedShare(name, place, kind) for kind, value in zip(("nfs", "smb"), values)
-                      if value not in ("", "-", "off")]
+            found += [
+                WantedShare(name, place, kind)
+                for kind, value in zip(("nfs", "smb"), values)
+                if value not in ("", "-", "off")
+            ]
     return found
 
 
@@ -178,8 +190,10 @@ def share_missing(run: Run, wanted: Sequence[WantedShare]) -> list[str]:
     Returns an error text for each that is still not shared. The table decides: `zfs share` ends with status 0 when the
     SMB server does not come online (libshare_smb.c, smb_enable_share).
     """
-    said = {name: run([ZFS, "share", name], timeout_s=MOUNT_S).last_line
-            for name in dict.fromkeys(one.name for one in unshared(wanted))}
+    said = {
+        name: run([ZFS, "share", name], timeout_s=MOUNT_S).last_line
+        for name in dict.fromkeys(one.name for one in unshared(wanted))
+    }
     return [said.get(one.name) or f"{one.name} is not shared by {one.kind.upper()}" for one in unshared(wanted)]
 
 

@@ -1,4 +1,5 @@
 """ZFS pools through zpool(8): import, export, state. Reads both the words of OpenZFS and those of older pools."""
+
 import re
 from typing import NamedTuple, Optional
 
@@ -51,24 +52,27 @@ class PoolForeign(ConfigProblem):
 
 class Pool(NamedTuple):
     """A pool that is imported here. `health`: ONLINE, DEGRADED, FAULTED, UNAVAIL, SUSPENDED, …"""
+
     health: str
     guid: str
 
 
 class Trouble(NamedTuple):
     """Names of pools. One that resilvers may be suspended too: only the resilver is reported (libzfs_status.c)."""
+
     suspended: tuple[str, ...]
     resilvering: tuple[str, ...]
 
 
 class Importable(NamedTuple):
     """A pool that could be imported, as `zpool import` lists it. `disks`: those with names as Solaris gives them."""
+
     state: str
     status: str
     disks: tuple[str, ...] = ()
     name: str = ""
     guid: str = ""
-    others: tuple[str, ...] = ()        # what else it is made of: files, and the numbers of missing disks
+    others: tuple[str, ...] = ()  # what else it is made of: files, and the numbers of missing disks
     spares: tuple[str, ...] = ()
 
     @property
@@ -107,8 +111,10 @@ def trouble(run: Run) -> Trouble:
         raise CommandFailed(done)
     blocks = re.split(r"^ *pool: ", done.out, flags=re.MULTILINE)[1:]
     named = {block.partition("\n")[0].strip(): block for block in blocks}
-    return Trouble(tuple(pool for pool, block in named.items() if SUSPENDED_MESSAGE.search(block)),
-                   tuple(pool for pool, block in named.items() if _RESILVERING in block))
+    return Trouble(
+        tuple(pool for pool, block in named.items() if SUSPENDED_MESSAGE.search(block)),
+        tuple(pool for pool, block in named.items() if _RESILVERING in block),
+    )
 
 
 def suspended(run: Run) -> tuple[str, ...]:
@@ -167,7 +173,7 @@ def encrypts(run: Run, pool: str) -> bool:
 
 def import_options(run: Run, pool: str) -> list[str]:
     """Return `altroot=PATH` and READ_ONLY, if the pool was imported with them. Raises CommandFailed."""
-    done = run([ZPOOL, "get", "all", pool], timeout_s=LOOK_S)       # an older ZFS has no readonly, and refuses the name
+    done = run([ZPOOL, "get", "all", pool], timeout_s=LOOK_S)  # an older ZFS has no readonly, and refuses the name
     if not done.ok:
         raise CommandFailed(done)
     rows = (line.split() for line in done.out.splitlines())
@@ -198,27 +204,36 @@ def retire_device(run: Run, pool: str, guid: int) -> str:
 def refusal(pool: str, done: Done, force: bool) -> SundogError:
     said = next((line.strip() for line in done.said.splitlines() if "cannot import" in line), done.last_line)
     if "is imported on" in done.said or "currently imported" in done.said:
-        return PoolInUse(f"pool {pool} is imported on another host now",
-                         f"export it there: zpool export {pool}", said)
+        return PoolInUse(f"pool {pool} is imported on another host now", f"export it there: zpool export {pool}", said)
     if "in use from other system" in done.said or "in use from another system" in done.said:
         tried = "was refused even by force" if force else "was last used by another host, which did not export it"
-        return PoolInUse(f"pool {pool} {tried}", "take it through the cluster, which forces it only when that host is "
-                         "known to be off: sundog group online; or export it on that host", said)
+        return PoolInUse(
+            f"pool {pool} {tried}",
+            "take it through the cluster, which forces it only when that host is "
+            "known to be off: sundog group online; or export it on that host",
+            said,
+        )
     if "more than one matching pool" in done.said:
-        return PoolForeign(f"there are several pools {pool}, and which is the group's is not known yet",
-                           "zpool import lists them; give the others another name: zpool import ID NEWNAME && zpool "
-                           "export NEWNAME", said)
+        return PoolForeign(
+            f"there are several pools {pool}, and which is the group's is not known yet",
+            "zpool import lists them; give the others another name: zpool import ID NEWNAME && zpool export NEWNAME",
+            said,
+        )
     if "already exists" in done.said:
-        return PoolForeign(f"another pool {pool} is imported on this host", f"zpool status {pool}; zpool export {pool}",
-                           said)
+        return PoolForeign(
+            f"another pool {pool} is imported on this host", f"zpool status {pool}; zpool export {pool}", said
+        )
     if _NONE.search(done.said):
         return not_found(pool, said)
     return CommandFailed(done)
 
 
 def not_found(pool: str, said: Optional[str] = None) -> PoolNotFound:
-    return PoolNotFound(f"pool {pool} is on no device that this host sees",
-                        "compare 'zpool import' and 'format' here with a host that sees it", said)
+    return PoolNotFound(
+        f"pool {pool} is on no device that this host sees",
+        "compare 'zpool import' and 'format' here with a host that sees it",
+        said,
+    )
 
 
 def export_pool(run: Run, pool: str, *, timeout_s: float) -> None:
@@ -227,13 +242,17 @@ def export_pool(run: Run, pool: str, *, timeout_s: float) -> None:
     if done.ok or "no such pool" in done.said:
         return
     if "active shared spare" in done.said:
-        raise PoolBusy(f"pool {pool} cannot be exported: it uses a spare that another pool has too",
-                       f"zpool status {pool} names it; zpool detach {pool} DISK, or remove it from the other pool",
-                       done.last_line)
+        raise PoolBusy(
+            f"pool {pool} cannot be exported: it uses a spare that another pool has too",
+            f"zpool status {pool} names it; zpool detach {pool} DISK, or remove it from the other pool",
+            done.last_line,
+        )
     if "busy" in done.said:
-        raise PoolBusy(f"pool {pool} cannot be exported: a file system of it is in use",
-                       f"'fuser -c MOUNTPOINT' names the processes; 'zfs list -r {pool}' the mount points",
-                       done.last_line)
+        raise PoolBusy(
+            f"pool {pool} cannot be exported: a file system of it is in use",
+            f"'fuser -c MOUNTPOINT' names the processes; 'zfs list -r {pool}' the mount points",
+            done.last_line,
+        )
     raise CommandFailed(done)
 
 

@@ -3,6 +3,7 @@
 On illumos svcs(1) and svcprop(1) have options for that, and one `svcs -Z` covers all zones. Solaris 11.4 answers those
 options with a usage error; there the same commands run inside the zone, through zlogin(1).
 """
+
 from typing import Optional, Sequence
 
 from sundog.solaris.run import Done, Run

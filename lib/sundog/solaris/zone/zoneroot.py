@@ -4,6 +4,7 @@ Brands ipkg, lipkg and sparse keep them as ROOT/NAME below the zonepath's. A det
 attached one only by the scripts of its brand, and only for the boot environment that it belongs to (omniosorg/pkg5,
 src/brand/ipkg/common.ksh).
 """
+
 from typing import NamedTuple
 
 from sundog.errors import SundogError
@@ -23,29 +24,34 @@ class RootUnknown(SundogError):
 
 class Root(NamedTuple):
     name: str
-    mounted: bool                       # at ZONEPATH/root
-    active: bool                        # of its boot environment's roots this is the one to boot from
-    owner: str                          # the uuid of a boot environment
+    mounted: bool  # at ZONEPATH/root
+    active: bool  # of its boot environment's roots this is the one to boot from
+    owner: str  # the uuid of a boot environment
     last: str
 
 
 def roots(run: Run, zonepath: str) -> list[Root]:
     """None for a zone of another brand, or where nothing is at its path. Raises CommandFailed."""
     found = run([ZFS, "list", "-H", "-o", "name,mountpoint", zonepath, f"{zonepath}/root"], timeout_s=LOOK_S)
-    places = [line.split("\t") for line in found.out.splitlines()]     # of one file system there is one line
+    places = [line.split("\t") for line in found.out.splitlines()]  # of one file system there is one line
     if not places or places[0][1] != zonepath:
         return []
     above = places[0][0]
     at_root = places[-1][0]
-    done = run([ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", f"name,{ACTIVE},{OWNER},{LAST}", f"{above}/ROOT"],
-               timeout_s=LOOK_S)
+    done = run(
+        [ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", f"name,{ACTIVE},{OWNER},{LAST}", f"{above}/ROOT"],
+        timeout_s=LOOK_S,
+    )
     if not done.ok:
         if "does not exist" in done.said:
             return []
         raise CommandFailed(done)
     rows = [line.split("\t") for line in done.out.splitlines()]
-    return [Root(name, name == at_root, active == "on", owner, last) for name, active, owner, last in rows
-            if name.rpartition("/")[0] == f"{above}/ROOT"]
+    return [
+        Root(name, name == at_root, active == "on", owner, last)
+        for name, active, owner, last in rows
+        if name.rpartition("/")[0] == f"{above}/ROOT"
+    ]
 
 
 def mount_last(run: Run, zonepath: str) -> None:
@@ -57,8 +63,10 @@ def mount_last(run: Run, zonepath: str) -> None:
     active = [root for root in known if root.active]
     chosen = [root for root in active if root.owner == root.last] or active
     if len(chosen) != 1:
-        raise RootUnknown(f"{zonepath}/root could be any of {', '.join(root.name for root in chosen or known)}",
-                          f"import its pool and have {ACTIVE} on for the one that it last ran on, off for the others")
+        raise RootUnknown(
+            f"{zonepath}/root could be any of {', '.join(root.name for root in chosen or known)}",
+            f"import its pool and have {ACTIVE} on for the one that it last ran on, off for the others",
+        )
     _must(run, MOUNT, "-F", "zfs", chosen[0].name, f"{zonepath}/root")
 
 

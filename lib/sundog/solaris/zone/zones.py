@@ -1,4 +1,5 @@
 """Zones through zoneadm(8) and zonecfg(8)."""
+
 import glob
 import os
 import re
@@ -16,7 +17,7 @@ ATTACH_LOGS = "/var/tmp"
 CONFIGURATIONS = "/etc/zones"
 DOORS = "/var/run/zones"
 LOOK_S = 60.0
-EXPORT_S = 5.0                          # a look and a start wait for it
+EXPORT_S = 5.0  # a look and a start wait for it
 
 
 class ZoneFailed(SundogError):
@@ -25,8 +26,10 @@ class ZoneFailed(SundogError):
     @property
     def busy(self) -> bool:
         """Somebody uses its files, or another zoneadm works on it (vplat.c, unmount_filesystems; zoneadm.c)."""
-        return any(word in (self.said or "") for word in ("busy", "unable to unmount", "mounted on subdirectories",
-                                                          "operation in progress"))
+        return any(
+            word in (self.said or "")
+            for word in ("busy", "unable to unmount", "mounted on subdirectories", "operation in progress")
+        )
 
     @property
     def ending(self) -> bool:
@@ -46,10 +49,11 @@ class ZoneFailed(SundogError):
 
 class Zone(NamedTuple):
     """A zone as `zoneadm list -cp` shows it. Only fields that Solaris and illumos agree on."""
+
     state: str
     path: str
     brand: str
-    ip: str = ""                        # shared | excl: with an IP stack of its own
+    ip: str = ""  # shared | excl: with an IP stack of its own
 
 
 def zones(run: Run) -> dict[str, Zone]:
@@ -72,8 +76,11 @@ def act(run: Run, zone: str, *command: str, timeout_s: float, environment: Seque
     if done.ok:
         return
     how = f"did not end within {done.took_s:.0f} s" if done.timed_out else "failed"
-    raise ZoneFailed(f"zone {zone}: {command[0]} {how}",
-                     f"zoneadm -z {zone} {' '.join(command)}, by hand, tells more", " ".join(done.said.split()) or None)
+    raise ZoneFailed(
+        f"zone {zone}: {command[0]} {how}",
+        f"zoneadm -z {zone} {' '.join(command)}, by hand, tells more",
+        " ".join(done.said.split()) or None,
+    )
 
 
 def logged(zone: str) -> Optional[str]:
@@ -141,4 +148,4 @@ def boots_by_itself(run: Run, zone: str) -> bool:
 def attended(zone: str) -> bool:
     """Has it a zoneadmd yet? For a moment a zone that reboots itself counts as installed (zoneadmd.c, Z_REBOOT)."""
     door = os.path.join(DOORS, f"{zone}.zoneadmd_door")
-    return os.path.exists(door) and not os.path.isfile(door)        # where none is attached there is an empty file
+    return os.path.exists(door) and not os.path.isfile(door)  # where none is attached there is an empty file

@@ -3,6 +3,7 @@
 
 usage: store.py PORT FILE. GET / answers the page; POST /N appends N to FILE, fsyncs, and only then answers.
 """
+
 import os
 import socket
 import sys

@@ -2,6 +2,7 @@
 
 `Caller` is what svcadm, svccfg and svcprop ask. The databases are read when a caller other than root asks first.
 """
+
 from typing import Callable, Optional, Sequence
 
 from sunlab.smf.configd.properties import Group, Groups, values
@@ -61,6 +62,7 @@ class Caller:
         if self.found is None:
             self.found = self.lookup(self.uid)
         from sunlab.rbac.rights import holds
+
         return any(holds(self.found, name) for name in names)
 
     def may_act(self, instance: Instance) -> bool:
@@ -70,7 +72,8 @@ class Caller:
         """Enable or disable: svcadm always writes restarter_actions (restarter_setup), and without -t `general`."""
         view = instance.current()
         return self.holds_one(acting(view)) and (
-            temporary or self.holds_one(setting(view, "general", "framework", "enabled")))
+            temporary or self.holds_one(setting(view, "general", "framework", "enabled"))
+        )
 
     def may_modify(self) -> bool:
         """Add and delete services and instances, import, take and revert snapshots."""
@@ -81,7 +84,7 @@ class Caller:
 
     def may_set(self, entity: Entity, group: str, kind: str, prop: str) -> bool:
         if (group, prop) == ("general", "action_authorization"):
-            return self.holds_one([MODIFY, MANAGE])     # rc_tx_commit
+            return self.holds_one([MODIFY, MANAGE])  # rc_tx_commit
         view = _view(entity)
         there = group in view and prop in view[group].props
         return self.holds_one(setting(view, group, kind, prop) if there else changing(view, group, kind))
@@ -98,4 +101,5 @@ def _view(entity: Entity) -> Groups:
 def _lookup(uid: int) -> Sequence[str]:
     from sunlab.rbac.database import load, user_named
     from sunlab.rbac.rights import auths_of
+
     return auths_of(load(), user_named(uid))

@@ -3,6 +3,7 @@
 illumos waits for general/enabled (startd/graph.c, configure_vertex). Solaris 11 also knows incomplete instances, which
 lack general/complete (svcs(1), -a). Whether its `add` sets that property is not known, so a node can have either.
 """
+
 from sunlab.platform import Platform
 from sunlab.smf.configd.properties import Group, Prop, first
 from sunlab.smf.configd.repository import Instance, Repository
@@ -28,8 +29,11 @@ def behaviour(platform: Platform) -> str:
 def added(platform: Platform, repository: Repository, instance: Instance) -> None:
     """What `add` puts into a new instance."""
     if behaviour(platform) == COMPLETE:
-        repository.put_group(instance, "general", Group("framework", {
-            "complete": Prop("astring", (instance.text,)), "enabled": Prop("boolean", ("false",))}))
+        repository.put_group(
+            instance,
+            "general",
+            Group("framework", {"complete": Prop("astring", (instance.text,)), "enabled": Prop("boolean", ("false",))}),
+        )
 
 
 def is_incomplete(platform: Platform, instance: Instance) -> bool:

@@ -2,6 +2,7 @@
 
 The DTD that both systems have in common: elements in their order, their attributes, and what these may be.
 """
+
 import re
 from typing import Iterator
 from xml.etree.ElementTree import Element
@@ -9,8 +10,9 @@ from xml.etree.ElementTree import Element
 PATH = "/usr/share/lib/xml/dtd/service_bundle.dtd.1"
 _DOCTYPE = re.compile(r"<!DOCTYPE\s+\S+(?:\s+SYSTEM\s+[\"']([^\"']*)[\"'])?")
 _TRUTH = "true|false"
-_TYPES = ("count|integer|opaque|host|hostname|net_address|net_address_v4|net_address_v6|time|astring|ustring|boolean|"
-          "fmri|uri")
+_TYPES = (
+    "count|integer|opaque|host|hostname|net_address|net_address_v4|net_address_v6|time|astring|ustring|boolean|fmri|uri"
+)
 _LISTS = [f"{kind}_list" for kind in _TYPES.split("|")]
 _GROUPING = "require_all|require_any|exclude_all|optional_all"
 _RESTART = "error|restart|refresh|none"
@@ -20,44 +22,74 @@ _ENTITY = "restarter? dependency* dependent* method_context? exec_method* notifi
 # What each element holds, and its attributes: NAME any value, NAME=A|B one of these; with ? it may be missing.
 _ELEMENTS: dict[str, tuple[str, str]] = {
     "service_bundle": ("(service_bundle*|service*|include*)", "type name"),
-    "include": ("fallback", "href parse?=xml|text encoding?"), "fallback": ("", ""),
-    "service": (f"create_default_instance? single_instance? {_ENTITY} instance* stability? template?",
-                "name version type=service|restarter|milestone"),
+    "include": ("fallback", "href parse?=xml|text encoding?"),
+    "fallback": ("", ""),
+    "service": (
+        f"create_default_instance? single_instance? {_ENTITY} instance* stability? template?",
+        "name version type=service|restarter|milestone",
+    ),
     "instance": (f"{_ENTITY} template?", f"name enabled={_TRUTH}"),
-    "create_default_instance": ("", f"enabled={_TRUTH}"), "single_instance": ("", ""),
-    "restarter": ("service_fmri", ""), "service_fmri": ("", "value"),
-    "dependency": (f"service_fmri* {_PROPERTIES}",
-                   f"name grouping={_GROUPING} restart_on={_RESTART} type delete?={_TRUTH}"),
-    "dependent": (f"service_fmri {_PROPERTIES}",
-                  f"name grouping={_GROUPING} restart_on={_RESTART} delete?={_TRUTH} override?={_TRUTH}"),
-    "exec_method": (f"method_context? {_PROPERTIES}",
-                    f"type=method|monitor name exec timeout_seconds delete?={_TRUTH}"),
-    "method_context": ("(method_profile|method_credential)? method_environment?",
-                       "security_flags? working_directory? project? resource_pool?"),
+    "create_default_instance": ("", f"enabled={_TRUTH}"),
+    "single_instance": ("", ""),
+    "restarter": ("service_fmri", ""),
+    "service_fmri": ("", "value"),
+    "dependency": (
+        f"service_fmri* {_PROPERTIES}",
+        f"name grouping={_GROUPING} restart_on={_RESTART} type delete?={_TRUTH}",
+    ),
+    "dependent": (
+        f"service_fmri {_PROPERTIES}",
+        f"name grouping={_GROUPING} restart_on={_RESTART} delete?={_TRUTH} override?={_TRUTH}",
+    ),
+    "exec_method": (
+        f"method_context? {_PROPERTIES}",
+        f"type=method|monitor name exec timeout_seconds delete?={_TRUTH}",
+    ),
+    "method_context": (
+        "(method_profile|method_credential)? method_environment?",
+        "security_flags? working_directory? project? resource_pool?",
+    ),
     "method_profile": ("", "name"),
     "method_credential": ("", "user group? supp_groups? privileges? limit_privileges?"),
-    "method_environment": ("envvar+", ""), "envvar": ("", "name value"),
+    "method_environment": ("envvar+", ""),
+    "envvar": ("", "name value"),
     "property_group": (_PROPERTIES, f"name type delete?={_TRUTH}"),
     "propval": ("", f"name type={_TYPES} value override?={_TRUTH}"),
     "property": (f"({'|'.join(_LISTS)})?", f"name type={_TYPES} override?={_TRUTH}"),
     "value_node": ("", "value"),
     "stability": ("", "value=Standard|Stable|Evolving|Unstable|External|Obsolete"),
-    "notification_parameters": ("event type+", ""), "event": ("", "value"),
-    "type": ("(parameter|paramval)*", f"name active?={_TRUTH}"), "parameter": ("value_node*", "name"),
+    "notification_parameters": ("event type+", ""),
+    "event": ("", "value"),
+    "type": ("(parameter|paramval)*", f"name active?={_TRUTH}"),
+    "parameter": ("value_node*", "name"),
     "paramval": ("", "name value"),
     "template": ("common_name description? documentation? pg_pattern*", ""),
-    "common_name": ("loctext+", ""), "description": ("loctext+", ""), "units": ("loctext+", ""),
-    "loctext": ("", "lang"), "documentation": ("(doc_link|manpage)*", ""), "doc_link": ("", "name uri"),
+    "common_name": ("loctext+", ""),
+    "description": ("loctext+", ""),
+    "units": ("loctext+", ""),
+    "loctext": ("", "lang"),
+    "documentation": ("(doc_link|manpage)*", ""),
+    "doc_link": ("", "name uri"),
     "manpage": ("", "title section manpath?"),
-    "pg_pattern": ("common_name? description? prop_pattern*",
-                   f"name? type? required?={_TRUTH} target?=this|instance|delegate|all"),
-    "prop_pattern": ("common_name? description? units? visibility? cardinality? internal_separators? values? "
-                     "constraints? choices?", f"name type?={_TYPES} required?={_TRUTH}"),
-    "visibility": ("", "value=hidden|readonly|readwrite"), "cardinality": ("", "min? max?"),
-    "internal_separators": ("", ""), "values": ("value+", ""), "value": ("common_name? description?", "name"),
-    "constraints": ("value* range*", ""), "range": ("", "min max"),
-    "choices": ("value* range* include_values*", ""), "include_values": ("", "type=constraints|values"),
-    **dict.fromkeys(_LISTS, ("value_node+", ""))}
+    "pg_pattern": (
+        "common_name? description? prop_pattern*",
+        f"name? type? required?={_TRUTH} target?=this|instance|delegate|all",
+    ),
+    "prop_pattern": (
+        "common_name? description? units? visibility? cardinality? internal_separators? values? constraints? choices?",
+        f"name type?={_TYPES} required?={_TRUTH}",
+    ),
+    "visibility": ("", "value=hidden|readonly|readwrite"),
+    "cardinality": ("", "min? max?"),
+    "internal_separators": ("", ""),
+    "values": ("value+", ""),
+    "value": ("common_name? description?", "name"),
+    "constraints": ("value* range*", ""),
+    "range": ("", "min max"),
+    "choices": ("value* range* include_values*", ""),
+    "include_values": ("", "type=constraints|values"),
+    **dict.fromkeys(_LISTS, ("value_node+", "")),
+}
 _WITH_TEXT = ("loctext", "internal_separators")
 
 
@@ -77,8 +109,7 @@ def faults(root: Element) -> Iterator[str]:
         content, attributes = _ELEMENTS[name]
         children = "".join(f"{bare(child.tag)} " for child in element)
         if not re.fullmatch(_pattern(content), children):
-            yield (f"Element {name} content does not follow the DTD, expecting ({content}), got "
-                   f"({children.strip()})")
+            yield (f"Element {name} content does not follow the DTD, expecting ({content}), got ({children.strip()})")
         texts = [element.text, *(child.tail for child in element)]
         if name not in _WITH_TEXT and any((text or "").strip() for text in texts):
             yield f"Element {name} content does not follow the DTD, got CDATA"

@@ -1,4 +1,5 @@
 """Names of services and instances, and which of them a pattern means (svcs(1) OPERANDS, smf(7)). Pure."""
+
 import re
 from fnmatch import translate
 from functools import lru_cache
@@ -9,13 +10,14 @@ SCHEME = "svc:/"
 ILLUMOS_COMPONENT = re.compile(r"(?:[A-Za-z][A-Za-z0-9_.-]*,)?[A-Za-z][A-Za-z0-9_-]*")
 #: Solaris also accepts dots in the identifier (smf(7)).
 COMPONENT = re.compile(r"(?:[A-Za-z][A-Za-z0-9_.-]*,)?[A-Za-z][A-Za-z0-9_.-]*")
-LONGEST_NAME = 119                  # repcache_protocol.h, REP_PROTOCOL_NAME_LEN
+LONGEST_NAME = 119  # repcache_protocol.h, REP_PROTOCOL_NAME_LEN
 MASTER = "svc:/system/svc/restarter:default"
-GOALS = "svc:/milestone/goals:default"      # Solaris 11.4: what the host is there for; in maintenance when it cannot be
+GOALS = "svc:/milestone/goals:default"  # Solaris 11.4: what the host is there for; in maintenance when it cannot be
 
 
 class Fmri(NamedTuple):
     """A service, or with an instance's name an instance."""
+
     service: str
     instance: Optional[str]
 
@@ -27,10 +29,10 @@ class Fmri(NamedTuple):
 def parse(text: str) -> Optional[Fmri]:
     """A full FMRI, `svc:/S[:I]` or `svc://localhost/S[:I]`; None when it is none. `/:properties/...` is cut off."""
     if text.startswith("svc://localhost/"):
-        text = SCHEME + text[len("svc://localhost/"):]
+        text = SCHEME + text[len("svc://localhost/") :]
     if not text.startswith(SCHEME):
         return None
-    body = text[len(SCHEME):].split("/:properties", 1)[0].lstrip("/")
+    body = text[len(SCHEME) :].split("/:properties", 1)[0].lstrip("/")
     service, colon, instance = body.partition(":")
     if not all(COMPONENT.fullmatch(c) for c in service.split("/")) or (colon and not COMPONENT.fullmatch(instance)):
         return None

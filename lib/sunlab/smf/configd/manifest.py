@@ -2,6 +2,7 @@
 
 Templates are kept as far as svcs(1) shows them: common name, manual pages, links, description.
 """
+
 from typing import NamedTuple, Optional
 from xml.etree import ElementTree
 
@@ -43,6 +44,7 @@ class GroupDef:
 
 class DependentDef(NamedTuple):
     """A dependency to be put into another service or instance, `target`, on the one that defines it."""
+
     name: str
     target: str
     group: GroupDef
@@ -81,8 +83,9 @@ def read(text: str, source: str, kind: str = "manifest") -> list[ServiceDef]:
         root = ElementTree.fromstring(text)
     except ElementTree.ParseError as broken:
         line, column = broken.position
-        raise ManifestInvalid("couldn't parse document",
-                              f"{source}:{line}:{column}: parser error : {broken}") from broken
+        raise ManifestInvalid(
+            "couldn't parse document", f"{source}:{line}:{column}: parser error : {broken}"
+        ) from broken
     system = dtd.system_of(text)
     if system is None:
         raise ManifestInvalid("document has no DTD")
@@ -170,7 +173,7 @@ def _common(entity: EntityDef, element: Element) -> None:
         entity.group("general", "framework").put("entity_stability", "astring", _attribute(element, "value"))
     elif tag == "template":
         _template(entity, element)
-    elif tag != "notification_parameters":       # only fmd reads those
+    elif tag != "notification_parameters":  # only fmd reads those
         raise ManifestInvalid(f'unexpected element "{tag}"')
 
 
@@ -186,8 +189,9 @@ def _properties(group: GroupDef, element: Element) -> None:
     for child in element:
         override = child.get("override") == "true"
         if child.tag == "propval":
-            group.put(_attribute(child, "name"), child.get("type") or "astring", _attribute(child, "value"),
-                      override=override)
+            group.put(
+                _attribute(child, "name"), child.get("type") or "astring", _attribute(child, "value"), override=override
+            )
         elif child.tag == "property":
             kind = _attribute(child, "type")
             values = [_attribute(v, "value") for items in child for v in items]
@@ -243,8 +247,11 @@ def _context(group: GroupDef, element: Element) -> None:
             group.put("use_profile", "boolean", "true")
             group.put("profile", "astring", _attribute(child, "name"))
         elif child.tag == "method_environment":
-            group.put("environment", "astring",
-                      *[f"{_attribute(v, 'name')}={_attribute(v, 'value')}" for v in child if v.tag == "envvar"])
+            group.put(
+                "environment",
+                "astring",
+                *[f"{_attribute(v, 'name')}={_attribute(v, 'value')}" for v in child if v.tag == "envvar"],
+            )
 
 
 def _texts(element: Element) -> list[tuple[str, str]]:

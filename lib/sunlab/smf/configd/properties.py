@@ -1,10 +1,25 @@
 """Property groups, their types and how values are written and checked (smf(7), scf_value_create(3SCF)). Pure."""
+
 import re
 from typing import Mapping, NamedTuple, Optional
 
-TYPES = ("boolean", "count", "integer", "opaque", "host", "hostname", "net_address", "net_address_v4", "net_address_v6",
-         "time", "astring", "ustring", "fmri", "uri")
-NO_LIMIT = "18446744073709551615"       # a count of -1, the way libscf prints it
+TYPES = (
+    "boolean",
+    "count",
+    "integer",
+    "opaque",
+    "host",
+    "hostname",
+    "net_address",
+    "net_address_v4",
+    "net_address_v6",
+    "time",
+    "astring",
+    "ustring",
+    "fmri",
+    "uri",
+)
+NO_LIMIT = "18446744073709551615"  # a count of -1, the way libscf prints it
 _SHAPES = {
     "boolean": re.compile(r"true|false|0|1"),
     "count": re.compile(r"\d+"),
@@ -13,8 +28,8 @@ _SHAPES = {
     "time": re.compile(r"\d+(?:\.\d{1,9})?"),
     "net_address_v4": re.compile(r"\d{1,3}(?:\.\d{1,3}){3}(?:/\d{1,2})?"),
 }
-_SPECIAL = re.compile(r'([;&()|^<>\n \t\\"\'`])')       # the Bourne shell's, for svcprop and for method tokens
-READABLE = frozenset(' \t\n"()')       # what makes svccfg listprop and svcs -lv put quotes around a value
+_SPECIAL = re.compile(r'([;&()|^<>\n \t\\"\'`])')  # the Bourne shell's, for svcprop and for method tokens
+READABLE = frozenset(' \t\n"()')  # what makes svccfg listprop and svcs -lv put quotes around a value
 
 
 class Prop(NamedTuple):
@@ -24,6 +39,7 @@ class Prop(NamedTuple):
 
 class Group(NamedTuple):
     """A property group; never changed in place, so that a snapshot may share it."""
+
     type: str
     props: Mapping[str, Prop]
     persistent: bool = True
@@ -48,6 +64,7 @@ def _in_range(kind: str, value: str) -> bool:
         return int(value) < 1 << 64 if kind == "count" else -(1 << 63) <= int(value) < 1 << 63
     if kind.startswith("net_address"):
         import ipaddress
+
         try:
             return kind in ("net_address", f"net_address_v{ipaddress.ip_interface(value).version}")
         except ValueError:

@@ -3,6 +3,7 @@
 A snapshot is a pair (the instance's groups, the service's groups) of what was persistent when it was taken. Groups
 are never changed in place, so that taking one costs two dictionaries.
 """
+
 import zlib
 from typing import Iterator, NamedTuple, Optional, Union
 
@@ -39,8 +40,10 @@ class Instance:
 
     def take(self, name: str) -> None:
         """Take (or take anew) the snapshot `name` of the current persistent values."""
-        self.snapshots[name] = Snapshot({n: g for n, g in self.groups.items() if g.persistent},
-                                        {n: g for n, g in self.service.groups.items() if g.persistent})
+        self.snapshots[name] = Snapshot(
+            {n: g for n, g in self.groups.items() if g.persistent},
+            {n: g for n, g in self.service.groups.items() if g.persistent},
+        )
 
 
 class Service:
@@ -48,7 +51,7 @@ class Service:
         self.name = name
         self.groups: Groups = {}
         self.instances: dict[str, Instance] = {}
-        self.imported: Groups = {}      # what the last import set at this level, for the next upgrade
+        self.imported: Groups = {}  # what the last import set at this level, for the next upgrade
 
     @property
     def fmri(self) -> Fmri:
@@ -68,7 +71,7 @@ class Repository:
 
     def __init__(self) -> None:
         self.services: dict[str, Service] = {}
-        self.manifests: dict[str, str] = {}     # path -> fingerprint of each manifest imported
+        self.manifests: dict[str, str] = {}  # path -> fingerprint of each manifest imported
         self.changed = False
 
     def find(self, name: Fmri) -> Optional[Entity]:

@@ -2,6 +2,7 @@
 
 Format: JSON lines. The first has the format's number and the manifests' fingerprints, each other one service.
 """
+
 import json
 import os
 from json.encoder import encode_basestring_ascii as _text
@@ -69,21 +70,30 @@ class Store:
         repository.changed = False
 
     def _line(self, service: Service) -> str:
-        instances = ",".join(f"{_text(name)}:[{self._object(one.groups)},{{{self._snapshots(one)}}}]"
-                             for name, one in service.instances.items())
-        return (f'{{"service":{_text(service.name)},"groups":{self._object(service.groups)},'
-                f'"imported":{self._object(service.imported)},"instances":{{{instances}}}}}')
+        instances = ",".join(
+            f"{_text(name)}:[{self._object(one.groups)},{{{self._snapshots(one)}}}]"
+            for name, one in service.instances.items()
+        )
+        return (
+            f'{{"service":{_text(service.name)},"groups":{self._object(service.groups)},'
+            f'"imported":{self._object(service.imported)},"instances":{{{instances}}}}}'
+        )
 
     def _snapshots(self, instance: Instance) -> str:
-        return ",".join(f"{_text(name)}:[{self._object(one.instance)},{self._object(one.service)}]"
-                        for name, one in instance.snapshots.items())
+        return ",".join(
+            f"{_text(name)}:[{self._object(one.instance)},{self._object(one.service)}]"
+            for name, one in instance.snapshots.items()
+        )
 
     def _object(self, groups: Groups) -> str:
         members = []
         for name, group in groups.items():
             if group.persistent:
-                known = self._encoded[id(group)] = self._encoded.get(id(group)) or self._encoded_before.get(
-                    id(group)) or (group, json.dumps([group.type, group.props]))
+                known = self._encoded[id(group)] = (
+                    self._encoded.get(id(group))
+                    or self._encoded_before.get(id(group))
+                    or (group, json.dumps([group.type, group.props]))
+                )
                 members.append(f"{_text(name)}:{known[1]}")
         return "{" + ",".join(members) + "}"
 

@@ -5,6 +5,7 @@ is there now, which is the running snapshot: a change that nobody has refreshed 
 that is still as the last import set it takes the manifest's value, one that an administrator changed is kept, with a
 warning. general/enabled and general/restarter are never upgraded.
 """
+
 from typing import Optional
 
 from sunlab.smf.configd.fmri import Fmri, parse
@@ -13,7 +14,7 @@ from sunlab.smf.configd.properties import Group, Groups, Prop, first
 from sunlab.smf.configd.repository import Entity, Instance, Repository, Service, Snapshot
 
 NEVER_UPGRADED = {("general", "enabled"), ("general", "restarter")}
-APART = ("dependents", "manifestfiles")         # groups that upgrades do not compare
+APART = ("dependents", "manifestfiles")  # groups that upgrades do not compare
 
 
 class Imported:
@@ -47,13 +48,20 @@ def _service(repository: Repository, definition: ServiceDef, source: str, done: 
         _take(repository, instance, "previous")
     sample = next((i for i in service.instances.values() if "last-import" in i.snapshots), None)
     # Made by hand: what is there counts, and is from now on what the manifest is compared with.
-    by_hand = not fresh and sample is None and any(
-        first(i.groups, "general", "enabled") for i in service.instances.values())
+    by_hand = (
+        not fresh and sample is None and any(first(i.groups, "general", "enabled") for i in service.instances.values())
+    )
     before = dict(service.groups)
     if sample is not None:
         running = sample.snapshots.get("running")
-        _upgrade(repository, service, definition, sample.snapshots["last-import"].service,
-                 running.service if running is not None else None, done)
+        _upgrade(
+            repository,
+            service,
+            definition,
+            sample.snapshots["last-import"].service,
+            running.service if running is not None else None,
+            done,
+        )
     elif not by_hand:
         _force(repository, service, definition)
     last = service.imported
@@ -98,7 +106,7 @@ def _instance(repository: Repository, service: Service, wanted: InstanceDef, by_
         repository.take(instance, "initial")
     if last is None or instance.groups != before:
         done.touch(instance)
-    taken = Snapshot(_stands(wanted, instance.fmri), service.imported)     # not what the administrator made of it
+    taken = Snapshot(_stands(wanted, instance.fmri), service.imported)  # not what the administrator made of it
     if last != taken:
         instance.snapshots["last-import"] = taken
         repository.changed = True
@@ -141,8 +149,14 @@ def _force_group(repository: Repository, entity: Entity, name: str, wanted: Grou
         repository.put_group(entity, name, new)
 
 
-def _upgrade(repository: Repository, entity: Entity, definition: EntityDef, old: Groups, running: Optional[Groups],
-             done: Imported) -> None:
+def _upgrade(
+    repository: Repository,
+    entity: Entity,
+    definition: EntityDef,
+    old: Groups,
+    running: Optional[Groups],
+    done: Imported,
+) -> None:
     """`old`: what the last import stood for; `running`: what the running snapshot has at this level."""
     current = entity.groups if running is None else running
     for name, last in old.items():
@@ -157,8 +171,15 @@ def _upgrade(repository: Repository, entity: Entity, definition: EntityDef, old:
             done.warnings += _differences(entity.fmri, name, _group(wanted), current[name], True)
 
 
-def _old_group(repository: Repository, entity: Entity, name: str, last: Group, wanted: Optional[GroupDef],
-               running: Groups, done: Imported) -> None:
+def _old_group(
+    repository: Repository,
+    entity: Entity,
+    name: str,
+    last: Group,
+    wanted: Optional[GroupDef],
+    running: Groups,
+    done: Imported,
+) -> None:
     """A group of the last import (process_old_pg)."""
     live = entity.groups.get(name)
     conflict = f"Conflict upgrading {entity.fmri} (property group"
@@ -188,8 +209,9 @@ def _old_group(repository: Repository, entity: Entity, name: str, last: Group, w
             repository.put_group(entity, name, live._replace(props=props))
 
 
-def entries(fmri: Fmri, name: str, last: Group, wanted: GroupDef, current: Group,
-            live: Group) -> tuple[dict[str, Prop], list[str]]:
+def entries(
+    fmri: Fmri, name: str, last: Group, wanted: GroupDef, current: Group, live: Group
+) -> tuple[dict[str, Prop], list[str]]:
     """The group's properties after the upgrade, and the conflicts (add_upgrade_entries)."""
     props = dict(live.props)
     warnings = []
@@ -255,20 +277,30 @@ def _refuse_collision(repository: Repository, service: Service, wanted: Dependen
     """The target may have a dependency of that name already, and not by this service. Raises ManifestInvalid."""
     target = repository.find(_target(wanted.target))
     own: list[Entity] = [service, *service.instances.values()]
-    if target is not None and wanted.name in target.groups and not wanted.delete and not any(
-            wanted.name in one.groups["dependents"].props for one in own if "dependents" in one.groups):
+    if (
+        target is not None
+        and wanted.name in target.groups
+        and not wanted.delete
+        and not any(wanted.name in one.groups["dependents"].props for one in own if "dependents" in one.groups)
+    ):
         raise ManifestInvalid(f'Could not create "{wanted.name}" dependency in {wanted.target} (already exists).')
 
 
 def _target(text: str) -> Fmri:
     found = parse(text)
-    assert found is not None        # manifest.py checked it
+    assert found is not None  # manifest.py checked it
     return found
 
 
 def _dependency(wanted: DependentDef, fmri: Fmri) -> Group:
-    return Group("dependency", {**{n: p.prop for n, p in wanted.group.props.items()},
-                                "entities": Prop("fmri", (str(fmri),)), "external": Prop("boolean", ("true",))})
+    return Group(
+        "dependency",
+        {
+            **{n: p.prop for n, p in wanted.group.props.items()},
+            "entities": Prop("fmri", (str(fmri),)),
+            "external": Prop("boolean", ("true",)),
+        },
+    )
 
 
 def _dependents(repository: Repository, entity: Entity, definition: EntityDef, last: Groups, done: Imported) -> None:
@@ -281,8 +313,9 @@ def _dependents(repository: Repository, entity: Entity, definition: EntityDef, l
         _dependent(repository, entity, dependent, last.get(dependent.name), done)
 
 
-def _drop_dependent(repository: Repository, entity: Entity, name: str, last: Groups, forced: bool,
-                    done: Imported) -> None:
+def _drop_dependent(
+    repository: Repository, entity: Entity, name: str, last: Groups, forced: bool, done: Imported
+) -> None:
     target = repository.find(_target(last["dependents"].props[name].values[0]))
     if target is not None and name in target.groups:
         if target.groups[name] != last[name] and not forced:
@@ -292,19 +325,24 @@ def _drop_dependent(repository: Repository, entity: Entity, name: str, last: Gro
         done.touch(target)
     notes = entity.groups.get("dependents")
     if notes is not None and name in notes.props:
-        repository.put_group(entity, "dependents", notes._replace(
-            props={n: p for n, p in notes.props.items() if n != name}))
+        repository.put_group(
+            entity, "dependents", notes._replace(props={n: p for n, p in notes.props.items() if n != name})
+        )
 
 
-def _dependent(repository: Repository, entity: Entity, wanted: DependentDef, last: Optional[Group],
-               done: Imported) -> None:
+def _dependent(
+    repository: Repository, entity: Entity, wanted: DependentDef, last: Optional[Group], done: Imported
+) -> None:
     """Put the dependency group into the target service, and remember it here in `dependents`."""
     name = _target(wanted.target)
     group = _dependency(wanted, entity.fmri)
     target: Optional[Entity] = repository.find(name)
     if target is None:
-        target = (repository.service(name.service) if name.instance is None
-                  else repository.add_instance(name.service, name.instance))
+        target = (
+            repository.service(name.service)
+            if name.instance is None
+            else repository.add_instance(name.service, name.instance)
+        )
     found = target.groups.get(wanted.name)
     if found is None or found == last:
         if found != group:

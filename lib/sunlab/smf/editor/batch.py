@@ -1,8 +1,9 @@
 """The language of svccfg's commands (svccfg.l, svccfg.y): words, quoted strings, value lists over lines. Pure."""
+
 import re
 from typing import Iterator, NamedTuple, Optional
 
-LONGEST_TOKEN = 1024    # bytes (YYLMAX)
+LONGEST_TOKEN = 1024  # bytes (YYLMAX)
 
 
 class Refused(Exception):
@@ -25,17 +26,21 @@ class TooLong(Refused):
 
 class Word(NamedTuple):
     """`kind`: word, string (its text keeps the quotes around it), or one of = ( ) > as its own kind."""
+
     kind: str
     text: str
 
 
 class Command(NamedTuple):
-    line: int               # where it ends, from 1
+    line: int  # where it ends, from 1
     words: tuple[Word, ...]
 
 
-_TOKEN = re.compile(r'(?P<blank>[ \t]+)|(?P<comment>#[^\n]*)|(?P<word>[^ \t\n">=()]+)|(?P<string>"(?:[^"\\]|\\.)*")'
-                    r"|(?P<sign>[=()>])|(?P<newline>\n)", re.DOTALL)
+_TOKEN = re.compile(
+    r'(?P<blank>[ \t]+)|(?P<comment>#[^\n]*)|(?P<word>[^ \t\n">=()]+)|(?P<string>"(?:[^"\\]|\\.)*")'
+    r"|(?P<sign>[=()>])|(?P<newline>\n)",
+    re.DOTALL,
+)
 
 
 def commands(text: str) -> Iterator[Command]:
@@ -86,6 +91,7 @@ def bare(word: Word) -> str:
 
 class Assignment(NamedTuple):
     """`group/property = [type:] value` or `(values)`. `kind` keeps what stood there, with its colon."""
+
     path: str
     kind: Optional[str]
     values: tuple[Word, ...]
@@ -116,4 +122,4 @@ def redirected(words: tuple[Word, ...]) -> tuple[list[str], Optional[str]]:
         return plain(words), None
     if len(words) != signs[0] + 2:
         raise SyntaxWrong()
-    return plain(words[:signs[0]]), bare(words[-1])
+    return plain(words[: signs[0]]), bare(words[-1])

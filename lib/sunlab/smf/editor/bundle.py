@@ -1,4 +1,5 @@
 """svccfg's subcommands about bundles: import, validate, inventory, apply, export, archive, extract (svccfg(8))."""
+
 import os
 from typing import Optional
 
@@ -90,8 +91,9 @@ def files(session: Session, name: str) -> list[str]:
             raise Refused(f"Unable to stat file {name}.  No such file or directory")
         if not os.path.isdir(path):
             return [path]
-        return sorted(os.path.join(folder, one) for folder, _, names in os.walk(path) for one in names
-                      if one.endswith(".xml"))
+        return sorted(
+            os.path.join(folder, one) for folder, _, names in os.walk(path) for one in names if one.endswith(".xml")
+        )
 
 
 def load(session: Session, path: str, kind: str = "manifest") -> tuple[str, list[manifest.ServiceDef]]:
@@ -186,8 +188,11 @@ def export_(session: Session, words: tuple[Word, ...]) -> None:
     found = found or [s for s in session.repository.services.values() if matches_service(pattern, s.name)]
     if len(found) != 1:
         listed = "".join(f"\n    {s.fmri}" for s in found)
-        raise Refused(f"Pattern '{pattern}' matches multiple instances:{listed}" if found
-                      else f"Pattern '{pattern}' doesn't match any instances or services")
+        raise Refused(
+            f"Pattern '{pattern}' matches multiple instances:{listed}"
+            if found
+            else f"Pattern '{pattern}' doesn't match any instances or services"
+        )
     write(session, file, export.document("manifest", "export", export.services(session, found, "-a" in options)))
 
 
@@ -229,5 +234,11 @@ def write(session: Session, file: Optional[str], text: str) -> None:
 
 
 ACTS: dict[str, Act] = {
-    "import": import_, "validate": validate, "inventory": inventory, "apply": apply, "export": export_,
-    "archive": archive, "extract": extract}
+    "import": import_,
+    "validate": validate,
+    "inventory": inventory,
+    "apply": apply,
+    "export": export_,
+    "archive": archive,
+    "extract": extract,
+}

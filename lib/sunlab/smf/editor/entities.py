@@ -1,4 +1,5 @@
 """svccfg's subcommands about services, instances and their snapshots (svccfg(8); svccfg_libscf.c)."""
+
 from fnmatch import fnmatchcase
 
 from sunlab.smf.configd import complete
@@ -124,8 +125,11 @@ def remove(session: Session, entity: Entity, force: bool) -> None:
 
 def suppress(session: Session, entity: Entity) -> None:
     """Delete it; dependencies that others have put into it stay, in an entity that has nothing else."""
-    external = {name: group for name, group in entity.groups.items()
-                if group.type == "dependency" and first(entity.groups, name, "external") == "true"}
+    external = {
+        name: group
+        for name, group in entity.groups.items()
+        if group.type == "dependency" and first(entity.groups, name, "external") == "true"
+    }
     if external or (isinstance(entity, Service) and entity.instances):
         entity.groups = external
         if isinstance(entity, Instance):
@@ -142,8 +146,9 @@ def drop_dependents(session: Session, entity: Entity) -> None:
         target = session.repository.find(parse(prop.values[0]) or entity.fmri)
         if target is not None and name in target.groups:
             session.repository.delete_group(target, name)
-            session.startd.refresh([target.fmri] if isinstance(target, Instance)
-                                   else [i.fmri for i in target.instances.values()])
+            session.startd.refresh(
+                [target.fmri] if isinstance(target, Instance) else [i.fmri for i in target.instances.values()]
+            )
 
 
 # --- snapshots
@@ -156,6 +161,7 @@ def refresh(session: Session, words: tuple[Word, ...]) -> None:
     session.startd.refresh([instance.fmri])
     if first(instance.groups, "restarter", "state") in ("online", "degraded"):
         from sunlab.smf.restarter.orders import Asked
+
         session.startd.queue.append(Asked(str(instance.fmri), "refresh"))
 
 
@@ -201,5 +207,13 @@ def with_temporary(taken: Groups, current: Groups) -> Groups:
 
 
 ACTS: dict[str, Act] = {
-    "select": select, "unselect": unselect, "add": add, "list": list_, "delete": delete, "refresh": refresh,
-    "listsnap": listsnap, "selectsnap": selectsnap, "revert": revert}
+    "select": select,
+    "unselect": unselect,
+    "add": add,
+    "list": list_,
+    "delete": delete,
+    "refresh": refresh,
+    "listsnap": listsnap,
+    "selectsnap": selectsnap,
+    "revert": revert,
+}

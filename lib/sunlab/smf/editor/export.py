@@ -1,4 +1,5 @@
 """Services as XML: what svccfg's export, archive and extract write (service_bundle(5); svccfg_libscf.c, export_*)."""
+
 from typing import TYPE_CHECKING, Callable, Iterable, Optional
 from xml.etree import ElementTree
 
@@ -11,8 +12,8 @@ if TYPE_CHECKING:
 
 Element = ElementTree.Element
 DTD = "/usr/share/lib/xml/dtd/service_bundle.dtd.1"
-ELEMENTS = ("dependency", "method", "template")         # groups of these types have elements of their own
-IN_GENERAL = ("enabled", "single_instance", "restarter", "entity_stability")     # said by elements and attributes
+ELEMENTS = ("dependency", "method", "template")  # groups of these types have elements of their own
+IN_GENERAL = ("enabled", "single_instance", "restarter", "entity_stability")  # said by elements and attributes
 IN_DEPENDENCY = ("entities", "grouping", "restart_on", "type")
 IN_METHOD = ("exec", "timeout_seconds", "type")
 CREDENTIAL = ("user", "group", "supp_groups", "privileges", "limit_privileges")
@@ -31,9 +32,12 @@ def document(kind: str, name: str, found: Iterable[Element]) -> str:
 
 def services(session: "Session", found: list[Service], everything: bool) -> list[Element]:
     """Protected values are left out unless `everything` is asked for by who may read them."""
+
     def shown(name: str, group: Group) -> bool:
         return not values({name: group}, name, "read_authorization") or (
-            everything and session.caller.may_read(name, group))
+            everything and session.caller.may_read(name, group)
+        )
+
     return [_service(session.repository, service, shown) for service in found]
 
 
@@ -62,8 +66,9 @@ def _service(repository: Repository, service: Service, shown: Guard) -> Element:
     element.extend(_common(repository, service, shown))
     for instance in service.instances.values():
         if instance not in plain:
-            inner = Element("instance", {"name": instance.name,
-                                         "enabled": first(instance.groups, "general", "enabled", "false")})
+            inner = Element(
+                "instance", {"name": instance.name, "enabled": first(instance.groups, "general", "enabled", "false")}
+            )
             inner.extend([*_common(repository, instance, shown), *_template(instance.groups)])
             element.append(inner)
     if first(service.groups, "general", "entity_stability"):
@@ -85,8 +90,11 @@ def _common(repository: Repository, entity: Entity, shown: Guard) -> list[Elemen
         element = Element("restarter")
         element.append(Element("service_fmri", {"value": first(groups, "general", "restarter")}))
         found.append(element)
-    found += [_dependency(groups, name) for name, group in groups.items()
-              if group.type == "dependency" and first(groups, name, "external") != "true"]
+    found += [
+        _dependency(groups, name)
+        for name, group in groups.items()
+        if group.type == "dependency" and first(groups, name, "external") != "true"
+    ]
     found += _dependents(repository, entity)
     if "method_context" in groups:
         found.append(_context(groups, "method_context"))
@@ -114,17 +122,29 @@ def _dependents(repository: Repository, entity: Entity) -> list[Element]:
         exact = parse(target)
         other = repository.find(exact) if exact is not None else None
         groups = other.groups if other is not None else {}
-        element = Element("dependent", {"name": name, "grouping": first(groups, name, "grouping", "require_all"),
-                                        "restart_on": first(groups, name, "restart_on", "none")})
+        element = Element(
+            "dependent",
+            {
+                "name": name,
+                "grouping": first(groups, name, "grouping", "require_all"),
+                "restart_on": first(groups, name, "restart_on", "none"),
+            },
+        )
         element.append(Element("service_fmri", {"value": target}))
         found.append(element)
     return found
 
 
 def _method(groups: Groups, name: str) -> Element:
-    element = Element("exec_method", {"name": name, "type": first(groups, name, "type", "method"),
-                                      "exec": first(groups, name, "exec"),
-                                      "timeout_seconds": first(groups, name, "timeout_seconds", "0")})
+    element = Element(
+        "exec_method",
+        {
+            "name": name,
+            "type": first(groups, name, "type", "method"),
+            "exec": first(groups, name, "exec"),
+            "timeout_seconds": first(groups, name, "timeout_seconds", "0"),
+        },
+    )
     if any(n in IN_CONTEXT for n in groups[name].props):
         element.append(_context(groups, name))
     element.extend(_property(n, p) for n, p in groups[name].props.items() if n not in IN_METHOD + IN_CONTEXT)
@@ -134,6 +154,7 @@ def _method(groups: Groups, name: str) -> Element:
 def _context(groups: Groups, name: str) -> Element:
     def told(keys: Iterable[str]) -> "dict[str, str]":
         return {key: first(groups, name, key) for key in keys if values(groups, name, key)}
+
     element = Element("method_context", told(CONTEXT))
     if first(groups, name, "use_profile") == "true":
         element.append(Element("method_profile", {"name": first(groups, name, "profile")}))

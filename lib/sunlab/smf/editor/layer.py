@@ -2,6 +2,7 @@
 
 Of its four layers the lab has two: manifest and admin; nothing installs profiles as a system or a site.
 """
+
 from fnmatch import fnmatchcase
 from typing import Iterator, NamedTuple
 
@@ -16,6 +17,7 @@ LAYERS = ("manifest", "system-profile", "site-profile", "admin")
 
 class Layered(NamedTuple):
     """A value (None: a whole group) and the layer that it was set in."""
+
     group: str
     prop: str
     value: Prop
@@ -59,7 +61,8 @@ def listprop(session: Session, words: tuple[Word, ...]) -> None:
         path = f"{one.group}/{one.prop}"
         effective = session.chosen().groups[one.group].props[one.prop] == one.value
         if (fnmatchcase(path, pattern) or fnmatchcase(one.group, pattern)) and (
-                wanted in ("all", one.layer) or (wanted == "current" and effective)):
+            wanted in ("all", one.layer) or (wanted == "current" and effective)
+        ):
             kind, _, text = propedit.value_text(one.value).partition(" ")
             rows.append((path, f"{kind:<11} {one.layer:<14} {text.strip()}"))
     propedit.table(session, rows)
@@ -76,8 +79,11 @@ def delcust(session: Session, words: tuple[Word, ...]) -> None:
     below = from_manifest(entity)
     for one in list(layered(entity)):
         path = f"{one.group}/{one.prop}"
-        if one.layer != "admin" or not entity.groups[one.group].persistent or not (
-                fnmatchcase(path, pattern) or fnmatchcase(one.group, pattern)):
+        if (
+            one.layer != "admin"
+            or not entity.groups[one.group].persistent
+            or not (fnmatchcase(path, pattern) or fnmatchcase(one.group, pattern))
+        ):
             continue
         group = entity.groups[one.group]
         props = {n: p for n, p in group.props.items() if n != one.prop}

@@ -2,6 +2,7 @@
 
 They are kept with the entity, or for all services with svc:/system/svc/global:default. Nobody sends mail in the lab.
 """
+
 from typing import Iterator
 
 from sunlab.smf.configd.properties import Group, Prop, first
@@ -55,7 +56,7 @@ def setnotify(session: Session, words: tuple[Word, ...]) -> None:
         if not colon:
             raise Refused(f"'{uri}' is not an URI")
         if scheme not in SCHEMES:
-            raise Refused(f"Unkown URI scheme: {scheme}")       # sic
+            raise Refused(f"Unkown URI scheme: {scheme}")  # sic
         for event in events:
             session.repository.put_group(entity, group_of(event, SCHEMES[scheme]), Group(KIND, parameters(rest)))
 

@@ -1,4 +1,5 @@
 """svccfg's subcommands about property groups and properties (svccfg(8); svccfg_libscf.c)."""
+
 from fnmatch import fnmatchcase
 from typing import Optional
 
@@ -126,7 +127,7 @@ def store(session: Session, group: str, prop: str, kind: str, values: list[str])
     if isinstance(entity, Instance) and group == "general" and prop in ("enabled", "complete"):
         if "running" not in entity.snapshots and prop == "enabled":
             session.taken_up.append(entity)
-        session.startd.load([entity.fmri])        # immediate, not by snapshot
+        session.startd.load([entity.fmri])  # immediate, not by snapshot
 
 
 def addpropvalue(session: Session, words: tuple[Word, ...]) -> None:
@@ -188,8 +189,9 @@ def change_environment(session: Session, words: tuple[Word, ...], count: int) ->
         if old is not None and "environment" in old.props:
             delete_value(session, f"{group}/environment", f"{given[0]}=*")
         elif count == 1:
-            raise Refused(f"No such property {group}/environment." if old is not None
-                          else f'No such property group "{group}".')
+            raise Refused(
+                f"No such property {group}/environment." if old is not None else f'No such property group "{group}".'
+            )
         if count == 2:
             add_value(session, f"{group}/environment", "astring:", f"{given[0]}={given[1]}")
     finally:
@@ -206,7 +208,7 @@ def environment_group(session: Session, options: dict[str, str], make: bool) -> 
     method = options.get("-m")
     if method is not None:
         if method not in entity.groups:
-            raise Refused(f"Couldn't find the method \"{method}\".")
+            raise Refused(f'Couldn\'t find the method "{method}".')
         if entity.groups[method].type != "method":
             raise Refused(f'Property group "{method}" is not of type "method".')
         return method
@@ -236,8 +238,14 @@ def shown(session: Session) -> Groups:
 
 def listpg(session: Session, words: tuple[Word, ...]) -> None:
     given = operands(words, 0, 1)
-    table(session, [(name, group_text(group)) for name, group in shown(session).items()
-                    if not given or fnmatchcase(name, given[0])])
+    table(
+        session,
+        [
+            (name, group_text(group))
+            for name, group in shown(session).items()
+            if not given or fnmatchcase(name, given[0])
+        ],
+    )
 
 
 def listprop(session: Session, words: tuple[Word, ...]) -> None:
@@ -272,5 +280,14 @@ def value_text(prop: Prop) -> str:
 
 
 ACTS: dict[str, Act] = {
-    "addpg": addpg, "delpg": delpg, "setprop": setprop, "delprop": delprop, "addpropvalue": addpropvalue,
-    "delpropvalue": delpropvalue, "setenv": setenv, "unsetenv": unsetenv, "listpg": listpg, "listprop": listprop}
+    "addpg": addpg,
+    "delpg": delpg,
+    "setprop": setprop,
+    "delprop": delprop,
+    "addpropvalue": addpropvalue,
+    "delpropvalue": delpropvalue,
+    "setenv": setenv,
+    "unsetenv": unsetenv,
+    "listpg": listpg,
+    "listprop": listprop,
+}

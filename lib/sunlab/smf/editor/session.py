@@ -1,4 +1,5 @@
 """One run of svccfg, as its subcommands see it."""
+
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Callable, Iterator, Optional
 
@@ -26,10 +27,10 @@ class Session:
         self.entity: Optional[Entity] = None
         self.snapshot: Optional[str] = None
         self.caller = Caller(request.uid)
-        self.checks = False         # import passes over what is as it was imported last
-        self.source = ""            # the commands' file; empty: they are operands
+        self.checks = False  # import passes over what is as it was imported last
+        self.source = ""  # the commands' file; empty: they are operands
         self.line = 1
-        self.taken_up: list[Instance] = []      # new instances that got general/enabled in this run
+        self.taken_up: list[Instance] = []  # new instances that got general/enabled in this run
 
     def say(self, text: str) -> None:
         """A message for stderr, with the place of the command that it is about (svccfg_main.c, vmessage)."""
@@ -60,6 +61,7 @@ class Session:
     def as_caller(self) -> Iterator[None]:
         """Files are opened with the rights of who asks, not with those of pid 1."""
         import os
+
         if self.request.uid == 0:
             yield
             return

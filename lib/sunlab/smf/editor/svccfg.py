@@ -3,6 +3,7 @@
 What the subcommands do is in entities.py (services and instances), propedit.py (their properties) and bundle.py
 (manifests and profiles).
 """
+
 from typing import TYPE_CHECKING
 
 from sunlab.smf.configd.repository import Instance
@@ -21,8 +22,8 @@ if TYPE_CHECKING:
 USAGE = """Usage:\tsvccfg [-v] [-s FMRI] [-f file]
 \tsvccfg [-v] [-s FMRI] <command> [args]"""
 NOT_MODELLED = ("editprop", "set", "describe", "repository", "restore", "cleanup", "delhash", "listpat", "listcust")
-CHECKS = "SVCCFG_CHECKHASH=1"       # before the options, where the caller's environment has it
-LONGEST = 2047          # characters of a command made of operands
+CHECKS = "SVCCFG_CHECKHASH=1"  # before the options, where the caller's environment has it
+LONGEST = 2047  # characters of a command made of operands
 
 
 def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
@@ -94,8 +95,10 @@ def find_half_written(session: Session) -> None:
 def acts(layers: bool) -> dict[str, Act]:
     """The subcommands of this platform. Their modules are imported when svccfg is first asked for."""
     from sunlab.smf.editor import bundle, notify, propedit
+
     found: dict[str, Act] = {**entities.ACTS, **propedit.ACTS, **bundle.ACTS, **notify.ACTS}
     if layers:
         from sunlab.smf.editor import layer
+
         found.update(layer.ACTS)
     return found

@@ -2,6 +2,7 @@
 
 Privileges have no effect in the lab: a method keeps what its user has. Their names are not checked, their form is.
 """
+
 import grp
 import os
 import pwd
@@ -10,10 +11,23 @@ from typing import NamedTuple, Optional
 
 from sunlab.smf.configd.properties import Groups, first, values
 
-PROPERTIES = ("use_profile", "environment", "user", "group", "supp_groups", "privileges", "limit_privileges",
-              "working_directory", "project", "resource_pool", "corefile_pattern", "security_flags")
+PROPERTIES = (
+    "use_profile",
+    "environment",
+    "user",
+    "group",
+    "supp_groups",
+    "privileges",
+    "limit_privileges",
+    "working_directory",
+    "project",
+    "resource_pool",
+    "corefile_pattern",
+    "security_flags",
+)
 DEFAULT = (":default", "")
-PROJECTS = ("system", "user.root", "noproject", "default", "group.staff")      # of an /etc/project as installed
+PROJECTS = ("system", "user.root", "noproject", "default", "group.staff")  # of an /etc/project as installed
+
 
 class ContextInvalid(Exception):
     """A method context that cannot be set up; the method has then failed."""
@@ -24,8 +38,8 @@ class Context(NamedTuple):
     environment: dict[str, str] = {}
     uid: int = 0
     gid: int = 0
-    groups: Optional[list[int]] = None      # None: stay what svc.startd is
-    unmodelled: str = ""                    # what the lab leaves without effect, to be said in the log
+    groups: Optional[list[int]] = None  # None: stay what svc.startd is
+    unmodelled: str = ""  # what the lab leaves without effect, to be said in the log
 
 
 def read(view: Groups, method: str) -> Context:
@@ -41,6 +55,7 @@ def read(view: Groups, method: str) -> Context:
     def said(name: str) -> str:
         at = method if own is not None and name in own.props else "method_context"
         return first(view, at, name)
+
     environment = dict(v.partition("=")[::2] for v in _environment(view, method) if not v.startswith("SMF_"))
     if said("use_profile") == "true":
         raise ContextInvalid("method profiles are not modelled in this lab")
@@ -51,15 +66,20 @@ def read(view: Groups, method: str) -> Context:
         raise ContextInvalid("Missing passwd or project entry.")
     if said("resource_pool") not in DEFAULT:
         raise ContextInvalid(f'pool_set_binding: the pool "{said("resource_pool")}" could not be found')
-    unmodelled = ", ".join(n for n in ("privileges", "limit_privileges", "security_flags", "corefile_pattern")
-                           if said(n) not in DEFAULT)
+    unmodelled = ", ".join(
+        n for n in ("privileges", "limit_privileges", "security_flags", "corefile_pattern") if said(n) not in DEFAULT
+    )
     entry = _user("root" if said("user") in DEFAULT else said("user"))
     gid = entry.pw_gid if said("group") in DEFAULT else _group(said("group"), "group")
-    groups = (os.getgrouplist(entry.pw_name, gid) if said("supp_groups") in DEFAULT
-              else [_group(g, "supplemental groups") for g in said("supp_groups").replace(",", " ").split()])
+    groups = (
+        os.getgrouplist(entry.pw_name, gid)
+        if said("supp_groups") in DEFAULT
+        else [_group(g, "supplemental groups") for g in said("supp_groups").replace(",", " ").split()]
+    )
     folder = said("working_directory")
-    return Context(entry.pw_dir if folder in (*DEFAULT, ":home") else folder, environment,
-                   entry.pw_uid, gid, groups, unmodelled)
+    return Context(
+        entry.pw_dir if folder in (*DEFAULT, ":home") else folder, environment, entry.pw_uid, gid, groups, unmodelled
+    )
 
 
 def host_environment(path: str) -> dict[str, str]:
@@ -70,8 +90,11 @@ def host_environment(path: str) -> dict[str, str]:
     except FileNotFoundError:
         return {}
     words = (re.sub("[\"']", "", word).partition("=") for line in lines for word in re.split(r"[;\s]+", line))
-    return {name: value for name, equals, value in words
-            if name and equals and name != "CMASK" and not name.startswith("SMF_")}
+    return {
+        name: value
+        for name, equals, value in words
+        if name and equals and name != "CMASK" and not name.startswith("SMF_")
+    }
 
 
 def _environment(view: Groups, method: str) -> tuple[str, ...]:

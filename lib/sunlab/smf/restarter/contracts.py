@@ -3,6 +3,7 @@
 The kernel tells through cgroup.events when a contract is empty. A zombie's /proc/PID/cgroup still names its contract.
 Not modelled: a member killed from outside that its own parent reaps (only svc.startd's orphans are seen to die).
 """
+
 import contextlib
 import ctypes
 import errno
@@ -13,8 +14,18 @@ from typing import Callable, Mapping, NamedTuple, Optional, Sequence
 
 CLONE3 = 435
 CLONE_INTO_CGROUP = 0x200000000
-CORE_SIGNALS = (signal.SIGQUIT, signal.SIGILL, signal.SIGTRAP, signal.SIGABRT, signal.SIGBUS, signal.SIGFPE,
-                signal.SIGSEGV, signal.SIGSYS, signal.SIGXCPU, signal.SIGXFSZ)
+CORE_SIGNALS = (
+    signal.SIGQUIT,
+    signal.SIGILL,
+    signal.SIGTRAP,
+    signal.SIGABRT,
+    signal.SIGBUS,
+    signal.SIGFPE,
+    signal.SIGSEGV,
+    signal.SIGSYS,
+    signal.SIGXCPU,
+    signal.SIGXFSZ,
+)
 ERR_CONFIG = 96
 CONFIGURATION = (errno.EINVAL, errno.EPERM, errno.ENOENT, errno.ENAMETOOLONG, errno.ERANGE, errno.ESRCH)
 _libc = ctypes.PyDLL(None, use_errno=True)
@@ -31,7 +42,7 @@ class Contracts:
         self.root = root
         if not os.path.exists(os.path.join(root, "cgroup.procs")):
             raise ContractUnavailable(f"{root} is not a cgroup v2 directory: bind one there before svc.startd starts")
-        self.events: dict[int, int] = {}        # contract -> file descriptor of its cgroup.events
+        self.events: dict[int, int] = {}  # contract -> file descriptor of its cgroup.events
         self.last = max([int(n) for n in os.listdir(root) if n.isdigit()], default=0)
 
     def path(self, contract: int, name: str = "") -> str:
@@ -77,7 +88,7 @@ class Contracts:
             try:
                 os.kill(pid, number)
             except ProcessLookupError:
-                pass                            # it went by itself meanwhile
+                pass  # it went by itself meanwhile
 
     def kill_group(self, contract: int, group: int) -> None:
         """SIGKILL to the members that are in that process group."""
@@ -114,6 +125,7 @@ class Contracts:
 
 class Program(NamedTuple):
     """What to run: `prepare` is called in the child, before exec."""
+
     argv: Sequence[str]
     environment: Mapping[str, str]
     prepare: Callable[[], None]

@@ -2,6 +2,7 @@
 
 The graph stays svc.startd's: what is satisfied, who goes down before whom. States change when the restarter says so.
 """
+
 from typing import TYPE_CHECKING
 
 from sunlab.smf.configd.fmri import MASTER
@@ -111,8 +112,9 @@ class Delegates:
     def reported(self, unit: Unit, event: Reported) -> None:
         was_running = unit.running
         unit.told = ""
-        self.machine.become(unit, event.state, event.next, event.aux,
-                            "error" if event.state == "maintenance" else "restart")
+        self.machine.become(
+            unit, event.state, event.next, event.aux, "error" if event.state == "maintenance" else "restart"
+        )
         if unit.running and not was_running:
             self.machine.orders.append(TakeStart(unit.fmri))
         self.machine.settle(unit)

@@ -2,6 +2,7 @@
 
 A verdict is 1 (satisfied), 0 (not now, but it may still come) or -1 (it cannot come without an administrator).
 """
+
 from typing import Callable, Iterator
 
 from sunlab.smf.restarter.spec import FILE, Dependency, Spec
@@ -17,8 +18,8 @@ class Vertex:
         self.spec = spec
         self.enabled = enabled
         self.state = "uninitialized"
-        self.to_disable = False         # an administrator's disable is on its way
-        self.to_offline = False         # it is to go down for such a disable, its own or that of a provider
+        self.to_disable = False  # an administrator's disable is on its way
+        self.to_offline = False  # it is to go down for such a disable, its own or that of a provider
 
     @property
     def marked(self) -> bool:
@@ -34,7 +35,7 @@ class Graph:
     def __init__(self, exists: Callable[[str], bool]) -> None:
         self.vertices: dict[str, Vertex] = {}
         self.services: dict[str, set[str]] = {}
-        self.citing: dict[str, set[str]] = {}       # entity -> the instances that name it
+        self.citing: dict[str, set[str]] = {}  # entity -> the instances that name it
         self.exists = exists
 
     def put(self, vertex: Vertex) -> None:
@@ -86,7 +87,7 @@ class Graph:
 
     def entity(self, entity: str, seen: frozenset[str]) -> int:
         if entity.startswith(FILE):
-            return 1 if self.exists(entity[len(FILE):]) else -1
+            return 1 if self.exists(entity[len(FILE) :]) else -1
         return max((self._instance(i, seen) for i in self.instances(entity)), default=-1)
 
     def _instance(self, fmri: str, seen: frozenset[str]) -> int:
@@ -103,7 +104,7 @@ class Graph:
 
     def _excluded(self, entity: str) -> int:
         if entity.startswith(FILE):
-            return -1 if self.exists(entity[len(FILE):]) else 1
+            return -1 if self.exists(entity[len(FILE) :]) else 1
         verdicts = []
         for fmri in self.instances(entity):
             vertex = self.vertices[fmri]
@@ -128,8 +129,13 @@ class Graph:
 
     def requires(self, fmri: str) -> list[str]:
         """The instances that it depends on itself; exclude_all groups are no such edge."""
-        return [i for d in self.vertices[fmri].spec.dependencies if d.grouping != "exclude_all"
-                for e in d.entities for i in self.instances(e)]
+        return [
+            i
+            for d in self.vertices[fmri].spec.dependencies
+            if d.grouping != "exclude_all"
+            for e in d.entities
+            for i in self.instances(e)
+        ]
 
     def mark_subtree(self, fmri: str) -> None:
         """Mark the running dependents with restart_on restart or refresh, and theirs; not one that starts."""
@@ -142,8 +148,9 @@ class Graph:
 
     def is_leaf_of_subtree(self, fmri: str) -> bool:
         """Is none of its marked dependents running? (insubtree_dependents_down)"""
-        return not any(pulls(dependency) and vertex.running and vertex.to_offline
-                       for vertex, dependency in self.dependents(fmri))
+        return not any(
+            pulls(dependency) and vertex.running and vertex.to_offline for vertex, dependency in self.dependents(fmri)
+        )
 
     def downstream(self, fmri: str) -> list[str]:
         """Who may have become satisfied, or unsatisfiable, by a change of this instance, nearest first."""
@@ -159,7 +166,7 @@ class Graph:
 
 def service_of(fmri: str) -> str:
     """svc:/a/b of svc:/a/b:c."""
-    return fmri[:fmri.index(":", 4)]
+    return fmri[: fmri.index(":", 4)]
 
 
 def pulls(dependency: Dependency) -> bool:

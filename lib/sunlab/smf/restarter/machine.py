@@ -3,6 +3,7 @@
 No clock, file or process in here: `now` (monotonic seconds) comes with each event, methods and contracts are somebody
 else's. Events and orders are in orders.py. An event about an instance that is in transition waits until that has ended.
 """
+
 from typing import Callable, Mapping, Optional
 
 from sunlab.smf.configd.fmri import GOALS, MASTER
@@ -35,19 +36,24 @@ from sunlab.smf.restarter.unit import Unit, verdict
 
 
 class Machine:
-    def __init__(self, throttle: Throttle, exits: Mapping[int, str], exists: Callable[[str], bool],
-                 deserted: Callable[[str], bool]) -> None:
+    def __init__(
+        self,
+        throttle: Throttle,
+        exits: Mapping[int, str],
+        exists: Callable[[str], bool],
+        deserted: Callable[[str], bool],
+    ) -> None:
         self.graph = g.Graph(exists)
         self.units: dict[str, Unit] = {}
         self.delegates = Delegates(self)
         self.throttle = throttle
-        self.exits = exits                      # what the platform's special exit statuses mean (unit.verdict)
-        self.deserted = deserted                # has an instance a contract with nobody in it?
+        self.exits = exits  # what the platform's special exit statuses mean (unit.verdict)
+        self.deserted = deserted  # has an instance a contract with nobody in it?
         self.propagation = Propagation(self)
-        self.ending = False                     # halt(8) has ended svc.startd: nothing is started any more
+        self.ending = False  # halt(8) has ended svc.startd: nothing is started any more
         self.now = 0.0
         self.orders: list[Order] = []
-        self.blocker: Optional[Unit] = None     # see hold_methods
+        self.blocker: Optional[Unit] = None  # see hold_methods
         self.held: list[Run] = []
 
     def step(self, now: float, event: Event) -> list[Order]:
@@ -72,7 +78,7 @@ class Machine:
             elif isinstance(event, Enabled):
                 unit.enabled = event.enabled
                 self.on_enabled(unit)
-            elif not (unit.stopping and isinstance(event, (Fault, ChildExited))):       # what a stop is there for
+            elif not (unit.stopping and isinstance(event, (Fault, ChildExited))):  # what a stop is there for
                 self.when_still(unit, lambda: self.on_other(unit, event))
         self.hold_methods(event)
         return self.orders
@@ -114,8 +120,11 @@ class Machine:
 
     def on_loaded(self, event: Loaded) -> None:
         """Instances are new, or their running snapshots have changed. All are put in place before any is judged."""
-        switched = {told.fmri for told in event.instances
-                    if told.fmri in self.units and self.units[told.fmri].enabled != told.enabled}
+        switched = {
+            told.fmri
+            for told in event.instances
+            if told.fmri in self.units and self.units[told.fmri].enabled != told.enabled
+        }
         for told in event.instances:
             self.put(told)
         for told in event.instances:
@@ -131,9 +140,11 @@ class Machine:
 
     def on_refreshed(self, unit: Unit, switched: bool) -> None:
         """`switched`: it was enabled or disabled with that. A refresh alone leaves no maintenance."""
+
         def judge() -> None:
             if not (unit.running and self.misconfigured(unit)):
                 self.evaluate(unit)
+
         if switched:
             self.on_enabled(unit)
         if unit.fmri != MASTER:
@@ -192,9 +203,10 @@ class Machine:
 
     def send_disable(self, unit: Unit, leaves_maintenance: bool = True) -> None:
         """Disable it as soon as it is still. Only an administrator's own request ends a maintenance."""
+
         def act() -> None:
             if not unit.to_disable and unit.enabled:
-                return                  # an earlier request has been carried out, and it was enabled since
+                return  # an earlier request has been carried out, and it was enabled since
             unit.starts.clear()
             if unit.running:
                 self.orders.append(Log(unit.fmri, "Stopping because service disabled."))
@@ -204,6 +216,7 @@ class Machine:
                 self.orders += [Log(unit.fmri, said), Abandon(unit.fmri)]
                 unit.failures = 0
                 self.become(unit, "disabled", "none", "disable_request")
+
         if not self.delegates.stop(unit, "disabled", "disable_request"):
             self.when_still(unit, act)
 
@@ -248,9 +261,12 @@ class Machine:
         """A contract event: exit (nobody left), signal, core or hwerr."""
         if not unit.running or unit.spec.duration != "contract" or kind not in unit.spec.events:
             return
-        said = {"exit": "all processes in service exited", "core": "process dumped core",
-                "signal": "process received fatal signal from outside the service",
-                "hwerr": "process killed due to uncorrectable hardware error"}
+        said = {
+            "exit": "all processes in service exited",
+            "core": "process dumped core",
+            "signal": "process received fatal signal from outside the service",
+            "hwerr": "process killed due to uncorrectable hardware error",
+        }
         self.orders.append(Log(unit.fmri, f"Stopping because {said[kind]}."))
         self.stop(unit, "offline", f"ct_ev_{kind}", "restart" if kind == "exit" else "error")
 
@@ -262,7 +278,7 @@ class Machine:
         if code == 96:
             self.become(unit, "maintenance", "none", "method_failed", "error")
             return
-        unit.exits = [*unit.exits, self.now][-self.throttle.child_count:] if code else []
+        unit.exits = [*unit.exits, self.now][-self.throttle.child_count :] if code else []
         if len(unit.exits) == self.throttle.child_count and unit.exits[-1] - unit.exits[0] < self.throttle.child_count:
             unit.delayed = True
             self.orders.append(Delay(unit.fmri, 1.0))
@@ -335,7 +351,7 @@ class Machine:
         """Start the instance if it is offline, wanted, and nothing speaks against it."""
         if unit.state != "offline" or unit.moving or not unit.enabled or unit.delayed or self.ending:
             return
-        if unit.waiting or unit.marked or self.misconfigured(unit):     # a start queues behind what waits: see settle
+        if unit.waiting or unit.marked or self.misconfigured(unit):  # a start queues behind what waits: see settle
             return
         verdict = self.graph.satisfied(unit.fmri)
         if verdict < 0 and unit.fmri == GOALS:
@@ -385,12 +401,14 @@ class Machine:
 
     def send_stop(self, unit: Unit, cause: str) -> None:
         """Stop a dependent as soon as it is still, if it then runs."""
+
         def act() -> None:
             if cause != "error":
                 unit.starts.clear()
             if unit.running:
                 self.orders.append(Log(unit.fmri, "Stopping because dependency activity requires stop."))
                 self.stop(unit, "offline", "dependency_activity", "restart")
+
         self.when_still(unit, act)
 
     # --- states

@@ -2,6 +2,7 @@
 
 One method of an instance at a time. The outcome comes back as orders.MethodDone through `report`.
 """
+
 import errno
 import os
 import re
@@ -20,15 +21,16 @@ from sunlab.smf.restarter.orders import ChildExited, Event, MethodDone
 from sunlab.smf.restarter.tokens import TokenInvalid, expand
 
 METHOD_PATH = "/usr/sbin:/usr/bin"
-MON_DEGRADE = 97        # SMF_EXIT_MON_DEGRADE: it has started, if not well
+MON_DEGRADE = 97  # SMF_EXIT_MON_DEGRADE: it has started, if not well
 
 
 class Paths(NamedTuple):
     """Where a host keeps what svc.startd needs."""
+
     repository: str = "/etc/svc/repository"
     door: str = "/var/run/svc/door"
     contracts: str = "/system/contract"
-    manifests: tuple = ("/lib/svc/manifest", "/var/svc/manifest")       # type: ignore[type-arg]
+    manifests: tuple = ("/lib/svc/manifest", "/var/svc/manifest")  # type: ignore[type-arg]
     logs: str = "/var/svc/log"
     shell: str = "/sbin/sh"
     syslog: str = "/dev/log"
@@ -37,9 +39,10 @@ class Paths(NamedTuple):
 
 class Start(NamedTuple):
     """What is known of a start method."""
-    pid: int                            # 0: it needed no process
-    status: Optional[int] = None        # as wait(2) has it; None while it runs
-    at: int = 0                         # ns since the epoch
+
+    pid: int  # 0: it needed no process
+    status: Optional[int] = None  # as wait(2) has it; None while it runs
+    at: int = 0  # ns since the epoch
 
 
 class Running:
@@ -50,32 +53,33 @@ class Running:
         self.method = method
         self.view = view
         self.child = child
-        self.primary = False        # its contract is the service's
-        self.text = ""              # the command
+        self.primary = False  # its contract is the service's
+        self.text = ""  # the command
         self.pid = 0
         self.contract = 0
         self.deadline: Optional[float] = None
         self.timed_out = False
-        self.emptying = False       # the method has succeeded; the service's contract must still become empty
+        self.emptying = False  # the method has succeeded; the service's contract must still become empty
 
 
 class Methods:
-    def __init__(self, repository: Repository, contracts: Contracts, paths: Paths, zone: str,
-                 report: Callable[[Event], None]) -> None:
+    def __init__(
+        self, repository: Repository, contracts: Contracts, paths: Paths, zone: str, report: Callable[[Event], None]
+    ) -> None:
         self.repository = repository
         self.contracts = contracts
         self.paths = paths
         self.zone = zone
         self.report = report
         self.running: dict[str, Running] = {}
-        self.primary: dict[str, int] = {}           # instance -> its service contract
-        self.children: dict[int, str] = {}          # pid of a child service's process -> instance
+        self.primary: dict[str, int] = {}  # instance -> its service contract
+        self.children: dict[int, str] = {}  # pid of a child service's process -> instance
         self.pids: dict[int, Running] = {}
-        self.transient: dict[str, int] = {}         # instance -> contract of a method in hand that is not its service's
-        self.starts: dict[str, Start] = {}          # instance -> its last start method
-        self.ended: dict[str, MethodDone] = {}      # instance -> how its last method ended
+        self.transient: dict[str, int] = {}  # instance -> contract of a method in hand that is not its service's
+        self.starts: dict[str, Start] = {}  # instance -> its last start method
+        self.ended: dict[str, MethodDone] = {}  # instance -> how its last method ended
         self.notices = Notices(paths.logs, paths.syslog)
-        self.environment = context_of.host_environment(paths.environment)      # read once, as svc.startd starts
+        self.environment = context_of.host_environment(paths.environment)  # read once, as svc.startd starts
 
     # --- what the machine orders
 
@@ -92,7 +96,7 @@ class Methods:
             return
         command = first(view, method, "exec")
         if method == "stop" and duration != "transient" and fmri not in self.primary:
-            self.report(MethodDone(fmri, method, 0))        # no contract: nothing to stop
+            self.report(MethodDone(fmri, method, 0))  # no contract: nothing to stop
         elif command == ":true":
             self.log(fmri, f"Executing {method} method (null).")
             if method == "start":
@@ -125,8 +129,13 @@ class Methods:
         fmri = running.fmri
         method = running.method
         try:
-            text = expand(command, method=method, service=instance.service.name, instance=instance.name,
-                          look=lambda other, group, name: self.look(instance, other, group, name))
+            text = expand(
+                command,
+                method=method,
+                service=instance.service.name,
+                instance=instance.name,
+                look=lambda other, group, name: self.look(instance, other, group, name),
+            )
             program = self.program(instance, running, text)
         except (TokenInvalid, context_of.ContextInvalid) as wrong:
             self.log(fmri, str(wrong))
@@ -183,8 +192,15 @@ class Methods:
         context = context_of.read(running.view, method)
         if context.unmodelled:
             self.log(running.fmri, f"sunlab: without effect in this lab: {context.unmodelled}")
-        environment = {**self.environment, "PATH": METHOD_PATH, "SMF_FMRI": str(instance.fmri), "SMF_METHOD": method,
-                       "SMF_RESTARTER": MASTER, "SMF_ZONENAME": self.zone, **context.environment}
+        environment = {
+            **self.environment,
+            "PATH": METHOD_PATH,
+            "SMF_FMRI": str(instance.fmri),
+            "SMF_METHOD": method,
+            "SMF_RESTARTER": MASTER,
+            "SMF_ZONENAME": self.zone,
+            **context.environment,
+        }
         log = os.path.join(self.paths.logs, log_name(instance.service.name, instance.name))
 
         def prepare() -> None:
@@ -198,6 +214,7 @@ class Methods:
                 os.setgid(context.gid)
                 os.setuid(context.uid)
             os.chdir(context.folder)
+
         return Program([self.paths.shell, "-c", f"exec {text}"], environment, prepare)
 
     # --- what happens to processes
@@ -216,15 +233,17 @@ class Methods:
             self.note_start(running.fmri, wait_status(code, number))
         if number:
             self.log(running.fmri, f'Method "{running.method}" failed due to signal {signal_name(number)}.')
-            self.notices.tell("warning", '%s: Method "%s" failed due to signal %s.', running.fmri, running.text,
-                              signal_name(number))
+            self.notices.tell(
+                "warning", '%s: Method "%s" failed due to signal %s.', running.fmri, running.text, signal_name(number)
+            )
         else:
             self.log(running.fmri, f'Method "{running.method}" exited with status {code}.')
             if code:
-                self.notices.tell("warning", '%s: Method "%s" failed with exit status %d.', running.fmri, running.text,
-                                  code)
+                self.notices.tell(
+                    "warning", '%s: Method "%s" failed with exit status %d.', running.fmri, running.text, code
+                )
         if number or code not in (0, MON_DEGRADE) or not running.primary:
-            self.let_go(running)                # what a failed start leaves behind is left alone (method.c)
+            self.let_go(running)  # what a failed start leaves behind is left alone (method.c)
         if code or number:
             self.done(running, MethodDone(running.fmri, running.method, code, number, running.timed_out))
         else:
@@ -262,7 +281,7 @@ class Methods:
         if running is not None and running.emptying:
             del self.primary[fmri]
             self.done(running, MethodDone(fmri, running.method, 0, lingered=running.timed_out))
-            return None                     # the end of its stop: a fault would hit the next start
+            return None  # the end of its stop: a fault would hit the next start
         return fmri
 
     def expire(self, now: float) -> None:
@@ -273,8 +292,9 @@ class Methods:
             running.timed_out = True
             contract = self.primary.get(running.fmri, 0) if running.emptying else running.contract
             self.log(running.fmri, f"Method or service exit timed out.  Killing contract {contract}.")
-            self.notices.tell("warning", "%s: Method or service exit timed out.  Killing contract %ld.", running.fmri,
-                              contract)
+            self.notices.tell(
+                "warning", "%s: Method or service exit timed out.  Killing contract %ld.", running.fmri, contract
+            )
             self.contracts.signal(contract, signal.SIGKILL)
 
     def next_deadline(self) -> Optional[float]:
@@ -334,7 +354,7 @@ def signal_of(command: str) -> Optional[int]:
     if name.isdigit():
         return int(name) if 0 < int(name) < signal.NSIG else None
     if name == "THAW":
-        return signal.SIGCONT           # nobody is frozen by cpr(7) here
+        return signal.SIGCONT  # nobody is frozen by cpr(7) here
     found = getattr(signal, f"SIG{name}", None)
     return found if isinstance(found, signal.Signals) else None
 

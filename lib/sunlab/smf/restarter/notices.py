@@ -1,4 +1,5 @@
 """What svc.startd tells the administrator: /var/svc/log/svc.startd.log and syslog (cmd/svc/startd/log.c)."""
+
 from __future__ import annotations
 
 import os
@@ -17,7 +18,7 @@ class Notices:
     def __init__(self, folder: str, door: str = DOOR) -> None:
         self.path = os.path.join(folder, "svc.startd.log")
         self.door = door
-        self.waiting: deque[bytes] = deque(maxlen=200)      # until syslogd listens: Solaris' kernel keeps them so long
+        self.waiting: deque[bytes] = deque(maxlen=200)  # until syslogd listens: Solaris' kernel keeps them so long
 
     def tell(self, level: str, form: str, *values: object) -> None:
         """`form`: svc.startd's own printf(3C) format, from which the message ID is made."""
@@ -26,8 +27,10 @@ class Notices:
         with open(self.path, "a", encoding="utf-8") as file:
             file.write(f"{stamp}/{os.getpid()}: {text}\n")
         priority = FACILITIES["daemon"] << 3 | LEVELS.index(level)
-        self.waiting.append(f"<{priority}>{stamp} svc.startd[{os.getpid()}]: "
-                            f"[ID {id_of(form)} daemon.{LONG.get(level, level)}] {text}".encode())
+        self.waiting.append(
+            f"<{priority}>{stamp} svc.startd[{os.getpid()}]: "
+            f"[ID {id_of(form)} daemon.{LONG.get(level, level)}] {text}".encode()
+        )
         self.flush()
 
     def flush(self) -> None:

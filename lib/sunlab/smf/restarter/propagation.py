@@ -5,6 +5,7 @@ administrator has disabled, and `to_offline` on that one and on the running depe
 dependent whose start method still runs is neither waited for nor stopped later, and only reaching a state that is not
 running removes a mark: an enable does not.
 """
+
 from typing import Protocol
 
 from sunlab.smf.restarter import graph as g
@@ -13,6 +14,7 @@ from sunlab.smf.restarter.unit import Unit
 
 class Restarter(Protocol):
     """The restarter's half of the machine, which takes the graph's events."""
+
     graph: g.Graph
     units: dict[str, Unit]
 
@@ -41,8 +43,13 @@ class Propagation:
             self.machine.send_disable(unit)
             return
         for other in list(self.units.values()):
-            if other.to_offline and other.enabled and other.running and other is not unit \
-                    and self.graph.is_leaf_of_subtree(other.fmri):
+            if (
+                other.to_offline
+                and other.enabled
+                and other.running
+                and other is not unit
+                and self.graph.is_leaf_of_subtree(other.fmri)
+            ):
                 self._take_offline(other)
 
     def entered(self, unit: Unit, was_running: bool, cause: str) -> None:
@@ -88,7 +95,7 @@ class Propagation:
             if not below.to_offline:
                 continue
             if not below.running and below.state != "offline":
-                self._take_down_exposed(below)          # one in maintenance stays there, though it was disabled
+                self._take_down_exposed(below)  # one in maintenance stays there, though it was disabled
             elif self.graph.is_leaf_of_subtree(fmri):
                 if below.to_disable:
                     self.machine.send_disable(below)

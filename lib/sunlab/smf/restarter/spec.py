@@ -1,4 +1,5 @@
 """What svc.startd needs to know of an instance, read from its running snapshot (svc.startd(8), smf_method(7)). Pure."""
+
 from typing import NamedTuple, Optional
 
 from sunlab.smf.configd.fmri import MASTER, parse
@@ -14,22 +15,25 @@ class Dependency(NamedTuple):
     name: str
     grouping: str
     restart_on: str
-    entities: tuple[str, ...]       # canonical FMRIs of services or instances, or file://localhost/PATH
+    entities: tuple[str, ...]  # canonical FMRIs of services or instances, or file://localhost/PATH
 
 
 class Spec(NamedTuple):
-    duration: str = "contract"      # contract, transient or child
+    duration: str = "contract"  # contract, transient or child
     dependencies: tuple[Dependency, ...] = ()
-    invalid: bool = False           # a dependency group that cannot be read
-    events: frozenset[str] = frozenset(("exit", "signal", "core", "hwerr"))     # that stop the instance
+    invalid: bool = False  # a dependency group that cannot be read
+    events: frozenset[str] = frozenset(("exit", "signal", "core", "hwerr"))  # that stop the instance
     timeout_retry: bool = True
-    critical: Optional[tuple[int, float]] = None    # (starts, mean gap in seconds) of this instance's own rule
+    critical: Optional[tuple[int, float]] = None  # (starts, mean gap in seconds) of this instance's own rule
     restarter: str = MASTER
-    stopped_by_kill: bool = False   # its stop method is :kill
+    stopped_by_kill: bool = False  # its stop method is :kill
 
 
-_EVENTS = {"all": ("exit", "signal", "core", "hwerr"), "external_fault": ("signal", "hwerr"),
-           "any_fault": ("signal", "core", "hwerr")}
+_EVENTS = {
+    "all": ("exit", "signal", "core", "hwerr"),
+    "external_fault": ("signal", "hwerr"),
+    "any_fault": ("signal", "core", "hwerr"),
+}
 
 
 def read(view: Groups) -> Spec:
@@ -46,11 +50,15 @@ def read(view: Groups) -> Spec:
     events = frozenset(_EVENTS.get(first(view, "start", "restart_on", "all"), _EVENTS["all"])) - frozenset(ignored)
     count, period = (_whole(first(view, "startd", f"critical_failure_{what}")) for what in ("count", "period"))
     return Spec(
-        duration=DURATIONS.get(duration, "contract"), dependencies=tuple(dependencies), invalid=invalid,
-        events=events, timeout_retry=first(view, "startd", "timeout_retry", "true") == "true",
+        duration=DURATIONS.get(duration, "contract"),
+        dependencies=tuple(dependencies),
+        invalid=invalid,
+        events=events,
+        timeout_retry=first(view, "startd", "timeout_retry", "true") == "true",
         critical=(count, float(period)) if count and period else None,
         restarter=first(view, "general", "restarter") or MASTER,
-        stopped_by_kill=first(view, "stop", "exec").startswith(":kill"))
+        stopped_by_kill=first(view, "stop", "exec").startswith(":kill"),
+    )
 
 
 def _dependency(view: Groups, name: str) -> Optional[Dependency]:
@@ -61,8 +69,8 @@ def _dependency(view: Groups, name: str) -> Optional[Dependency]:
     entities = []
     for text in values(view, name, "entities"):
         if text.startswith("file:"):
-            path = text[len("file:"):]
-            path = path[len("//localhost"):] if path.startswith("//localhost/") else path.replace("//", "", 1)
+            path = text[len("file:") :]
+            path = path[len("//localhost") :] if path.startswith("//localhost/") else path.replace("//", "", 1)
             entities.append(FILE + path)
             continue
         fmri = parse(text)

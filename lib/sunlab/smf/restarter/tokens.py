@@ -1,4 +1,5 @@
 """Method tokens: %m, %i, %{group/property}, ... in a method's exec string (smf_method(7), Method Tokens). Pure."""
+
 from typing import Callable, Optional, Sequence
 
 from sunlab.smf.configd.properties import token_quoted
@@ -23,17 +24,17 @@ def expand(text: str, *, method: str, service: str, instance: str, look: Look) -
         if text[at] != "%":
             parts.append(text[at])
             at += 1
-        elif text[at + 1:at + 2] == "{":
+        elif text[at + 1 : at + 2] == "{":
             end = text.find("}", at)
             if end < 0:
                 raise TokenInvalid(f'"{text[at:]}" has no closing brace')
-            parts.append(_property(text[at + 2:end], look))
+            parts.append(_property(text[at + 2 : end], look))
             at = end + 1
-        elif text[at + 1:at + 2] in plain and at + 1 < len(text):
+        elif text[at + 1 : at + 2] in plain and at + 1 < len(text):
             parts.append(plain[text[at + 1]])
             at += 2
         else:
-            raise TokenInvalid(f'unknown token "{text[at:at + 2]}"')
+            raise TokenInvalid(f'unknown token "{text[at : at + 2]}"')
     return "".join(parts)
 
 

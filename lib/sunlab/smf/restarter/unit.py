@@ -1,11 +1,12 @@
 """An instance as svc.startd's machine holds it, and what the end of one of its methods means. Pure."""
+
 from typing import Callable, Mapping
 
 from sunlab.smf.restarter.graph import Vertex
 from sunlab.smf.restarter.orders import MethodDone
 from sunlab.smf.restarter.spec import Spec
 
-FATAL = (95, 96, 99, 100)       # no use in trying again (smf_method(7), Exiting and Exit Status)
+FATAL = (95, 96, 99, 100)  # no use in trying again (smf_method(7), Exiting and Exit Status)
 
 
 class Unit(Vertex):
@@ -15,16 +16,16 @@ class Unit(Vertex):
         super().__init__(fmri, spec, enabled)
         self.next = "none"
         self.aux = "none"
-        self.goal = "offline"           # where a stop leads
-        self.cause = "restart"          # what that stop is to dependents: error or restart
+        self.goal = "offline"  # where a stop leads
+        self.cause = "restart"  # what that stop is to dependents: error or restart
         self.goal_aux = "none"
-        self.failures = 0               # of the method in hand, in a row
+        self.failures = 0  # of the method in hand, in a row
         self.starts: list[float] = []
-        self.exits: list[float] = []    # failed exits of a child service
+        self.exits: list[float] = []  # failed exits of a child service
         self.waiting: list[Callable[[], None]] = []
         self.delayed = False
         self.cycle = False
-        self.told = ""                  # the last event sent to a restarter other than svc.startd
+        self.told = ""  # the last event sent to a restarter other than svc.startd
 
     @property
     def moving(self) -> bool:

@@ -2,6 +2,7 @@
 
 An instance that is offline has the causes of what it waits for; any other that does not run is its own cause.
 """
+
 import os
 from typing import Optional
 
@@ -24,16 +25,17 @@ class Node:
 
         def said(name: str, default: str) -> str:
             return told[name].values[0] if name in told and told[name].values else default
+
         self.state = said("state", "uninitialized")
         self.next = said("next_state", "none")
         self.aux = said("auxiliary_state", "none")
         self.status = int(said("start_method_waitstatus", "0"))
         self.since = float(said("state_timestamp", "0"))
         self.logfile = said("logfile", "")
-        self.causes: Optional[dict[str, Optional[Node]]] = None     # cause -> next hop towards it; None: itself
-        self.absent: list[str] = []             # entities that are not there
-        self.waiting: dict[str, Node] = {}      # who waits for it, directly
-        self.restarter_bad = ""                 # invalid or absent
+        self.causes: Optional[dict[str, Optional[Node]]] = None  # cause -> next hop towards it; None: itself
+        self.absent: list[str] = []  # entities that are not there
+        self.waiting: dict[str, Node] = {}  # who waits for it, directly
+        self.restarter_bad = ""  # invalid or absent
         self.active = False
 
     @property
@@ -59,7 +61,7 @@ class Analysis:
     def __init__(self, repository: Repository) -> None:
         self.repository = repository
         self.nodes: dict[str, Node] = {}
-        self.causes: dict[str, Node] = {}       # what keeps itself or others from running
+        self.causes: dict[str, Node] = {}  # what keeps itself or others from running
         for instance in repository.instances():
             state = first(instance.groups, "restarter", "state")
             if state and state not in RUNNING:
@@ -131,7 +133,7 @@ class Analysis:
             grouping = first(view, group, "grouping")
             entities = values(view, group, "entities")
             if first(view, group, "type") == "path":
-                there = [e for e in entities if os.path.exists(e[len("file:"):].replace("//localhost", "", 1))]
+                there = [e for e in entities if os.path.exists(e[len("file:") :].replace("//localhost", "", 1))]
                 if grouping == "require_any":
                     node.absent += [] if there else list(entities)
                 else:

@@ -1,4 +1,5 @@
 """svcs -x: why an instance does not run, and what that keeps from running, in words (svcs's explain.c)."""
+
 import signal
 import time
 from typing import TYPE_CHECKING, Collection, Iterator, NamedTuple
@@ -16,23 +17,34 @@ if TYPE_CHECKING:
 
 BY_EXIT = {95: "$SMF_EXIT_ERR_FATAL", 96: "$SMF_EXIT_ERR_CONFIG"}
 #: strsignal(3C) where Linux has other words.
-SIGNALS = {signal.SIGABRT: "Abort", signal.SIGSEGV: "Segmentation Fault", signal.SIGBUS: "Bus Error",
-           signal.SIGFPE: "Arithmetic Exception", signal.SIGILL: "Illegal Instruction", signal.SIGPIPE: "Broken Pipe",
-           signal.SIGALRM: "Alarm Clock", signal.SIGUSR1: "User Signal 1", signal.SIGUSR2: "User Signal 2"}
-SUMMARIES = {"administrative_request": "was taken down for maintenace by an administrator.",     # sic
-             "dependency_cycle": "completed a dependency cycle.",
-             "fault_threshold_reached": "is not running because a method failed repeatedly.",
-             "invalid_dependency": "has an invalid dependency.", "invalid_restarter": "has an invalid restarter.",
-             "method_failed": "is not running because a method failed.",
-             "none": "is not running for an unknown reason.",
-             "restarting_too_quickly": "was restarting too quickly."}
+SIGNALS = {
+    signal.SIGABRT: "Abort",
+    signal.SIGSEGV: "Segmentation Fault",
+    signal.SIGBUS: "Bus Error",
+    signal.SIGFPE: "Arithmetic Exception",
+    signal.SIGILL: "Illegal Instruction",
+    signal.SIGPIPE: "Broken Pipe",
+    signal.SIGALRM: "Alarm Clock",
+    signal.SIGUSR1: "User Signal 1",
+    signal.SIGUSR2: "User Signal 2",
+}
+SUMMARIES = {
+    "administrative_request": "was taken down for maintenace by an administrator.",  # sic
+    "dependency_cycle": "completed a dependency cycle.",
+    "fault_threshold_reached": "is not running because a method failed repeatedly.",
+    "invalid_dependency": "has an invalid dependency.",
+    "invalid_restarter": "has an invalid restarter.",
+    "method_failed": "is not running because a method failed.",
+    "none": "is not running for an unknown reason.",
+    "restarting_too_quickly": "was restarting too quickly.",
+}
 WIDTH = 80
 
 
 class Cause(NamedTuple):
-    reason: str         # lines after "Reason: "
-    code: str           # after SMF-8000-
-    path: str = ""      # the cause to whom -v shows the way
+    reason: str  # lines after "Reason: "
+    code: str  # after SMF-8000-
+    path: str = ""  # the cause to whom -v shows the way
 
 
 def run(startd: "Startd", operands: list[str], options: Collection[str], reply: "Reply") -> int:
@@ -128,18 +140,23 @@ def _uninitialized(analysis: Analysis, node: Node) -> Cause:
 def _disabled(node: Node) -> Cause:
     comment = first(node.instance.groups, "general_ovr" if node.temporary else "general", "comment")
     tail = f": {comment}" if comment else "."
-    return Cause(f"Temporarily disabled by an administrator{tail}", "1S") if node.temporary else Cause(
-        f"Disabled by an administrator{tail}", "05")
+    return (
+        Cause(f"Temporarily disabled by an administrator{tail}", "1S")
+        if node.temporary
+        else Cause(f"Disabled by an administrator{tail}", "05")
+    )
 
 
 def _maintenance(node: Node) -> Cause:
-    fixed = {"administrative_request": Cause("Maintenance requested by an administrator.", "63"),
-             "service_request": Cause("Maintenance requested by another service.", "R4"),
-             "restarting_too_quickly": Cause("Restarting too quickly.", "L5"),
-             "dependency_cycle": Cause("Completes a dependency cycle.", "HP"),
-             "invalid_dependency": Cause("Has invalid dependency.", "JA"),
-             "invalid_restarter": Cause(f'Restarter "{node.restarter}" is invalid.', "2A"),
-             "none": Cause(f"Restarter {node.restarter} gave no explanation.", "9C")}
+    fixed = {
+        "administrative_request": Cause("Maintenance requested by an administrator.", "63"),
+        "service_request": Cause("Maintenance requested by another service.", "R4"),
+        "restarting_too_quickly": Cause("Restarting too quickly.", "L5"),
+        "dependency_cycle": Cause("Completes a dependency cycle.", "HP"),
+        "invalid_dependency": Cause("Has invalid dependency.", "JA"),
+        "invalid_restarter": Cause(f'Restarter "{node.restarter}" is invalid.', "2A"),
+        "none": Cause(f"Restarter {node.restarter} gave no explanation.", "9C"),
+    }
     if node.aux in fixed:
         return fixed[node.aux]
     if node.aux not in ("fault_threshold_reached", "method_failed"):
@@ -154,11 +171,11 @@ def _maintenance(node: Node) -> Cause:
 def _ended(status: int) -> str:
     """A wait status in words."""
     code = status >> 8
-    number = status & 0x7f
+    number = status & 0x7F
     if not number:
         return f"exited with {BY_EXIT[code]}" if code in BY_EXIT else f"exited with status {code}"
     known = number in SIGNALS or number < signal.SIGRTMIN
-    name = SIGNALS.get(number) or signal.strsignal(number)      # type: ignore[call-overload]
+    name = SIGNALS.get(number) or signal.strsignal(number)  # type: ignore[call-overload]
     if status & 0x80:
         return f"dumped core on {name} ({number})" if known else f"dumped core signal {number}"
     return f"died on {name} ({number})" if known else f"died on signal {number}"

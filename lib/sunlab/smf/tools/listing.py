@@ -1,4 +1,5 @@
 """svcs -l, -d and -D: one instance in full, what it depends on, and who depends on it."""
+
 import os
 import time
 from typing import TYPE_CHECKING, Collection, Iterator
@@ -72,7 +73,7 @@ class Dependents:
 def entity_state(startd: "Startd", entity: str) -> str:
     """As svcs -l says it behind each entity."""
     if entity.startswith("file:"):
-        path = entity[len(FILE):] if entity.startswith(FILE) else entity[len("file:"):]
+        path = entity[len(FILE) :] if entity.startswith(FILE) else entity[len("file:") :]
         return "online" if os.path.exists(path) else "absent"
     if parse(entity) is None:
         return "invalid"
@@ -136,6 +137,6 @@ def _key(name: str, text: str) -> str:
 def _arguments(pid: int) -> str:
     try:
         with open(f"/proc/{pid}/cmdline", "rb") as file:
-            return file.read().replace(b"\0", b" ").decode(errors="replace").strip()[:79]     # pr_psargs
+            return file.read().replace(b"\0", b" ").decode(errors="replace").strip()[:79]  # pr_psargs
     except (FileNotFoundError, ProcessLookupError):
         return "-"

@@ -1,4 +1,5 @@
 """svcadm enable -r: an instance and all that it requires (svcadm.c, enable_fmri_rec)."""
+
 from typing import TYPE_CHECKING
 
 from sunlab.smf.configd.fmri import MASTER, parse

@@ -1,4 +1,5 @@
 """svcadm(8): writes what svc.startd acts on, and returns. Waiting (-s) is the command's own business."""
+
 import signal
 import time
 from typing import TYPE_CHECKING, Optional
@@ -41,8 +42,15 @@ STATES = ("uninitialized", "maintenance", "offline", "disabled", "online", "degr
 def letters(platform: "Platform") -> dict[str, str]:
     """The subcommands of this platform, and their options."""
     comment = "c:" if platform.selects_by_state else ""
-    found = {"enable": "rst", "disable": "st" + comment, "restart": "d", "refresh": "", "mark": "It", "clear": "",
-             "milestone": "d"}
+    found = {
+        "enable": "rst",
+        "disable": "st" + comment,
+        "restart": "d",
+        "refresh": "",
+        "mark": "It",
+        "clear": "",
+        "milestone": "d",
+    }
     if not platform.goals:
         return found
     # Solaris 11.4 waits for each of them; of a milestone that is not modelled.
@@ -85,8 +93,9 @@ def check(command: str, options: dict[str, str], operands: list[str], outer: dic
 class Admin:
     """One svcadm command."""
 
-    def __init__(self, startd: "Startd", request: "Request", reply: "Reply", options: dict[str, str],
-                 verbose: bool) -> None:
+    def __init__(
+        self, startd: "Startd", request: "Request", reply: "Reply", options: dict[str, str], verbose: bool
+    ) -> None:
         self.startd = startd
         self.repository = startd.repository
         self.request = request
@@ -103,8 +112,14 @@ class Admin:
             return self.milestone(operands[0])
         if command == "goals":
             return self.goals(operands)
-        act = {"enable": self.enable, "disable": self.disable, "restart": self.restart, "refresh": self.refresh,
-               "mark": self.mark, "clear": self.clear}[command]
+        act = {
+            "enable": self.enable,
+            "disable": self.disable,
+            "restart": self.restart,
+            "refresh": self.refresh,
+            "mark": self.mark,
+            "clear": self.clear,
+        }[command]
         if command == "mark":
             marked = operands.pop(0)
             if marked not in ("maintenance", "degraded"):
@@ -124,6 +139,7 @@ class Admin:
                 self.reply.err(f"svcadm: {instance.fmri}: is not complete, missing general/complete")
                 return 1
             return act(instance)
+
         if state is not None:
             there = [i for i in self.repository.instances() if first(i.groups, "restarter", "state") == state]
             return max([allowed(instance) or 0 for instance in there], default=0)
@@ -140,6 +156,7 @@ class Admin:
             self.set_enabled(instance, True)
             return None
         from sunlab.smf.tools.requires import what_it_requires
+
         for name in what_it_requires(self.startd, instance, self.reply):
             if not self.caller.may_enable(name, "t" in self.options):
                 self.reply.err(f"svcadm: {name.fmri}: Permission denied.")
@@ -170,7 +187,7 @@ class Admin:
         word = "enabled" if wanted else "disabled"
         self.say(instance, f"% temporarily {word}." if temporary else f"% {word}.")
         if "restarter" not in instance.groups:
-            self.startd.load([instance.fmri])       # it has general/enabled now
+            self.startd.load([instance.fmri])  # it has general/enabled now
         self.startd.queue.append(Enabled(str(instance.fmri), enabled(instance)))
 
     def comment(self, instance: Instance, wanted: bool, group: str) -> None:
@@ -186,8 +203,11 @@ class Admin:
         """Write restarter_actions, as svc.startd's queue wants it, and say so."""
         old = instance.groups.get("restarter_actions", Group("framework", {}, persistent=False))
         now = time.time_ns()
-        props = {**old.props, prop: Prop("integer", (str(now),)),
-                 "auxiliary_tty": Prop("boolean", ("true" if self.request.terminal else "false",))}
+        props = {
+            **old.props,
+            prop: Prop("integer", (str(now),)),
+            "auxiliary_tty": Prop("boolean", ("true" if self.request.terminal else "false",)),
+        }
         instance.groups["restarter_actions"] = old._replace(props=props)
         self.say(instance, f"Action {prop} set for %.")
         self.startd.queue.append(Asked(str(instance.fmri), what, aux, immediate))
@@ -237,6 +257,7 @@ class Admin:
     def milestone(self, wanted: str) -> int:
         """options_ovr/milestone of svc.startd's instance; with -d options/milestone, and no override."""
         from sunlab.smf import milestone
+
         name = milestone.named(wanted)
         if name is None:
             self.reply.err(f'"{wanted}" is not a valid major milestone.\n{MILESTONE_USAGE}')
@@ -255,6 +276,7 @@ class Admin:
     def goals(self, operands: list[str]) -> int:
         """The services that svc:/milestone/goals:default stands for (Solaris 11.4); -c: as installed."""
         from sunlab.smf import milestone
+
         goal = milestone.goals(self.repository)
         if goal is None or not self.caller.may_enable(goal, False):
             self.reply.err(f"svcadm: {GOALS}: Permission denied.")
@@ -264,6 +286,7 @@ class Admin:
         def choose(instance: Instance) -> Optional[int]:
             chosen.append(str(instance.fmri))
             return None
+
         status = act_on(self.repository, operands, self.reply, "svcadm", choose)
         if not status:
             entities: tuple[str, ...] = tuple(chosen) or milestone.INSTALLED_GOALS

@@ -1,4 +1,5 @@
 """svcprop(1): the values of properties, from the running snapshot unless asked otherwise (cmd/svc/svcprop)."""
+
 from typing import TYPE_CHECKING, Iterator, NamedTuple
 
 from sunlab.smf.configd.authorise import Caller
@@ -27,6 +28,7 @@ class Wrong(Exception):
 
 class Target(NamedTuple):
     """What an operand means: an entity, a group of it (`group`), or a property of that (`prop`)."""
+
     entity: Entity
     group: str = ""
     prop: str = ""
@@ -42,13 +44,21 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
         options = flags(found)
         wanted = [_wanted(value) for name, value in found if name == "-p"]
         if startd.platform.svcprop_reverses:
-            wanted.reverse()            # add_prop puts each at the head of its list
-        if not operands or len(set(options) & {"C", "c", "s", "w"}) > 1 or (
-                "w" in options and (len(wanted) > 1 or len(operands) > 1)):
+            wanted.reverse()  # add_prop puts each at the head of its list
+        if (
+            not operands
+            or len(set(options) & {"C", "c", "s", "w"}) > 1
+            or ("w" in options and (len(wanted) > 1 or len(operands) > 1))
+        ):
             raise Usage()
         if "l" in options:
-            return max([_layers(one.entity, wanted, options["l"], reply)
-                        for one in _targets(startd, operands, False, options, reply)[0]], default=1)
+            return max(
+                [
+                    _layers(one.entity, wanted, options["l"], reply)
+                    for one in _targets(startd, operands, False, options, reply)[0]
+                ],
+                default=1,
+            )
         targets, good = _targets(startd, operands, "w" in options, options, reply)
         told = Told(options, wanted, len(targets), Caller(request.uid), reply)
         if "w" in options:
@@ -68,6 +78,7 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
 def _wanted(text: str) -> tuple[str, ...]:
     """The parts of a -p. Raises Usage, Wrong."""
     from sunlab.smf.configd.fmri import COMPONENT
+
     parts = tuple(text.split("/"))
     if len(parts) > 2:
         raise Usage(f"-p argument `{text}' has too many components.")
@@ -80,8 +91,9 @@ def _wanted(text: str) -> tuple[str, ...]:
 # --- operands
 
 
-def _targets(startd: "Startd", operands: list[str], single: bool, options: dict[str, str],
-             reply: "Reply") -> tuple[list[Target], bool]:
+def _targets(
+    startd: "Startd", operands: list[str], single: bool, options: dict[str, str], reply: "Reply"
+) -> tuple[list[Target], bool]:
     """What the operands mean, each once, and whether each meant something; with `single` no more than one thing."""
     found: dict[Target, None] = {}
     good = True
@@ -104,8 +116,9 @@ def _meant(startd: "Startd", pattern: str) -> Iterator[Target]:
     if exact is not None:
         entity = startd.repository.find(exact)
         group, _, prop = pattern.partition(PROPERTIES)[2].partition("/")
-        there = entity is not None and (not group or group in entity.groups and (
-            not prop or prop in entity.groups[group].props))
+        there = entity is not None and (
+            not group or group in entity.groups and (not prop or prop in entity.groups[group].props)
+        )
         if entity is not None and there:
             yield Target(entity, group, prop)
         return
@@ -141,8 +154,9 @@ def _view(entity: Entity, options: dict[str, str]) -> Groups:
 class Told:
     """The form of what is printed: properties are typed once a whole group has been printed, or several entities."""
 
-    def __init__(self, options: dict[str, str], wanted: list[tuple[str, ...]], count: int, caller: Caller,
-                 reply: "Reply") -> None:
+    def __init__(
+        self, options: dict[str, str], wanted: list[tuple[str, ...]], count: int, caller: Caller, reply: "Reply"
+    ) -> None:
         self.options = options
         self.wanted = wanted
         self.caller = caller
@@ -186,8 +200,9 @@ class Told:
             self.group(target.entity, target.group, group)
         for parts in self.wanted:
             if len(parts) > 1:
-                raise Wrong(f"-p argument `{'/'.join(parts)}' has too many components for property group "
-                            f"`{target}'.", 2)
+                raise Wrong(
+                    f"-p argument `{'/'.join(parts)}' has too many components for property group `{target}'.", 2
+                )
             if parts[0] in group.props:
                 self.property(target.entity, target.group, group, parts[0])
             else:
@@ -233,8 +248,12 @@ def _wait(startd: "Startd", targets: list[Target], told: Told) -> int:
         article = "an instance" if isinstance(target.entity, Instance) else "a service"
         raise Wrong(f"Cannot wait for {article}.", 2)
     if len(asked) > 2:
-        raise Wrong("-p cannot be used with property FMRIs." if target.prop else
-                    f'-p argument "{"/".join(asked[1:])}" has too many components for property group {target}.', 2)
+        raise Wrong(
+            "-p cannot be used with property FMRIs."
+            if target.prop
+            else f'-p argument "{"/".join(asked[1:])}" has too many components for property group {target}.',
+            2,
+        )
     group = target.entity.groups.get(asked[0])
     if group is None or (len(asked) > 1 and asked[1] not in group.props):
         raise Wrong("Not found.")
@@ -250,6 +269,7 @@ def _wait(startd: "Startd", targets: list[Target], told: Told) -> int:
         else:
             told.group(target.entity, asked[0], now)
         return 0 if told.good else 1
+
     told.reply.waiting = Waiting(target.entity, asked[0], group, answer)
     return 0
 
@@ -260,6 +280,7 @@ def _wait(startd: "Startd", targets: list[Target], told: Told) -> int:
 def _layers(entity: Entity, wanted: list[tuple[str, ...]], layer: str, reply: "Reply") -> int:
     """-l: with the layer that set it, once for every layer (Solaris 11.4)."""
     from sunlab.smf.editor.layer import layered
+
     shown = False
     for one in layered(entity):
         if (not wanted or (one.group, one.prop) in wanted or (one.group,) in wanted) and layer in ("all", one.layer):

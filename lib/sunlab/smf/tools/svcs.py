@@ -1,4 +1,5 @@
 """svcs(1): what there is and how it is, in columns, in full (-l) or explained (-x)."""
+
 import os
 import time
 from typing import TYPE_CHECKING, Callable, Iterable, NamedTuple, Optional
@@ -22,20 +23,35 @@ USAGE = """Usage: svcs [-aHpv] [-o col[,col ... ]] [-R restarter] [-sS col] [-Z 
        svcs -x [-v] [-Z | -z zone] [<service> ...]
        svcs -?"""
 STATES = ("legacy_run", "disabled", "online", "degraded", "offline", "maintenance", "uninitialized")
-SHORT = {"online": "ON", "offline": "OFF", "disabled": "DIS", "maintenance": "MNT", "degraded": "DGD",
-         "uninitialized": "UN", "legacy_run": "LRC"}
-LETTER = {"uninitialized": "u", "offline": "0", "online": "1", "maintenance": "m", "disabled": "d", "degraded": "D",
-          "legacy_run": "L"}
+SHORT = {
+    "online": "ON",
+    "offline": "OFF",
+    "disabled": "DIS",
+    "maintenance": "MNT",
+    "degraded": "DGD",
+    "uninitialized": "UN",
+    "legacy_run": "LRC",
+}
+LETTER = {
+    "uninitialized": "u",
+    "offline": "0",
+    "online": "1",
+    "maintenance": "m",
+    "disabled": "d",
+    "degraded": "D",
+    "legacy_run": "L",
+}
 NEXT_COLUMNS = {"n", "sn", "nsta", "nstate"}
 
 
 class Row(NamedTuple):
     """An instance with what its columns need."""
+
     instance: Instance
     state: str
     next: str
     since: float
-    iso: bool                           # the platform shows times as dates and times
+    iso: bool  # the platform shows times as dates and times
     zone: str
 
     def starred(self, columns: list[str]) -> str:
@@ -44,11 +60,17 @@ class Row(NamedTuple):
 
 def row(startd: "Startd", instance: Instance) -> Row:
     groups = instance.groups
-    state = "incomplete" if complete.is_incomplete(startd.platform, instance) \
-        else first(groups, "restarter", "state", "-")
-    return Row(instance, state, first(groups, "restarter", "next_state", "none"),
-               float(first(groups, "restarter", "state_timestamp", "0")),
-               startd.platform.stime_width > 8, startd.zone)
+    state = (
+        "incomplete" if complete.is_incomplete(startd.platform, instance) else first(groups, "restarter", "state", "-")
+    )
+    return Row(
+        instance,
+        state,
+        first(groups, "restarter", "next_state", "none"),
+        float(first(groups, "restarter", "state_timestamp", "0")),
+        startd.platform.stime_width > 8,
+        startd.zone,
+    )
 
 
 def stime(moment: float, iso: bool) -> str:
@@ -93,7 +115,7 @@ COLUMNS: dict[str, tuple[str, int, Callable[[Row, list[str]], str]]] = {
 }
 
 
-CUT = ("inst", "scope")         # columns that sprint_instance() and sprint_scope() cut, with no blank after them
+CUT = ("inst", "scope")  # columns that sprint_instance() and sprint_scope() cut, with no blank after them
 
 
 class Wrong(Exception):
@@ -105,6 +127,7 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
     usage = USAGE if zones else USAGE.replace(" [-Z | -z zone ]", "").replace(" [-Z | -z zone]", "")
     if "-?" in request.args:
         from sunlab.smf.tools.help import SVCS
+
         reply.out(f"{usage}\n{SVCS}")
         return 0
     try:
@@ -118,9 +141,11 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
         return 2
     if "x" in options:
         from sunlab.smf.tools import explain
+
         return explain.run(startd, operands, options, reply)
     if "n" in options:
         from sunlab.smf.editor import notify
+
         instances, good = each(startd.repository, operands, reply, "svcs")
         for line in [text for i in instances for text in notify.listed(i, notify.SETS["all"])]:
             reply.out(line)
@@ -162,8 +187,9 @@ def _full(startd: "Startd", operands: list[str], options: dict[str, str], reply:
     return 0 if good else 1
 
 
-def _table(startd: "Startd", operands: list[str], options: dict[str, str], found: list[tuple[str, str]],
-           reply: "Reply") -> int:
+def _table(
+    startd: "Startd", operands: list[str], options: dict[str, str], found: list[tuple[str, str]], reply: "Reply"
+) -> int:
     order = _orders(found)
     restarters = _restarters(startd, found)
     columns = _columns(options)
@@ -186,11 +212,12 @@ def _table(startd: "Startd", operands: list[str], options: dict[str, str], found
         instances = _unique(j for i in instances for j in dependents.of(i))
     rows = [row(startd, i) for i in instances]
     for column, descending in reversed(order):
-        rows.sort(key=lambda r, c=column: _sort_key(r, c), reverse=descending)     # type: ignore[misc]
+        rows.sort(key=lambda r, c=column: _sort_key(r, c), reverse=descending)  # type: ignore[misc]
     if "H" not in options:
         width = startd.platform.stime_width
-        reply.out("".join(f"{COLUMNS[c][0]:<{width if c == 'stime' else abs(COLUMNS[c][1])}} "
-                          for c in columns).rstrip())
+        reply.out(
+            "".join(f"{COLUMNS[c][0]:<{width if c == 'stime' else abs(COLUMNS[c][1])}} " for c in columns).rstrip()
+        )
     table = []
     for line in rows:
         table.append("".join([_cell(line, c, columns) for c in columns]).rstrip())
@@ -214,7 +241,8 @@ def _orders(found: list[tuple[str, str]]) -> list[tuple[str, bool]]:
 def _columns(options: dict[str, str]) -> list[str]:
     """Raises Wrong."""
     default = ("zone," if "Z" in options else "") + (
-        "state,nstate,stime,ctid,fmri" if "v" in options else "state,stime,fmri")
+        "state,nstate,stime,ctid,fmri" if "v" in options else "state,stime,fmri"
+    )
     chosen = options.get("o", default).split(",")
     for column in chosen:
         if column.lower() not in COLUMNS:
@@ -254,7 +282,7 @@ def _cell(line: Row, column: str, columns: list[str]) -> str:
     _, width, told = COLUMNS[column]
     text = told(line, columns)
     if column in CUT:
-        return f"{text:<{width}} "[:width + 1]
+        return f"{text:<{width}} "[: width + 1]
     return (text.rjust(-width) if width < 0 else text.ljust(width)) + " "
 
 
@@ -285,8 +313,8 @@ def processes(startd: "Startd", instance: Instance) -> list[tuple[int, float, st
                     text = file.read()
             except (FileNotFoundError, ProcessLookupError):
                 continue
-            name = text[text.index("(") + 1:text.rindex(")")]
-            rest = text[text.rindex(")") + 2:].split()
+            name = text[text.index("(") + 1 : text.rindex(")")]
+            rest = text[text.rindex(")") + 2 :].split()
             began = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) + int(rest[19]) / os.sysconf("SC_CLK_TCK")
             found.append((pid, began, "<defunct>" if rest[0] == "Z" else name))
     return found

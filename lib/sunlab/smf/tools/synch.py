@@ -2,6 +2,7 @@
 
 Solaris 11.4's svcadm(8) has -s also for restart, refresh, clear and mark: until the restarter has done it.
 """
+
 import os
 from typing import TYPE_CHECKING
 
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
     from sunlab.smf.request import Reply, Request
 
 WAIT = -1
-ITSELF = 3          # the instance cannot get there
+ITSELF = 3  # the instance cannot get there
 DEPENDENCIES = 4
 
 
@@ -62,8 +63,11 @@ def judge(potential: "Potential", instance: Instance, wanted: str, moving: bool)
     if enabled(instance) != (wanted == "enable"):
         return ITSELF, f"Instance % has been {'disabled' if wanted == 'enable' else 'enabled'} by another entity."
     if not potential.of_restarter(instance):
-        return DEPENDENCIES, ("Instance % has unsatisfied dependencies." if wanted == "enable"
-                              else "Restarter for instance % is unavailable.")
+        return DEPENDENCIES, (
+            "Instance % has unsatisfied dependencies."
+            if wanted == "enable"
+            else "Restarter for instance % is unavailable."
+        )
     if wanted == "enable" and not moving and not potential.of(instance):
         return DEPENDENCIES, "Instance % has unsatisfied dependencies."
     return WAIT, ""
@@ -79,8 +83,9 @@ class Potential:
         name = str(instance.fmri)
         view = instance.running()
         groups = [group for group in view if view[group].type == "dependency"]
-        return name in seen or (self.of_restarter(instance)
-                                and all(self._group(instance, group, seen | {name}) for group in groups))
+        return name in seen or (
+            self.of_restarter(instance) and all(self._group(instance, group, seen | {name}) for group in groups)
+        )
 
     def of_restarter(self, instance: Instance) -> bool:
         """Unlike a dependency, a restarter that is absent is hopeless."""
@@ -88,8 +93,11 @@ class Potential:
         restarter = self.repository.find(name) if name is not None else None
         if isinstance(restarter, Service):
             restarter = next(iter(restarter.instances.values()), None)
-        return isinstance(restarter, Instance) and enabled(restarter) and (
-            first(restarter.groups, "restarter", "state") != "maintenance")
+        return (
+            isinstance(restarter, Instance)
+            and enabled(restarter)
+            and (first(restarter.groups, "restarter", "state") != "maintenance")
+        )
 
     def _group(self, instance: Instance, name: str, seen: frozenset[str]) -> bool:
         view = instance.running()
@@ -102,7 +110,7 @@ class Potential:
         exclude = grouping == "exclude_all"
         optional = grouping == "optional_all"
         if entity.startswith("file:"):
-            path = entity[len(FILE):] if entity.startswith(FILE) else entity[len("file:"):].replace("//", "/", 1)
+            path = entity[len(FILE) :] if entity.startswith(FILE) else entity[len("file:") :].replace("//", "/", 1)
             return os.path.exists(path) != exclude
         name = parse(entity)
         found = self.repository.find(name) if name is not None else None

@@ -1,4 +1,5 @@
 """A zone's view of the machine: its own root, the node's /usr read-only, its own /dev, /proc, /run and /tmp."""
+
 from __future__ import annotations
 
 import os
@@ -67,6 +68,11 @@ def make_devices(dev: str, console: str) -> None:
         os.mkdir(f"{dev}/{folder}")
     linux.mount("devpts", f"{dev}/pts", "devpts", options="newinstance,ptmxmode=0666")
     linux.mount("tmpfs", f"{dev}/shm", "tmpfs", options="mode=1777")
-    for name, target in (("ptmx", "pts/ptmx"), ("fd", "/proc/self/fd"), ("stdin", "fd/0"), ("stdout", "fd/1"),
-                         ("stderr", "fd/2")):
+    for name, target in (
+        ("ptmx", "pts/ptmx"),
+        ("fd", "/proc/self/fd"),
+        ("stdin", "fd/0"),
+        ("stdout", "fd/1"),
+        ("stderr", "fd/2"),
+    ):
         os.symlink(target, f"{dev}/{name}")

@@ -1,4 +1,5 @@
 """Processes born into a control group, into fresh namespaces or into a running zone: clone3(2), setns(2)."""
+
 from __future__ import annotations
 
 import ctypes
@@ -14,7 +15,7 @@ NEWIPC = 0x08000000
 NEWPID = 0x20000000
 NEWNET = 0x40000000
 INTO_CGROUP = 0x200000000
-CLONE3 = 435                    # the same on every architecture
+CLONE3 = 435  # the same on every architecture
 PATH = "/usr/sbin:/usr/bin"
 ENVIRONMENT = {"PATH": PATH, "HOME": "/root", "SHELL": "/usr/bin/bash", "LC_ALL": "C"}
 _libc = ctypes.PyDLL(None, use_errno=True)
@@ -83,6 +84,7 @@ def open_terminal(init: int) -> tuple[int, int, str]:
     """A new pseudo-terminal of the zone: its two ends, and the zone's name of the second. Raises OSError."""
     import array
     import socket
+
     ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_STREAM)
     process = os.pidfd_open(init)
     child = os.fork()
@@ -90,8 +92,10 @@ def open_terminal(init: int) -> tuple[int, int, str]:
         try:
             join(process, NEWNS)
             master, slave = os.openpty()
-            theirs.sendmsg([os.ttyname(slave).encode()],
-                           [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", [master, slave]))])
+            theirs.sendmsg(
+                [os.ttyname(slave).encode()],
+                [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", [master, slave]))],
+            )
         finally:
             os._exit(0)
     theirs.close()
@@ -101,6 +105,6 @@ def open_terminal(init: int) -> tuple[int, int, str]:
     if not rights:
         raise OSError(5, "failed to obtain a pseudo-tty")
     master, slave = array.array("i", rights[0][2][:8])
-    for descriptor in (master, slave):          # what is passed is inherited, unlike what is opened
+    for descriptor in (master, slave):  # what is passed is inherited, unlike what is opened
         os.set_inheritable(descriptor, False)
     return master, slave, name.decode()

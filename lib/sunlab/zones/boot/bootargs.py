@@ -1,7 +1,8 @@
 """Boot arguments of a zone (filter_bootargs in zoneadmd.c, svc.startd(8)). Pure."""
+
 from __future__ import annotations
 
-LONGEST = 255                           # BOOTARGS_MAX, less its end
+LONGEST = 255  # BOOTARGS_MAX, less its end
 SINGLE_USER = "single-user"
 #: What -m may say about messages.
 MESSAGES = ("quiet", "verbose", "debug")
@@ -9,12 +10,13 @@ MESSAGES = ("quiet", "verbose", "debug")
 
 class BootArguments:
     """`init`: another first process; `milestone`: where svc.startd stops; `unused`: options and words nobody knows."""
+
     __slots__ = ("init", "milestone", "unused", "words")
 
     def __init__(self) -> None:
         self.init = self.milestone = ""
-        self.unused: list[str] = []     # what zoneadmd does not know, and warns of at the console
-        self.words: list[str] = []      # what is no option at all: said to whoever boots
+        self.unused: list[str] = []  # what zoneadmd does not know, and warns of at the console
+        self.words: list[str] = []  # what is no option at all: said to whoever boots
 
 
 def read(text: str) -> BootArguments:

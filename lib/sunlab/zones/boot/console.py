@@ -1,4 +1,5 @@
 """A zone's console: a terminal that zoneadmd holds, and whoever is at it by `zlogin -C` (zcons.c)."""
+
 from __future__ import annotations
 
 import _socket
@@ -14,7 +15,7 @@ def path(zone: str) -> str:
 class Console:
     def __init__(self, zone: str) -> None:
         self.zone = zone
-        self.master, self.slave = os.openpty()      # the slave stays open: the zone may have no process at it
+        self.master, self.slave = os.openpty()  # the slave stays open: the zone may have no process at it
         self.name = os.ttyname(self.slave)
         if os.path.exists(path(zone)):
             os.unlink(path(zone))
@@ -40,7 +41,7 @@ class Console:
 
     def accept(self) -> None:
         """The first one gets it; a second one hears who has it."""
-        caller, _ = self.socket._accept()           # type: ignore[attr-defined]
+        caller, _ = self.socket._accept()  # type: ignore[attr-defined]
         who = os.read(caller, 256).decode().split()
         if self.client >= 0 or len(who) < 2:
             os.write(caller, f"{self.who}\n".encode())
@@ -53,7 +54,7 @@ class Console:
     def heard(self) -> None:
         try:
             self.show(os.read(self.master, 4096))
-        except OSError:                 # a session has ended, which hangs up on everybody who has it open
+        except OSError:  # a session has ended, which hangs up on everybody who has it open
             os.close(self.slave)
             self.slave = os.open(self.name, os.O_RDWR | os.O_NOCTTY)
 
@@ -74,7 +75,7 @@ class Console:
             try:
                 os.write(self.client, text)
             except OSError:
-                pass                    # seen to at its end of file
+                pass  # seen to at its end of file
 
     def notice(self, text: str) -> None:
         self.show(f"\r\n[NOTICE: {text}]\r\n".encode())

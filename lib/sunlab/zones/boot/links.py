@@ -4,6 +4,7 @@ A shared-IP zone has addresses on the node's interfaces. An exclusive-IP zone ha
 named by `net` is moved into it and comes back when the zone ends; an `anet` is a VNIC made for it and deleted with it.
 Not modelled: default routers, IP and MAC address protection.
 """
+
 from __future__ import annotations
 
 import os
@@ -18,6 +19,7 @@ IFLA_NET_NS_FD = 28
 
 class Lent:
     """A link of the zone: its name inside, its name in the node ("" for one that was made for the zone)."""
+
     __slots__ = ("inside", "outside", "addresses")
 
     def __init__(self, inside: str, outside: str, addresses: list[str]) -> None:
@@ -36,6 +38,7 @@ def split(address: str) -> tuple[str, int]:
 
 
 # --- shared
+
 
 def bring_up(own: ZoneConfig, say: list[str]) -> list[tuple[str, str]]:
     """A shared-IP zone's addresses; those that are up. One in use elsewhere is left out with a warning."""
@@ -65,6 +68,7 @@ def take_down(own: ZoneConfig) -> None:
 
 
 # --- exclusive
+
 
 def unusable(own: ZoneConfig) -> str:
     """Why a link of a `net` cannot be lent, which fails the boot (configure_exclusive_network_interfaces); or ""."""
@@ -106,21 +110,23 @@ def _net(one: Resource, present: dict[str, netlink.Link], say: list[str]) -> tup
     return present[name], name, name
 
 
-def _anet(zone: str, uuid: str, one: Resource, present: dict[str, netlink.Link],
-          say: list[str]) -> tuple[netlink.Link, str, str] | None:
+def _anet(
+    zone: str, uuid: str, one: Resource, present: dict[str, netlink.Link], say: list[str]
+) -> tuple[netlink.Link, str, str] | None:
     wanted = one.get("lower-link")
     inside = one.get("linkname")
     lower = "net0" if wanted in ("", "auto") else wanted
     if lower not in present:
         say.append(f"WARNING: anet {inside}: lower-link {lower} does not exist")
         return None
-    name = f"z{abs(hash_of(zone + inside)) % 10**8}"     # in the node only until it is moved
+    name = f"z{abs(hash_of(zone + inside)) % 10**8}"  # in the node only until it is moved
     add_vnic(name, present[lower].index, mac_of(one, uuid, inside))
     return objects.links()[name], inside, ""
 
 
 def hash_of(text: str) -> int:
     import zlib
+
     return zlib.crc32(text.encode())
 
 
@@ -135,21 +141,29 @@ def mac_of(one: Resource, uuid: str, inside: str) -> bytes:
 
 def add_vnic(name: str, over: int, mac: bytes) -> None:
     """As netlink.add_macvlan, with a MAC address. Raises KernelRefused."""
-    about = (netlink.attribute(netlink.KIND, b"macvlan")
-             + netlink.attribute(netlink.KIND_DATA, netlink.attribute(netlink.MACVLAN_MODE,
-                                                                      pack("I", netlink.MACVLAN_BRIDGE))))
-    netlink._ask(netlink.NEWLINK, netlink.ACK | netlink.CREATE | netlink.EXCL, pack("BBHiII", 0, 0, 0, 0, 0, 0)
-                 + netlink.attribute(netlink.IFLA_IFNAME, name.encode() + b"\0")
-                 + netlink.attribute(netlink.IFLA_LINK, pack("I", over))
-                 + netlink.attribute(netlink.IFLA_ADDRESS, mac)
-                 + netlink.attribute(netlink.IFLA_LINKINFO, about))
+    about = netlink.attribute(netlink.KIND, b"macvlan") + netlink.attribute(
+        netlink.KIND_DATA, netlink.attribute(netlink.MACVLAN_MODE, pack("I", netlink.MACVLAN_BRIDGE))
+    )
+    netlink._ask(
+        netlink.NEWLINK,
+        netlink.ACK | netlink.CREATE | netlink.EXCL,
+        pack("BBHiII", 0, 0, 0, 0, 0, 0)
+        + netlink.attribute(netlink.IFLA_IFNAME, name.encode() + b"\0")
+        + netlink.attribute(netlink.IFLA_LINK, pack("I", over))
+        + netlink.attribute(netlink.IFLA_ADDRESS, mac)
+        + netlink.attribute(netlink.IFLA_LINKINFO, about),
+    )
 
 
 def move(link: netlink.Link, name: str, namespace: int) -> None:
     """Into another network namespace, under that name there. Raises KernelRefused."""
-    netlink._ask(netlink.NEWLINK, netlink.ACK, pack("BBHiII", 0, 0, 0, link.index, 0, 0)
-                 + netlink.attribute(netlink.IFLA_IFNAME, name.encode() + b"\0")
-                 + netlink.attribute(IFLA_NET_NS_FD, pack("I", namespace)))
+    netlink._ask(
+        netlink.NEWLINK,
+        netlink.ACK,
+        pack("BBHiII", 0, 0, 0, link.index, 0, 0)
+        + netlink.attribute(netlink.IFLA_IFNAME, name.encode() + b"\0")
+        + netlink.attribute(IFLA_NET_NS_FD, pack("I", namespace)),
+    )
 
 
 def settle(lent: list[Lent]) -> None:
@@ -160,7 +174,7 @@ def settle(lent: list[Lent]) -> None:
         netlink.set_up(present[one.inside].index, True)
         for address in one.addresses:
             objects.bring_up(present[one.inside], *split(address))
-            os.wait()                   # for who closes the announcing socket: a guest's init reaps nobody
+            os.wait()  # for who closes the announcing socket: a guest's init reaps nobody
 
 
 def give_back(lent: list[Lent], namespace: int) -> None:

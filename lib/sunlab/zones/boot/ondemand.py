@@ -3,6 +3,7 @@
 They are made before the zone is ready and deleted after it has halted. They are persistent, so a host that crashes
 with the zone has them again after its boot.
 """
+
 from __future__ import annotations
 
 from sunlab.net import routes

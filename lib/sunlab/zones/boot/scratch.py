@@ -1,4 +1,5 @@
 """`zoneadm mount`: the zone's file systems below ZONEPATH/lu/a, with nothing running in them (Z_MNT_UPDATE)."""
+
 from __future__ import annotations
 
 import os

@@ -1,4 +1,5 @@
 """May a zone's property have this value, and is a resource complete? Pure; sentences of zonecfg.c."""
+
 from __future__ import annotations
 
 from sunlab.platform import here
@@ -6,8 +7,20 @@ from sunlab.zones import schema
 from sunlab.zones.config import Resource, ZoneConfig
 
 #: Brands that the system has and the lab does not.
-ELSEWHERE = ("solaris-kz", "solaris10", "native", "joyent", "joyent-minimal", "kvm", "emu", "illumos", "pkgsrc", "s10",
-             "labeled", "cluster")
+ELSEWHERE = (
+    "solaris-kz",
+    "solaris10",
+    "native",
+    "joyent",
+    "joyent-minimal",
+    "kvm",
+    "emu",
+    "illumos",
+    "pkgsrc",
+    "s10",
+    "labeled",
+    "cluster",
+)
 GROUPINGS = ("require_all", "require_any", "optional_all", "exclude_all")
 OUTSIDE = "sunlab: {}: not modelled in this lab"
 
@@ -21,8 +34,14 @@ def scalar(name: str, value: str) -> str | None:
         return f"{name} value must be {choices}."
     if name == "pool" and value.startswith("SUNW"):
         return "pool names starting with SUNW are reserved."
-    if name == "hostid" and value and (len(value.removeprefix("0x")) > 8 or not all(
-            letter in "0123456789abcdefABCDEF" for letter in value.removeprefix("0x"))):
+    if (
+        name == "hostid"
+        and value
+        and (
+            len(value.removeprefix("0x")) > 8
+            or not all(letter in "0123456789abcdefABCDEF" for letter in value.removeprefix("0x"))
+        )
+    ):
         return f"hostid string is too large: {value}" if len(value) > 10 else "hostid: Specified property is invalid"
     if name == "file-mac-profile" and value not in ("", "none"):
         return OUTSIDE.format(f"file-mac-profile={value}")
@@ -42,6 +61,7 @@ def zonepath(value: str) -> str | None:
 def address(value: str, host: bool = False) -> str | None:
     """ADDRESS[/PREFIX] or a host name (validate_net_address_syntax); several, with commas, in an allowed-address."""
     from _socket import AF_INET, AF_INET6, inet_pton
+
     plain, slash, prefix = value.partition("/")
     bits = int(prefix) if prefix.isdigit() else -1 if slash else 0
     for family, name, longest in ((AF_INET6, "IPv6", 128), (AF_INET, "IPv4", 32)):
@@ -84,8 +104,12 @@ def inner(kind: str, name: str, value: str) -> str | None:
 
 
 def link_name(value: str) -> bool:
-    return bool(value) and value[0].isalpha() and value[-1].isdigit() and all(
-        letter.isalnum() or letter in "_./" for letter in value)
+    return (
+        bool(value)
+        and value[0].isalpha()
+        and value[-1].isdigit()
+        and all(letter.isalnum() or letter in "_./" for letter in value)
+    )
 
 
 def cap(name: str, value: str) -> tuple[int, str | None]:
@@ -109,8 +133,12 @@ def attr(one: Resource) -> list[str]:
         wrong.append(f"Invalid attr name {name}: must start with an alpha-numeric character.")
     elif not name.replace("-", "a").replace(".", "a").isalnum():
         wrong.append(f"Invalid attr name {name}: can only contain alpha-numeric characters, plus '-' and '.'.")
-    fits = {"boolean": value in ("true", "false"), "int": value.removeprefix("-").isdigit(), "uint": value.isdigit(),
-            "string": True}
+    fits = {
+        "boolean": value in ("true", "false"),
+        "int": value.removeprefix("-").isdigit(),
+        "uint": value.isdigit(),
+        "string": True,
+    }
     if kind not in fits:
         wrong.append(f"invalid attr type '{kind}'")
     elif not fits[kind]:
@@ -121,8 +149,11 @@ def attr(one: Resource) -> list[str]:
 def rctl_value(value: str) -> list[str]:
     found = schema.parts(value)
     wrong = [f"{name} not specified" for name in ("priv", "limit", "action") if not found.get(name)]
-    if not wrong and (found["priv"] not in ("basic", "privileged", "system") or not found["limit"].isdigit()
-                      or found["action"].partition("=")[0] not in ("none", "deny", "signal")):
+    if not wrong and (
+        found["priv"] not in ("basic", "privileged", "system")
+        or not found["limit"].isdigit()
+        or found["action"].partition("=")[0] not in ("none", "deny", "signal")
+    ):
         wrong.append("Invalid rctl value specification")
     return wrong
 
@@ -134,8 +165,11 @@ def complete(one: Resource) -> list[str]:
     if one.kind == "attr" and not wrong:
         wrong += attr(one)
     if one.kind == "fs":
-        wrong += [f"{name} {one.get(name)} is not an absolute path." for name in ("dir", "raw")
-                  if one.get(name) and not one.get(name).startswith("/")]
+        wrong += [
+            f"{name} {one.get(name)} is not an absolute path."
+            for name in ("dir", "raw")
+            if one.get(name) and not one.get(name).startswith("/")
+        ]
     if one.kind == "rctl" and not one.values:
         wrong.append("no value specified")
     return wrong
@@ -159,8 +193,10 @@ def zone(name: str, config: ZoneConfig) -> tuple[list[str], str]:
         elif not exclusive and net.get("allowed-address"):
             wrong.append("net: allowed-address cannot be specified for a shared IP type")
         elif exclusive and net.get("defrouter") and not net.get("allowed-address"):
-            wrong.append(f"net: defrouter for {net.get('physical')} cannot be specified without allowed-address for an "
-                         "exclusive IP type")
+            wrong.append(
+                f"net: defrouter for {net.get('physical')} cannot be specified without allowed-address for an "
+                "exclusive IP type"
+            )
     if config.all_of("anet") and not exclusive:
         wrong.append("anet: cannot be specified for a shared IP type")
     if wrong and not last:

@@ -2,6 +2,7 @@
 
 Which mistakes make the command exit 1 and which do not: zonecfg.c.
 """
+
 from __future__ import annotations
 
 import sys
@@ -38,8 +39,8 @@ class Editing:
         self.interactive = interactive
         self.config = own
         self.changed = False
-        self.scope: Resource | None = None          # being added or changed
-        self.old: Resource | None = None            # what is selected; None while adding
+        self.scope: Resource | None = None  # being added or changed
+        self.old: Resource | None = None  # what is selected; None while adding
 
     def need(self) -> ZoneConfig:
         if self.config is None:
@@ -225,13 +226,14 @@ class Editing:
 
     def single(self, own: ZoneConfig, kind: str) -> bool:
         """Is there one already, or a resource control that is a part of it?"""
-        return bool(own.all_of(kind)) or any(own.control(control) for (one, _), control
-                                             in schema.INNER_ALIASES.items() if one == kind)
+        return bool(own.all_of(kind)) or any(
+            own.control(control) for (one, _), control in schema.INNER_ALIASES.items() if one == kind
+        )
 
     def chosen(self, own: ZoneConfig, said: Statement) -> list[Resource]:
         found = own.all_of(said.name)
         if "" in said.pairs:
-            return found[int(said.pairs[""]):][:1]
+            return found[int(said.pairs[""]) :][:1]
         return [one for one in found if one.same_as(said.pairs)]
 
     def do_select(self, said: Statement) -> None:
@@ -260,16 +262,22 @@ class Editing:
             raise SyntaxWrong("", "remove")
         found = self.chosen(own, said)
         if schema.kinds()[said.name].single:
-            found += [one for one in own.all_of("rctl") if (said.name, one.get("name")) in
-                      [(kind, control) for (kind, _), control in schema.INNER_ALIASES.items()]]
+            found += [
+                one
+                for one in own.all_of("rctl")
+                if (said.name, one.get("name"))
+                in [(kind, control) for (kind, _), control in schema.INNER_ALIASES.items()]
+            ]
         if not found:
             raise Wrong(f"remove {said.name}: No such {'resource with that id' if said.pairs else 'entry'}")
         if len(found) > 1 and "-F" not in said.options and not schema.kinds()[said.name].single:
             if said.pairs:
                 raise Wrong(f"remove {said.name}: Insufficient specification")
             if not self.interactive:
-                raise Wrong("There are multiple instances of this resource.  Either qualify the resource to\n"
-                            "remove a single instance or use the -F option to remove all instances.")
+                raise Wrong(
+                    "There are multiple instances of this resource.  Either qualify the resource to\n"
+                    "remove a single instance or use the -F option to remove all instances."
+                )
             if not self.ask(f"Are you sure you want to remove ALL '{said.name}' resources", "Resource"):
                 return
         own.resources = [one for one in own.resources if one not in found]
@@ -295,8 +303,11 @@ class Editing:
         one = self.scope
         wrong = checks.complete(one)
         if one.kind in ("capped-memory", "capped-cpu") and not one.pairs and not self.single(own, one.kind):
-            wrong.append("ncpus not specified" if one.kind == "capped-cpu" else
-                         "No property was specified.  One of physical, swap or locked is required.")
+            wrong.append(
+                "ncpus not specified"
+                if one.kind == "capped-cpu"
+                else "No property was specified.  One of physical, swap or locked is required."
+            )
         if wrong:
             raise Wrong(*wrong)
         self.refuse_second(own, one)
@@ -315,7 +326,9 @@ class Editing:
             return
         if one.kind == "net":
             second = "address" if one.get("address") else "allowed-address"
-            raise Wrong(f"A net resource with the physical '{one.get('physical')}', and {second} '{one.get(second)}' "
-                        "already exists.")
+            raise Wrong(
+                f"A net resource with the physical '{one.get('physical')}', and {second} '{one.get(second)}' "
+                "already exists."
+            )
         article = "An" if one.kind == "attr" else "A"
         raise Wrong(f"{article} {one.kind} resource with the {unique[0]} '{one.get(unique[0])}' already exists.")

@@ -1,4 +1,5 @@
 """The language of zonecfg(8): its words, and the statements that they make (zonecfg_lex.l, zonecfg_grammar.y). Pure."""
+
 from __future__ import annotations
 
 from sunlab.zones import schema
@@ -16,7 +17,7 @@ VERBS = {
     "help": "help [commands] [syntax] [usage] [<command-name>]",
     "info": "info [<resource-type> [property-name=property-value]*]",
     "remove": "remove [-F] <resource-type> [ <property-name>=<property-value> ]*\n\t(global scope)\n"
-              "remove <property-name> <property-value>\n\t(resource scope)",
+    "remove <property-name> <property-value>\n\t(resource scope)",
     "revert": "revert [-F]",
     "select": "select <resource-type> { <property-name>=<property-value> }",
     "set": "set <property-name>=<property-value>",
@@ -28,6 +29,7 @@ INNER = ("options", "value", "priv", "limit", "action", "zonename")
 
 class Word:
     """`quoted`: stood between quotation marks, so it is never a mark or an option."""
+
     __slots__ = ("text", "quoted")
 
     def __init__(self, text: str, quoted: bool = False) -> None:
@@ -50,6 +52,7 @@ class SyntaxWrong(Exception):
 
 class Value:
     """`shape`: simple, complex (in parentheses) or list (in brackets)."""
+
     __slots__ = ("shape", "items")
 
     def __init__(self, shape: str, items: list[str]) -> None:
@@ -59,6 +62,7 @@ class Value:
 
 class Statement:
     """One subcommand: its verb, its options and operands, the property or resource it names, and the values."""
+
     __slots__ = ("verb", "options", "name", "value", "pairs")
 
     def __init__(self, verb: str) -> None:
@@ -104,7 +108,7 @@ def words_of(line: str) -> list[list[Word]]:
             end = at
             while end < len(line) and line[end] not in stops:
                 end += 1
-            found[-1].append(Word(line[at - 1:end]))
+            found[-1].append(Word(line[at - 1 : end]))
             at = end
     return [words for words in found if words]
 
@@ -196,7 +200,7 @@ def _value(rest: list[Word]) -> Value:
                 rest = rest[1:]
             else:
                 items.append(_joined(rest))
-                rest = rest[_length(rest):]
+                rest = rest[_length(rest) :]
         made = Value("list", items)
         rest = rest[1:]
     elif rest[0].mark:
@@ -215,11 +219,11 @@ def _length(rest: list[Word]) -> int:
 
 
 def _joined(rest: list[Word]) -> str:
-    return "".join(word.text for word in rest[:_length(rest)])
+    return "".join(word.text for word in rest[: _length(rest)])
 
 
 def _complex(rest: list[Word]) -> tuple[str, list[Word]]:
     end = next((at for at, word in enumerate(rest) if word.mark and word.text == ")"), -1)
     if end < 0:
         raise SyntaxWrong("\\n")
-    return "".join(word.text for word in rest[:end + 1]), rest[end + 1:]
+    return "".join(word.text for word in rest[: end + 1]), rest[end + 1 :]

@@ -2,6 +2,7 @@
 
 Which mistakes make the command exit 1 and which do not, and that what was said before a mistake is kept: zonecfg.c.
 """
+
 from __future__ import annotations
 
 import os
@@ -15,7 +16,7 @@ from sunlab.zones.editor.editing import NO_ZONE, Editing, Leave, Wrong
 from sunlab.zones.editor.language import VERBS, Statement, SyntaxWrong
 from sunlab.zones.registry import Zone
 
-READING = ("info", "export", "verify", "help", "exit")     # what a user who may not write the file may do
+READING = ("info", "export", "verify", "help", "exit")  # what a user who may not write the file may do
 
 
 class Session(Editing):
@@ -98,8 +99,9 @@ class Session(Editing):
         if state not in registry.AT_REST:
             raise Wrong(f"{self.zone}: Zone state is invalid for the requested operation")
         if state != "configured" and not force:
-            raise Wrong(f"Zone {self.zone} not in configured state; delete not allowed.  Use -F to force delete.",
-                        counts=False)
+            raise Wrong(
+                f"Zone {self.zone} not in configured state; delete not allowed.  Use -F to force delete.", counts=False
+            )
         with registry.Changing() as zones:
             zones.pop(self.zone, None)
         if os.path.exists(config.path_of(self.zone)):
@@ -135,8 +137,9 @@ class Session(Editing):
             old = zones.get(self.saved_as)
             if self.saved_as != self.zone:
                 zones.pop(self.saved_as, None)
-            zones[self.zone] = Zone(self.zone, old.state if old else "configured", own.path(self.zone),
-                                    old.uuid if old else "")
+            zones[self.zone] = Zone(
+                self.zone, old.state if old else "configured", own.path(self.zone), old.uuid if old else ""
+            )
         if old is not None and old.state in ("installed", "unavailable"):
             instance.add(self.zone)
         self.changed, self.saved_as = False, self.zone
@@ -144,8 +147,10 @@ class Session(Editing):
     def do_revert(self, said: Statement) -> None:
         force = only_force(said)
         if self.scope is not None:
-            raise Wrong("You can only use revert in the global scope.\nUse 'cancel' to cancel changes to a resource "
-                        "specification.")
+            raise Wrong(
+                "You can only use revert in the global scope.\nUse 'cancel' to cancel changes to a resource "
+                "specification."
+            )
         if self.config is None:
             raise Wrong("No changes to revert.")
         if not force and not self.sure("Are you sure you want to revert", "revert"):

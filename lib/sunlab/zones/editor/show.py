@@ -1,4 +1,5 @@
 """What `zonecfg info` and `zonecfg export` print. Pure. Formats: zonecfg.c; of Solaris 11.4: recorded sessions."""
+
 from __future__ import annotations
 
 from sunlab.platform import here
@@ -6,13 +7,40 @@ from sunlab.zones import schema
 from sunlab.zones.config import Resource, ZoneConfig
 
 #: In this order among the others; resource controls that a property stands for are shown as that.
-RESOURCES = ("fs", "net", "anet", "device", "dedicated-cpu", "capped-cpu", "capped-memory", "attr", "dataset", "admin",
-             "rctl", "smf-dependency", "keysource")
-EXPORTED = ("fs", "net", "anet", "device", "capped-memory", "rctl", "attr", "dataset", "dedicated-cpu", "admin",
-            "smf-dependency", "keysource")
+RESOURCES = (
+    "fs",
+    "net",
+    "anet",
+    "device",
+    "dedicated-cpu",
+    "capped-cpu",
+    "capped-memory",
+    "attr",
+    "dataset",
+    "admin",
+    "rctl",
+    "smf-dependency",
+    "keysource",
+)
+EXPORTED = (
+    "fs",
+    "net",
+    "anet",
+    "device",
+    "capped-memory",
+    "rctl",
+    "attr",
+    "dataset",
+    "dedicated-cpu",
+    "admin",
+    "smf-dependency",
+    "keysource",
+)
 #: What Solaris 11.4 does not show without -a.
-QUIET = {"net": {"configure-allowed-address": "true"},
-         "anet": {"lower-link": "auto", "link-protection": "mac-nospoof", "mac-address": "auto"}}
+QUIET = {
+    "net": {"configure-allowed-address": "true"},
+    "anet": {"lower-link": "auto", "link-protection": "mac-nospoof", "mac-address": "auto"},
+}
 SCALED = ("zone.max-shm-memory", "zone.max-swap", "zone.max-locked-memory")
 
 
@@ -86,8 +114,11 @@ class Info:
 
     def capped(self, kind: str) -> list[str]:
         """What is kept as resource controls, and the cap of physical memory."""
-        lines = [f"\tphysical: {schema.in_units(int(one.get('physical')))}"
-                 for one in self.config.all_of(kind) if one.get("physical")]
+        lines = [
+            f"\tphysical: {schema.in_units(int(one.get('physical')))}"
+            for one in self.config.all_of(kind)
+            if one.get("physical")
+        ]
         for (inner, name), control in schema.INNER_ALIASES.items():
             found = self.config.control(control) if inner == kind else None
             if found is not None and found.values:

@@ -2,6 +2,7 @@
 
 Of illumos: omniosorg/pkg5, src/brand. Of Solaris 11.4: Oracle's manuals.
 """
+
 from __future__ import annotations
 
 import os
@@ -21,8 +22,10 @@ with the -u flag.
 """
 
 
-NO_DATASET = ("ERROR: the zonepath must be a ZFS dataset.\nThe parent directory of the zonepath must be a ZFS dataset "
-              "so that the\nzonepath ZFS dataset can be created properly.\n")
+NO_DATASET = (
+    "ERROR: the zonepath must be a ZFS dataset.\nThe parent directory of the zonepath must be a ZFS dataset "
+    "so that the\nzonepath ZFS dataset can be created properly.\n"
+)
 
 
 class Refused(Exception):
@@ -61,7 +64,7 @@ def attach(zone: Zone, update: bool, options: list[str]) -> None:
         take(zone, own, options)
         return
     if not os.path.isdir(zone.path):
-        return                          # said when the zonepath is verified
+        return  # said when the zonepath is verified
     if needs_datasets(zone) and not root.dataset_at(os.path.dirname(zone.path)):
         raise complaint(zone, NO_DATASET)
     try:

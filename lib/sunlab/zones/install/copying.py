@@ -1,4 +1,5 @@
 """Cloning and moving a zone's files (clone_zfs, clone_copy, move_zfs of zoneadm's zfs.c)."""
+
 from __future__ import annotations
 
 import os

@@ -4,6 +4,7 @@ ZONEPATH's dataset has it at ROOT/zbe. `parentbe` says whose it is, by the node'
 attached one is mounted by the brand only, a detached one by ZFS. A zone whose zonepath is no dataset has none. Brand
 solaris has them at rpool/ROOT/solaris, mounted by nobody while detached, and chooses among them (zbe.py).
 """
+
 from __future__ import annotations
 
 import os
@@ -61,8 +62,11 @@ def active(above: str) -> str:
     """get_active_ds: the one root that this node's boot environment mounts. Raises NoRoot."""
     _, said = run([ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", f"name,{PARENT},{ACTIVE}", above])
     rows = [line.split("\t") for line in said.splitlines()]
-    found = [name for name, parent, on in rows if name.rpartition("/")[0] == above and on == "on"
-             and parent == os.uname().nodename]
+    found = [
+        name
+        for name, parent, on in rows
+        if name.rpartition("/")[0] == above and on == "on" and parent == os.uname().nodename
+    ]
     if len(found) != 1:
         raise NoRoot(f"ERROR: {'multiple active datasets' if found else 'no active dataset'}.")
     return found[0]
@@ -100,8 +104,9 @@ def attach(zonepath: str, options: list[str]) -> list[list[str]]:
         return [["/usr/sbin/umount", f"{zonepath}/root"], *undo]
     name = root.dataset_at(f"{zonepath}/root")
     if not name:
-        raise NoRoot(f"ERROR: Failed to locate any dataset mounted at {zonepath}/root.  Attach requires a mounted "
-                     "dataset.")
+        raise NoRoot(
+            f"ERROR: Failed to locate any dataset mounted at {zonepath}/root.  Attach requires a mounted dataset."
+        )
     own_it(name)
     must(ZFS, "set", "canmount=noauto", name)
     must(ZFS, "set", "zoned=off", name)

@@ -2,6 +2,7 @@
 
 In the disk's first sector, readable only with the key of the zone's configuration.
 """
+
 from __future__ import annotations
 
 import os

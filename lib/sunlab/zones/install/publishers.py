@@ -3,11 +3,12 @@
 The zone gets the host's publishers, and pkg asks each of their servers. The attach goes on whether or not they answer,
 but only after pkg has used up its tries and timeouts, which the environment can change (pkg(1)).
 """
+
 from __future__ import annotations
 
 import os
 
-STATE = "/var/pkg/state"                # of sunlab.ips.installation, which is too slow to load for each attach
+STATE = "/var/pkg/state"  # of sunlab.ips.installation, which is too slow to load for each attach
 DEFAULTS = {"PKG_CLIENT_MAX_TIMEOUT": 4, "PKG_CLIENT_CONNECT_TIMEOUT": 60, "PKG_CLIENT_LOWSPEED_TIMEOUT": 30}
 
 
@@ -19,6 +20,7 @@ def setting(name: str) -> int:
 def origins() -> list[str]:
     """The origins of the host's publishers that are servers."""
     import json
+
     try:
         with open(STATE) as file:
             publishers = json.load(file).get("publishers", {})
@@ -31,6 +33,7 @@ def answers(origin: str) -> bool:
     """One try: connect, send a request and wait for the first byte."""
     import socket
     from urllib.parse import urlsplit
+
     url = urlsplit(origin)
     server = (url.hostname, url.port or (443 if url.scheme == "https" else 80))
     try:

@@ -3,6 +3,7 @@
 The system's programs are the node's own /usr, read-only, as in a sparse zone; /etc, /var and the rest are the zone's
 and stay on its file system. A zone of a whole-root brand remembers which system it was installed from.
 """
+
 from __future__ import annotations
 
 import os
@@ -10,12 +11,31 @@ import os
 from sunlab.platform import here
 from sunlab.spawn import run
 
-OWN = ("etc/svc", "var/svc/log", "var/svc/manifest/site", "var/svc/manifest/system", "var/log", "root", "opt", "home",
-       "export", "mnt")
+OWN = (
+    "etc/svc",
+    "var/svc/log",
+    "var/svc/manifest/site",
+    "var/svc/manifest/system",
+    "var/log",
+    "root",
+    "opt",
+    "home",
+    "export",
+    "mnt",
+)
 MOUNTED = ("usr", "proc", "dev", "run", "tmp", "system/contract")
 LINKS = ("bin", "sbin", "lib", "lib64")
-FROM_NODE = ("passwd", "group", "nsswitch.conf", "ld.so.cache", "localtime", "hosts", "sunlab-platform", "alternatives",
-             "ld.so.preload")
+FROM_NODE = (
+    "passwd",
+    "group",
+    "nsswitch.conf",
+    "ld.so.cache",
+    "localtime",
+    "hosts",
+    "sunlab-platform",
+    "alternatives",
+    "ld.so.preload",
+)
 RELEASE = "etc/release"
 LOGIN = "/usr/lib/sunlab/console-login.xml"
 #: Brands whose zones have packages of their own, which must fit the host's.
@@ -29,6 +49,7 @@ STANDARD = ("dev", "lastexited", "lu", "root", "SUNWattached.xml", "SUNWdetached
 def lay_down(zonepath: str, zone: str) -> None:
     """A fresh root. Raises OSError when the zonepath's parent is not there or something is in the way."""
     import shutil  # not at the top: attach needs `present` only, and soon
+
     os.makedirs(zonepath, exist_ok=True)
     os.chmod(zonepath, 0o700)
     root = f"{zonepath}/root"
@@ -47,7 +68,7 @@ def lay_down(zonepath: str, zone: str) -> None:
         shutil.copy(LOGIN, f"{root}/var/svc/manifest/system/console-login.xml")
     set_release(zonepath)
     with open(f"{root}/etc/shadow", "w", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
-        file.write("root::::::::\n")       # a fresh zone's root has no password until somebody gives it one
+        file.write("root::::::::\n")  # a fresh zone's root has no password until somebody gives it one
     with open(f"{root}/etc/nodename", "w") as file:
         file.write(f"{zone}\n")
 
@@ -72,6 +93,7 @@ def set_release(zonepath: str) -> None:
 
 # --- datasets
 
+
 def mounts() -> list[tuple[str, str]]:
     """(dataset or device, mount point) of what is mounted in this node."""
     with open("/proc/self/mounts") as file:
@@ -85,8 +107,16 @@ def below(place: str) -> list[str]:
 
 def dataset_at(place: str) -> str:
     """The dataset that is mounted there; "" for none."""
-    return next((source for source, point in mounts() if point == place and not source.startswith("/")
-                 and source not in ("none", "tmpfs", "overlay", "proc", "sysfs", "devpts", "cgroup2")), "")
+    return next(
+        (
+            source
+            for source, point in mounts()
+            if point == place
+            and not source.startswith("/")
+            and source not in ("none", "tmpfs", "overlay", "proc", "sysfs", "devpts", "cgroup2")
+        ),
+        "",
+    )
 
 
 def on_node_root(place: str) -> bool:
@@ -108,6 +138,7 @@ def make_dataset(zonepath: str) -> bool:
 def clean_up(zonepath: str) -> str:
     """Remove a zone's files (cleanup_zonepath): a warning where others stay, else ""."""
     import shutil
+
     if not os.path.isdir(zonepath):
         return ""
     strange = [name for name in os.listdir(zonepath) if name not in STANDARD and name != ".zfs"]
@@ -118,8 +149,10 @@ def clean_up(zonepath: str) -> str:
         elif os.path.lexists(place):
             os.unlink(place)
     if strange:
-        return (f"WARNING: Unable to completely remove {zonepath}\nbecause it contains additional user data.  Only the "
-                "standard directory\nentries have been removed.")
+        return (
+            f"WARNING: Unable to completely remove {zonepath}\nbecause it contains additional user data.  Only the "
+            "standard directory\nentries have been removed."
+        )
     dataset = dataset_at(zonepath)
     if dataset:
         run(["/usr/sbin/zfs", "destroy", dataset])
@@ -130,6 +163,7 @@ def clean_up(zonepath: str) -> str:
 
 # --- what a linked image knows of its host
 
+
 def link(zonepath: str) -> None:
     os.makedirs(f"{zonepath}/root/{LINKED}", exist_ok=True)
     with open(f"{zonepath}/root/{LINKED}/linked_ppkgs", "w") as file:
@@ -138,6 +172,7 @@ def link(zonepath: str) -> None:
 
 def unlink(zonepath: str) -> None:
     import shutil
+
     shutil.rmtree(f"{zonepath}/root/{LINKED}", ignore_errors=True)
 
 

@@ -4,6 +4,7 @@ As Oracle's manuals have it (Creating and Using Oracle Solaris Zones, About Orph
 Migration and Package Updates): one that belongs to this host's boot environment is taken as it is, however old it is;
 else the one last booted is cloned, and the original stays. attach-last-booted-zbe and deny-zbe-clone change that.
 """
+
 from __future__ import annotations
 
 import os
@@ -14,12 +15,12 @@ from sunlab.spawn import run
 ZFS = "/usr/sbin/zfs"
 PARENT = "org.opensolaris.libbe:parentbe"
 ACTIVE = "org.opensolaris.libbe:active"
-BOOTED = "sunlab:booted"                # when; the real one's name is nowhere told
+BOOTED = "sunlab:booted"  # when; the real one's name is nowhere told
 LAST_BOOTED = "attach-last-booted-zbe"
 DENY = "deny-zbe-clone"
 FORCE = "force-zbe-clone"
 DESTROY = "destroy-orphan-zbes"
-OPTIONS = (LAST_BOOTED, DENY)           # that the lab knows
+OPTIONS = (LAST_BOOTED, DENY)  # that the lab knows
 
 
 class Environment:

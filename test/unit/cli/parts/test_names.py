@@ -1,4 +1,5 @@
 """The TAB key: click's own completion, with names from the coordinator."""
+
 import os
 import subprocess
 import sys
@@ -14,16 +15,34 @@ from unit.coordinator import group, status
 TOP = Path(__file__).parents[4]
 
 
-@pytest.mark.parametrize(("words", "expected"), [
-    ("group move w", ["web", "wiki"]), ("group move web --node n", ["n1", "n2", "n3"]), ("timeline d", ["db"]),
-    ("log --group wi", ["wiki"]), ("fence off n", ["n1", "n2", "n3"]), ("exp", ["explain", "export"]),
-    ("resource suspend db", ["db.data", "db.ip"])])
-def test_names_are_completed(coordinator, words, expected):    # noqa: F811
+@pytest.mark.parametrize(
+    ("words", "expected"),
+    [
+        ("group move w", ["web", "wiki"]),
+        ("group move web --node n", ["n1", "n2", "n3"]),
+        ("timeline d", ["db"]),
+        ("log --group wi", ["wiki"]),
+        ("fence off n", ["n1", "n2", "n3"]),
+        ("exp", ["explain", "export"]),
+        ("resource suspend db", ["db.data", "db.ip"]),
+    ],
+)
+def test_names_are_completed(coordinator, words, expected):  # noqa: F811
     coordinator.status = status(web=group(), wiki=group(), db=group())
     line = f"sundog --control {coordinator.path} {words}"
-    done = subprocess.run([sys.executable, "-m", "sundog.cli.main"], capture_output=True, text=True, check=False, env={
-        **os.environ, "PYTHONPATH": str(TOP / "lib"), "_SUNDOG_COMPLETE": "bash_complete", "COMP_WORDS": line,
-        "COMP_CWORD": str(len(line.split()) - 1)})
+    done = subprocess.run(
+        [sys.executable, "-m", "sundog.cli.main"],
+        capture_output=True,
+        text=True,
+        check=False,
+        env={
+            **os.environ,
+            "PYTHONPATH": str(TOP / "lib"),
+            "_SUNDOG_COMPLETE": "bash_complete",
+            "COMP_WORDS": line,
+            "COMP_CWORD": str(len(line.split()) - 1),
+        },
+    )
     assert [one.partition(",")[2] for one in done.stdout.splitlines()] == expected, done.stderr
 
 
@@ -31,13 +50,17 @@ def test_bash_takes_what_the_package_delivers(tmp_path):
     command = tmp_path / "sundog"
     command.write_text(f'#!/bin/sh\nexec {sys.executable} -m sundog.cli.main "$@"\n')
     command.chmod(0o755)
-    done = subprocess.run(["bash", "-c", f". {TOP}/pkg/completion/sundog && complete -p sundog"], capture_output=True,
-                          text=True, check=False, env={"PATH": f"{tmp_path}:{os.environ['PATH']}",
-                                                       "PYTHONPATH": str(TOP / "lib")})
+    done = subprocess.run(
+        ["bash", "-c", f". {TOP}/pkg/completion/sundog && complete -p sundog"],
+        capture_output=True,
+        text=True,
+        check=False,
+        env={"PATH": f"{tmp_path}:{os.environ['PATH']}", "PYTHONPATH": str(TOP / "lib")},
+    )
     assert "_sundog_completion sundog" in done.stdout, done.stderr
 
 
-def test_every_group_node_resource_and_monitor_in_a_command_is_completed(coordinator):    # noqa: F811
+def test_every_group_node_resource_and_monitor_in_a_command_is_completed(coordinator):  # noqa: F811
     coordinator.status = status(web=group(monitors={"page": {}}))
     context = click.Context(sundog)
     commands = [sundog]
@@ -46,7 +69,10 @@ def test_every_group_node_resource_and_monitor_in_a_command_is_completed(coordin
     for command in commands:
         if isinstance(command, click.Group):
             commands += [command.get_command(context, name) for name in command.list_commands(context)]
-        lacking += [(command.callback.__module__, command.name, one.name) for one in command.params
-                    if one.name.rstrip("s") in ("group", "node", "resource", "monitor", "file")
-                    and not one.shell_complete(context, "")]
+        lacking += [
+            (command.callback.__module__, command.name, one.name)
+            for one in command.params
+            if one.name.rstrip("s") in ("group", "node", "resource", "monitor", "file")
+            and not one.shell_complete(context, "")
+        ]
     assert not lacking

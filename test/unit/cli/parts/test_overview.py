@@ -1,4 +1,5 @@
 """The cluster at a glance: what is wrong first, and forty groups on a terminal of 80 columns."""
+
 import re
 
 from sundog.cli.parts.overview import overview
@@ -14,15 +15,21 @@ def bare(text: str) -> "list[str]":
 
 def forty(**odd):
     why = "chosen: " + "first " * 9
-    found = status(**{**{f"shop{number}": group(owner=f"n{number % 2 + 1}", since_s=9000.0, why=why)
-                         for number in range(1, 41)}, **odd})
+    found = status(
+        **{
+            **{f"shop{number}": group(owner=f"n{number % 2 + 1}", since_s=9000.0, why=why) for number in range(1, 41)},
+            **odd,
+        }
+    )
     found["nodes"]["n3"]["state"] = "up"
     return found
 
 
 def test_forty_groups_fit_a_terminal_and_what_is_wrong_comes_first():
-    told = forty(shop7=group(state="offline", owner=None, why="n1: no pool tank; n2: " + "no address " * 9),
-                 shop9=group(resources={"db": "maintenance", "ip": "online"}))
+    told = forty(
+        shop7=group(state="offline", owner=None, why="n1: no pool tank; n2: " + "no address " * 9),
+        shop9=group(resources={"db": "maintenance", "ip": "online"}),
+    )
     lines = bare(overview(told, {}, TERMINAL))
     assert max(map(len, lines)) <= 80 and len(lines) <= 24
     wrong = lines.index("WRONG")
@@ -76,7 +83,7 @@ def test_on_a_host_that_was_taken_out_the_others_are_not_called_wrong():
     for name, state in (("n1", "unknown"), ("n2", "out"), ("n3", "up")):
         told["nodes"][name] = {**told["nodes"][name], "state": state, "links": {}}
     lines = overview(told, {}, Page()).splitlines()
-    assert lines[lines.index("WRONG") + 1:][:2] == ["  n2: not in the cluster for 3 min", ""]
+    assert lines[lines.index("WRONG") + 1 :][:2] == ["  n2: not in the cluster for 3 min", ""]
 
 
 def test_each_hosts_version_is_shown():
@@ -88,9 +95,11 @@ def test_each_hosts_version_is_shown():
 
 def test_a_group_that_stays_ill_is_wrong_on_every_host():
     why = "ill on n1: db: no answer; stays: no other node"
-    told = forty(shop7=group(why=why, ill="ill on n1: db: no answer"),
-                 shop8=group(why="ill on n3: db: it has moved for that"),
-                 shop9=group(monitors={"page": {"state": "bad", "said": "refused"}}))
+    told = forty(
+        shop7=group(why=why, ill="ill on n1: db: no answer"),
+        shop8=group(why="ill on n3: db: it has moved for that"),
+        shop9=group(monitors={"page": {"state": "bad", "said": "refused"}}),
+    )
     lines = bare(overview(told, {}, TERMINAL))
     assert lines[2:5] == ["WRONG", f"  shop7: {why}", "  shop9: page says: refused"]
     assert lines[-1].startswith("38 more groups are online and well")

@@ -1,4 +1,5 @@
 """What a command says of its present step, and when the operator does not wait for it."""
+
 import io
 import sys
 import time
@@ -37,7 +38,7 @@ def test_a_step_is_shown_after_a_second_and_taken_away(monkeypatch):
     assert sys.stderr.getvalue() == ""
 
 
-def test_who_waits_for_a_group_sees_its_present_step(coordinator, sundog, monkeypatch):    # noqa: F811
+def test_who_waits_for_a_group_sees_its_present_step(coordinator, sundog, monkeypatch):  # noqa: F811
     said = Terminal()
     monkeypatch.setattr(sys, "stderr", said)
     monkeypatch.setattr("sundog.cli.parts.progress.AFTER_S", 0.0)
@@ -46,12 +47,13 @@ def test_who_waits_for_a_group_sees_its_present_step(coordinator, sundog, monkey
     def moves(request):
         coordinator.becomes(state="stopping", doing="stopping", waits_for="zone web1 shuts down", epoch=5)
         time.sleep(0.1)
+
     coordinator.on_request = moves
     assert sundog("group", "move", "web", "--timeout", "500ms")[0] == 4
     assert "web is stopping on n1: zone web1 shuts down" in said.getvalue()
 
 
-def test_an_upgrade_shows_what_it_waits_for(coordinator, sundog, monkeypatch):    # noqa: F811
+def test_an_upgrade_shows_what_it_waits_for(coordinator, sundog, monkeypatch):  # noqa: F811
     node = {"state": "up", "version": "1", "run": "old"}
     shown = []
     coordinator.status.update(nodes={"n2": node}, timeouts={"timeout_s": 0.01})
@@ -60,6 +62,7 @@ def test_an_upgrade_shows_what_it_waits_for(coordinator, sundog, monkeypatch):  
         shown.append(text)
         if "no new coordinator" in text:
             node["run"] = "new"
+
     monkeypatch.setattr(Progress, "step", step)
     assert sundog("upgrade", "--stretch", "1", "--run", "true", "--timeout", "30s")[0] == 0
     assert "n2: no new coordinator has joined from n2" in shown and "n2: watching its new coordinator" in shown
@@ -75,8 +78,10 @@ def test_a_change_shows_what_a_host_that_leaves_still_has(monkeypatch):
 
 
 def test_control_c_says_that_the_request_goes_on():
-    with pytest.raises(Failed, match="web: move goes on without this command; follow it by 'sundog status --watch'"), \
-            goes_on("web: move"):
+    with (
+        pytest.raises(Failed, match="web: move goes on without this command; follow it by 'sundog status --watch'"),
+        goes_on("web: move"),
+    ):
         raise KeyboardInterrupt
 
 
@@ -84,6 +89,7 @@ def test_control_c_among_several_groups_names_those_that_were_not_asked_for(monk
     def request(self, request, name, node):
         if name != "a":
             raise KeyboardInterrupt
+
     monkeypatch.setattr("sundog.control.client.Control.request", request)
     with pytest.raises(Failed, match="goes on for 1 of 3 groups, and was interrupted before b, c"):
         all_begun(Session(), [Aim("offline", name, "", {}) for name in "abc"], False)
@@ -91,6 +97,7 @@ def test_control_c_among_several_groups_names_those_that_were_not_asked_for(monk
 
 def test_who_waits_for_an_answer_is_told_each_second(tmp_path, monkeypatch):
     import socket
+
     monkeypatch.setattr("sundog.control.client.WORD_EACH_S", 0.01)
     path = str(tmp_path / "control")
     words = []

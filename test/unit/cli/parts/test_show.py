@@ -1,4 +1,5 @@
 """Answers as they look on a terminal and in a pipe."""
+
 import re
 
 import pytest
@@ -25,8 +26,9 @@ def test_what_a_command_printed_cannot_drive_the_terminal() -> None:
     assert "\n" not in line
 
 
-@pytest.mark.parametrize(("seconds", "text"), [(0.4, "0 s"), (119, "119 s"), (120, "2 min"), (7200, "2 h"),
-                                               (172800, "2 d"), (None, "-")])
+@pytest.mark.parametrize(
+    ("seconds", "text"), [(0.4, "0 s"), (119, "119 s"), (120, "2 min"), (7200, "2 h"), (172800, "2 d"), (None, "-")]
+)
 def test_an_age_has_one_unit(seconds: float, text: str) -> None:
     assert show.age(seconds) == text
 

@@ -1,4 +1,5 @@
 """A form's edit changes its entry, and no comment."""
+
 import re
 
 import pytest
@@ -49,25 +50,30 @@ def comments(text):
     return re.findall("# .*", text)
 
 
-@pytest.mark.parametrize("path, value, old, new", [
-    (["cluster"], "mall", "shop ", "mall "),
-    (["cluster"], "no", "shop ", '"no" '),
-    (["timing", "timeout"], "2s", "timing:", "timing: {timeout: 2s}"),
-    (["nodes", "n1", "votes"], None, ", votes: 1", ""),
-    (["nodes", "n2", "addresses", 9], "::1", "10.0.1.2\n", '10.0.1.2\n    - "::1"\n'),
-    (["fence", "n1", 0, "type"], None, "type: ipmi\n      ", ""),
-    (["groups", "web", "watch", "every"], "5s", "off", "{every: 5s}"),
-    (["groups", "web", "monitors", "a"], {"type": "tcp"}, " {}", "\n      a: {type: tcp}"),
-    (["alerts", "a", "to", 0], "x@y", "\n# I", "\nalerts:\n  a: {to: [x@y]}\n# I"),
-    (["alerts", "a"], None, "", ""),
-])
+@pytest.mark.parametrize(
+    "path, value, old, new",
+    [
+        (["cluster"], "mall", "shop ", "mall "),
+        (["cluster"], "no", "shop ", '"no" '),
+        (["timing", "timeout"], "2s", "timing:", "timing: {timeout: 2s}"),
+        (["nodes", "n1", "votes"], None, ", votes: 1", ""),
+        (["nodes", "n2", "addresses", 9], "::1", "10.0.1.2\n", '10.0.1.2\n    - "::1"\n'),
+        (["fence", "n1", 0, "type"], None, "type: ipmi\n      ", ""),
+        (["groups", "web", "watch", "every"], "5s", "off", "{every: 5s}"),
+        (["groups", "web", "monitors", "a"], {"type": "tcp"}, " {}", "\n      a: {type: tcp}"),
+        (["alerts", "a", "to", 0], "x@y", "\n# I", "\nalerts:\n  a: {to: [x@y]}\n# I"),
+        (["alerts", "a"], None, "", ""),
+    ],
+)
 def test_only_the_entry_changes(path, value, old, new):
     assert with_value(TEXT, path, value) == TEXT.replace(old, new)
 
 
 @settings(derandomize=True)
-@given(st.sampled_from([path for path, value in entries(TEXT).items() if isinstance(value, str)]),
-       st.text(st.characters(max_codepoint=0xD7FF, exclude_characters="#")))
+@given(
+    st.sampled_from([path for path, value in entries(TEXT).items() if isinstance(value, str)]),
+    st.text(st.characters(max_codepoint=0xD7FF, exclude_characters="#")),
+)
 def test_any_text_stays_one_value_and_every_comment_stays(path, value):
     edited = with_value(TEXT, path, value)
     assert entries(edited)[path] == value and entries(edited).keys() == entries(TEXT).keys()
@@ -77,7 +83,7 @@ def test_any_text_stays_one_value_and_every_comment_stays(path, value):
 def test_every_entry_can_be_removed():
     for path in entries(TEXT):
         edited = with_value(TEXT, path, None)
-        assert len(entries(edited)) == sum(other[:len(path)] != path for other in entries(TEXT))
+        assert len(entries(edited)) == sum(other[: len(path)] != path for other in entries(TEXT))
         assert edited.startswith("# 店 A") and edited.endswith("# I")
 
 

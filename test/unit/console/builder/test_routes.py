@@ -1,4 +1,5 @@
 """The builder's API: checks, merges, and files as people save them."""
+
 import base64
 
 import pytest
@@ -40,10 +41,16 @@ def test_a_problem_comes_with_its_path_and_a_missing_file_by_name(ask):
     assert "+timing: {timeout: soon}" in answer["difference"]
 
 
-@pytest.mark.parametrize("mine, theirs, merged", [
-    ("A b c", "a B c", "A B c"), ("a c", "a b c d", "a c d"), ("a X c", "a X c", "a X c"),
-    ("a X c", "a Y c", "a <<<<<<< your draft X ======= Y >>>>>>> in force c"),
-    ("a c", "a Y c", "a <<<<<<< your draft ======= Y >>>>>>> in force c")])
+@pytest.mark.parametrize(
+    "mine, theirs, merged",
+    [
+        ("A b c", "a B c", "A B c"),
+        ("a c", "a b c d", "a c d"),
+        ("a X c", "a X c", "a X c"),
+        ("a X c", "a Y c", "a <<<<<<< your draft X ======= Y >>>>>>> in force c"),
+        ("a c", "a Y c", "a <<<<<<< your draft ======= Y >>>>>>> in force c"),
+    ],
+)
 def test_a_merge_loses_nobodys_change(ask, mine, theirs, merged):
     base, draft, other = ({MAIN: text.replace(" ", "\n")} for text in ("a b c", mine, theirs))
     answer = ask("merge", base=base, draft=draft, theirs=other)
@@ -53,8 +60,13 @@ def test_a_merge_loses_nobodys_change(ask, mine, theirs, merged):
 def test_a_host_leaves_its_groups_too_and_a_vote_holder_comes_and_goes(ask):
     two = ask("member", draft=SHOP, kind="node", name="n3")
     assert "n3" not in two["source"] and two["warnings"]
-    source = ask("member", draft={**SHOP, MAIN: two["source"]}, kind="quorum", name="w1",
-                 value={"type": "witness", "address": "10.9.0.9", "port": "4000"})["source"]
+    source = ask(
+        "member",
+        draft={**SHOP, MAIN: two["source"]},
+        kind="quorum",
+        name="w1",
+        value={"type": "witness", "address": "10.9.0.9", "port": "4000"},
+    )["source"]
     assert "10.9.0.9" in source
     assert "10.9.0.9" not in ask("member", draft={**SHOP, MAIN: source}, kind="quorum", name="w1")["source"]
 
@@ -69,17 +81,21 @@ def test_a_file_from_windows_is_read(ask, encoding):
     assert ask("import", name="Shop.YML", content=content)["files"] == {MAIN: "# 店\ncluster: a\n"}
 
 
-@pytest.mark.parametrize("work, words, error", [
-    ("import", {"name": "a.yaml", "content": encoded("\n# 店".encode("shift_jis"))}, "not UTF-8 on line 2"),
-    ("import", {"name": "a.yaml", "content": encoded(b"#" * (7 << 20))}, "larger than 4 MiB"),
-    ("import", {"name": "a.tar", "content": encoded(b"text")}, "no tar archive"),
-    ("export", {"draft": {**SHOP, "../x": ""}}, "not a path inside"),
-    ("member", {"draft": SHOP, "kind": "node", "name": "n1", "value": {"addresses": ["10.77.0.9"]}}, "already"),
-    ("member", {"draft": SHOP, "kind": "node", "name": "n4", "value": {"addresses": ["10.77.0"]}}, "10.77.0"),
-    ("member", {"draft": SHOP, "kind": "quorum", "name": "n1"}, "no vote holder n1"),
-    ("check", {"draft": {}}, "no cluster.yaml"),
-    ("edit", {"source": "a: [", "path": ["a"], "value": "b"}, "cluster.yaml:1"),
-    ("edit", {"source": "a: b", "path": [], "value": "b"}, "cannot change"),
-    ("edit", {"source": "a: b", "path": ["a"], "value": [1]}, "not made of texts")])
+@pytest.mark.parametrize(
+    "work, words, error",
+    [
+        ("import", {"name": "a.yaml", "content": encoded("\n# 店".encode("shift_jis"))}, "not UTF-8 on line 2"),
+        ("import", {"name": "a.yaml", "content": encoded(b"#" * (7 << 20))}, "larger than 4 MiB"),
+        ("import", {"name": "a.tar", "content": encoded(b"text")}, "no tar archive"),
+        ("export", {"draft": {**SHOP, "../x": ""}}, "not a path inside"),
+        ("member", {"draft": SHOP, "kind": "node", "name": "n1", "value": {"addresses": ["10.77.0.9"]}}, "already"),
+        ("member", {"draft": SHOP, "kind": "node", "name": "n4", "value": {"addresses": ["10.77.0"]}}, "10.77.0"),
+        ("member", {"draft": SHOP, "kind": "quorum", "name": "n1"}, "no vote holder n1"),
+        ("check", {"draft": {}}, "no cluster.yaml"),
+        ("edit", {"source": "a: [", "path": ["a"], "value": "b"}, "cluster.yaml:1"),
+        ("edit", {"source": "a: b", "path": [], "value": "b"}, "cannot change"),
+        ("edit", {"source": "a: b", "path": ["a"], "value": [1]}, "not made of texts"),
+    ],
+)
 def test_bad_input_is_named(ask, work, words, error):
     assert error in ask(work, **words)["error"]

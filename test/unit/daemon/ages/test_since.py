@@ -1,4 +1,5 @@
 """Since when a group is as it is: over a daemon's restart too, and whatever stands in the file."""
+
 from pathlib import Path
 
 import pytest
@@ -51,6 +52,7 @@ def test_what_was_so_before_this_host_joined_is_not_given_the_time_of_that(tmp_p
     def shown() -> str:
         entry = {"state": "online", "owner": "n1", "why": "chosen", **told.told(94, "web")}
         return " ".join(group_rows({"groups": {"web": entry}})[0])
+
     assert ">84 s" in shown() and shown().endswith("chosen")
     told.follow(20, {"web": GroupEntry("online", "n1", 4, why="db does not answer")})
     assert ">84 s" in shown() and "chosen (" in shown()

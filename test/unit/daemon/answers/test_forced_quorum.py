@@ -1,4 +1,5 @@
 """`sundog quorum force`, typed against three whole daemons."""
+
 import re
 
 import pytest
@@ -56,8 +57,13 @@ def test_one_node_goes_on_and_the_majority_returns_with_a_newer_ledger(play):  #
         epoch = cluster.entry("n3").epoch
         cluster["n1"].boot()
         cluster["n2"].boot()
-        await cluster.until(lambda: len(n3.run.node.ledger.voters) == 3 and all(
-            one.run.node.cluster.digest == before.config_digest for one in cluster.machines), 60)
+        await cluster.until(
+            lambda: (
+                len(n3.run.node.ledger.voters) == 3
+                and all(one.run.node.cluster.digest == before.config_digest for one in cluster.machines)
+            ),
+            60,
+        )
         assert (cluster.owner(), cluster.entry("n3").epoch, cluster.owner("web2")) == ("n3", epoch, "")
         assert all("QUORUM-SUPERSEDED" in codes(cluster[name]) for name in ("n1", "n2"))
         assert (await cluster["n1"].ask(op="export", version=2))["source"] == cluster.text() + "# forced\n"
@@ -65,14 +71,19 @@ def test_one_node_goes_on_and_the_majority_returns_with_a_newer_ledger(play):  #
         assert [one["digest"] for one in theirs] == [one["digest"] for one in ours]
         (discarded,) = (cluster.tmp_path / "n1/var/configurations").glob("superseded.*/2")
         assert "# newer" in discarded.read_text()
+
     play(222, scene)
 
 
 @pytest.mark.slow
 def test_it_is_typed_once_for_several_survivors_and_a_lost_node_can_be_removed(play):  # noqa: F811
     async def scene(cluster, ann):
-        await cluster.until(lambda: all(cluster["n2"].run.node.ledger.voters.values())
-                            and not cluster["n2"].run.node.ledger.next_voters, 60)
+        await cluster.until(
+            lambda: (
+                all(cluster["n2"].run.node.ledger.voters.values()) and not cluster["n2"].run.node.ledger.next_voters
+            ),
+            60,
+        )
         for machine in cluster.machines:
             await machine.power_off()
         (cluster.tmp_path / "n3/var/ledger").unlink()
@@ -86,12 +97,18 @@ def test_it_is_typed_once_for_several_survivors_and_a_lost_node_can_be_removed(p
         status, said = await ann.types("apply", ann.file(without), "--yes")
         assert status == 0, said
         await cluster.until(lambda: "n1" not in cluster["n3"].run.node.ledger.members, 60)
+
     play(224, scene)
 
 
-@pytest.mark.parametrize("answer", [{"ok": False, "error": "unknown op 'quorum-survivor'"},
-                                    {"ok": False, "unreachable": True, "older": True},
-                                    {"ok": True, "survivor": "ag=="}])
+@pytest.mark.parametrize(
+    "answer",
+    [
+        {"ok": False, "error": "unknown op 'quorum-survivor'"},
+        {"ok": False, "unreachable": True, "older": True},
+        {"ok": True, "survivor": "ag=="},
+    ],
+)
 def test_a_survivor_of_another_version_is_a_reason_to_refuse(answer):
     with pytest.raises(NotPermitted, match="n2 answers, but cannot take part"):
         forcing._unpacked("n2", answer)
@@ -104,8 +121,14 @@ def test_it_takes_the_right_to_configure():
 
 
 def test_each_further_risk_is_stated():
-    plan = {"lost_nodes": ["n1"], "detached": [], "ledger": 7, "config_replaced": False, "config_version": 3,
-            "redundant_pools": []}
+    plan = {
+        "lost_nodes": ["n1"],
+        "detached": [],
+        "ledger": 7,
+        "config_replaced": False,
+        "config_version": 3,
+        "redundant_pools": [],
+    }
     assert len(steps.risks(plan)) == 2
     assert "without its coordinator" in steps.risks({**plan, "detached": ["n1"]})[1]
     assert "mirrors or raidz: data, logs." in steps.risks({**plan, "redundant_pools": ["data", "logs"]})[-1]

@@ -1,4 +1,5 @@
 """What `sundog quorum status` is told of each kind of holder, and what it says to do about one that is distrusted."""
+
 import asyncio
 from types import SimpleNamespace
 from typing import Any
@@ -9,35 +10,49 @@ from sundog.config.model import Cluster, DiskHolder, NodeSpec, WitnessHolder, Zo
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.answers.quorum import quorum
 
-HOLDERS = {"disk1": DiskHolder("disk1", "/dev/rdsk/c0t5d0s6"), "w1": WitnessHolder("w1", "10.9.0.9"),
-           "zookeeper": ZooKeeperHolder("zookeeper", ("10.9.0.1:2181",), "/sundog/shop")}
+HOLDERS = {
+    "disk1": DiskHolder("disk1", "/dev/rdsk/c0t5d0s6"),
+    "w1": WitnessHolder("w1", "10.9.0.9"),
+    "zookeeper": ZooKeeperHolder("zookeeper", ("10.9.0.1:2181",), "/sundog/shop"),
+}
 NAMES = ("n1", "n2", *HOLDERS, "old", "arbiter")
 LIFE = "0b61f0a47c1e9d52"
 
 
-def answer(distrusted: bool = False, of: str = "", silent: str = "", version: int = 0,
-           current: bool = True, outside: str = "") -> dict[str, Any]:
+def answer(
+    distrusted: bool = False, of: str = "", silent: str = "", version: int = 0, current: bool = True, outside: str = ""
+) -> dict[str, Any]:
     lives = dict.fromkeys(NAMES, LIFE)
     ledger = Ledger(version, voters=lives, distrusted=lives if distrusted else {})
     nodes = {name: NodeSpec(name, ("10.0.0.1",)) for name in ("n1", "n2")}
-    voting = SimpleNamespace(life=LIFE, memories=SimpleNamespace(lives=dict.fromkeys(NAMES, LIFE)),
-                             roll=SimpleNamespace(votes=True, distrust=of), alone=SimpleNamespace(is_current=current),
-                             arbiter=SimpleNamespace(other="n2", absent=False))
+    voting = SimpleNamespace(
+        life=LIFE,
+        memories=SimpleNamespace(lives=dict.fromkeys(NAMES, LIFE)),
+        roll=SimpleNamespace(votes=True, distrust=of),
+        alone=SimpleNamespace(is_current=current),
+        arbiter=SimpleNamespace(other="n2", absent=False),
+    )
     daemon: Any = SimpleNamespace(
-        name="n1", node=SimpleNamespace(leader=None, ledger=ledger, voting=voting,
-                                        heard=lambda name: {} if name == silent else {"private": 99.0}),
-        loop=SimpleNamespace(time=lambda: 100.0), settlement=SimpleNamespace(outside=outside),
+        name="n1",
+        node=SimpleNamespace(
+            leader=None, ledger=ledger, voting=voting, heard=lambda name: {} if name == silent else {"private": 99.0}
+        ),
+        loop=SimpleNamespace(time=lambda: 100.0),
+        settlement=SimpleNamespace(outside=outside),
         cluster=Cluster("shop", "", nodes, {}, {}, holders={"disk1": HOLDERS["disk1"]}),
         disks=SimpleNamespace(racks=SimpleNamespace(known=HOLDERS)),
-        pinger=SimpleNamespace(state=lambda: {"reached": True}, line=lambda: "10.0.0.254 answers"))
+        pinger=SimpleNamespace(state=lambda: {"reached": True}, line=lambda: "10.0.0.254 answers"),
+    )
     daemon.node.voting.memories.lives.pop(silent, None)
     found: dict[str, Any] = asyncio.run(quorum(daemon))
     return found
 
 
 def test_what_a_new_cluster_waits_for_is_said() -> None:
-    assert answer(silent="disk1")["waits"] == "a new cluster begins when every vote holder has answered; not heard " \
+    assert (
+        answer(silent="disk1")["waits"] == "a new cluster begins when every vote holder has answered; not heard "
         "yet: disk1: bring it up, or take it out of cluster.yaml on every node"
+    )
     assert answer(version=3, silent="disk1")["waits"] == ""
 
 
@@ -62,16 +77,25 @@ def told(distrusted: bool = False, of: str = "") -> dict[str, Any]:
 
 def test_each_holder_has_its_kind_also_one_that_left_the_configuration() -> None:
     assert {name: one["kind"] for name, one in told().items()} == {
-        "n1": "node", "n2": "node", "disk1": "disk", "w1": "witness", "zookeeper": "zookeeper", "arbiter": "ping",
-        "old": "unknown"}
+        "n1": "node",
+        "n2": "node",
+        "disk1": "disk",
+        "w1": "witness",
+        "zookeeper": "zookeeper",
+        "arbiter": "ping",
+        "old": "unknown",
+    }
 
 
-@pytest.mark.parametrize(("name", "remedy"), [
-    ("n2", "remove /var/sundog/ledger there and restart its coordinator"),
-    ("disk1", "sundog quorum init-disk /dev/rdsk/c0t5d0s6 --force sundog"),
-    ("w1", "stop the witness at 10.9.0.9, remove shop from its directory (/var/sundog/witness/shop by default)"),
-    ("zookeeper", "remove /sundog/shop from the ensemble, and run 'sundog quorum force'"),
-])
+@pytest.mark.parametrize(
+    ("name", "remedy"),
+    [
+        ("n2", "remove /var/sundog/ledger there and restart its coordinator"),
+        ("disk1", "sundog quorum init-disk /dev/rdsk/c0t5d0s6 --force sundog"),
+        ("w1", "stop the witness at 10.9.0.9, remove shop from its directory (/var/sundog/witness/shop by default)"),
+        ("zookeeper", "remove /sundog/shop from the ensemble, and run 'sundog quorum force'"),
+    ],
+)
 def test_a_holder_that_is_distrusted_comes_with_the_remedy_of_its_kind(name: str, remedy: str) -> None:
     state = told(distrusted=True)[name]["state"]
     assert state.startswith("never votes again: what it kept is older than what it acknowledged; " + remedy)

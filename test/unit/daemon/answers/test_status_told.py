@@ -1,4 +1,5 @@
 """What the status tells of links, and of ill groups."""
+
 from unittest.mock import MagicMock
 
 import pytest
@@ -17,8 +18,14 @@ def test_a_vote_disk_that_was_removed_is_no_lost_link():
     assert status._node(daemon, "n2", 0)["links"] == {"public": "up", "disk:kept": "lost"}
 
 
-@pytest.mark.parametrize("state, why, ill", [
-    ("online", STAYS, "ill on n1: db: refused"), ("offline", STAYS, ""), ("online", "first start", ""),
-    ("online", "ill on n2: db: refused", "")])
+@pytest.mark.parametrize(
+    "state, why, ill",
+    [
+        ("online", STAYS, "ill on n1: db: refused"),
+        ("offline", STAYS, ""),
+        ("online", "first start", ""),
+        ("online", "ill on n2: db: refused", ""),
+    ],
+)
 def test_a_group_is_ill_while_it_stays_online_and_not_when_it_has_moved_for_that(state, why, ill):
     assert status._group(MagicMock(), "web", GroupEntry(state, "n1", why=why), MagicMock())["ill"] == ill

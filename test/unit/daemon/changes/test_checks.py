@@ -1,4 +1,5 @@
 """What a change is warned of before it is applied."""
+
 import asyncio
 from dataclasses import replace
 from functools import partial
@@ -21,8 +22,9 @@ WITH_DATASET = OLD.replace("pool: tank}", "pool: tank}, orders: {type: dataset, 
 NO_DATASET = (1, "", "cannot open 'tank/none': dataset does not exist\n")
 
 
-def verdicts(old: str, new: str, running: Mapping[str, dict[str, str]] = {"web": {}},
-             preflight: Mapping[str, list[str]] = {}) -> dict[str, checks.Verdict]:
+def verdicts(
+    old: str, new: str, running: Mapping[str, dict[str, str]] = {"web": {}}, preflight: Mapping[str, list[str]] = {}
+) -> dict[str, checks.Verdict]:
     async def asked() -> dict[str, checks.Verdict]:
         daemon = on_n2(cluster(old))
         daemon.settlement.read = AsyncMock(return_value=cluster(new))
@@ -33,8 +35,10 @@ def verdicts(old: str, new: str, running: Mapping[str, dict[str, str]] = {"web":
         daemon.execution.states = running.__getitem__
         daemon.peers.up.return_value = ["n1"]
         daemon.peers.ask_all = AsyncMock(
-            return_value={"n1": {"check": {"checked": True, "errors": [], "warnings": []}}})
+            return_value={"n1": {"check": {"checked": True, "errors": [], "warnings": []}}}
+        )
         return await checks.on_every_host(daemon, cluster(new))
+
     return asyncio.run(asked())
 
 
@@ -55,8 +59,11 @@ def test_a_dataset_that_is_taken_out_is_warned_of_once_with_the_command_that_mou
     assert "zfs set canmount=on tank/orders" in warning and not checks.refusal(found)
 
 
-@pytest.mark.parametrize("new", [WITH_DATASET.replace("orders: {", "sales: {"),
-                                 WITH_DATASET.replace("tank/orders", "tank/orders, quota: 1G")], ids=["name", "quota"])
+@pytest.mark.parametrize(
+    "new",
+    [WITH_DATASET.replace("orders: {", "sales: {"), WITH_DATASET.replace("tank/orders", "tank/orders, quota: 1G")],
+    ids=["name", "quota"],
+)
 def test_a_dataset_that_a_resource_still_names_is_not_warned_of(new: str) -> None:
     assert not any(verdict["warnings"] for verdict in verdicts(WITH_DATASET, new).values())
 
@@ -71,12 +78,16 @@ def test_a_new_group_is_refused_only_if_none_of_its_hosts_could_start_it(tmp_pat
     assert not checks.refusal(verdicts(OLD, OLD + group))
 
 
-@pytest.mark.parametrize("resource, said", [
-    ("type: nfs-share, path: /tank/none", "no folder /tank/none"),
-    ("type: smb-share, path: /tank/none, name: none", "no folder /tank/none"),
-    ("type: dataset, dataset: tank/none", "no file system tank/none"),
-    ("type: iscsi-target, target: 'iqn.2026-01.com.example:a', volumes: [tank/none]", "no volume tank/none"),
-    ("type: exec, start: /tank/none", "no /tank/none")])
+@pytest.mark.parametrize(
+    "resource, said",
+    [
+        ("type: nfs-share, path: /tank/none", "no folder /tank/none"),
+        ("type: smb-share, path: /tank/none, name: none", "no folder /tank/none"),
+        ("type: dataset, dataset: tank/none", "no file system tank/none"),
+        ("type: iscsi-target, target: 'iqn.2026-01.com.example:a', volumes: [tank/none]", "no volume tank/none"),
+        ("type: exec, start: /tank/none", "no /tank/none"),
+    ],
+)
 def test_what_lies_on_the_pool_is_checked_where_that_runs(resource: str, said: str) -> None:
     new = OLD.replace("pool: tank}", f"pool: tank}}, more: {{{resource}, needs: [data]}}")
     assert said in checks.refusal(verdicts(OLD, new, {"db": {"data": "online"}}))

@@ -1,4 +1,5 @@
 """diff, apply, rollback, export, preflight and the group commands, typed against three whole daemons."""
+
 import asyncio
 import json
 
@@ -44,15 +45,23 @@ class Operator:
     async def settled(self, version):
         def has(run):
             ledger = run.node.ledger
-            return ledger.format > 1 and run.daemon.settlement.version == version and len(ledger.members) == 3 \
+            return (
+                ledger.format > 1
+                and run.daemon.settlement.version == version
+                and len(ledger.members) == 3
                 and [one.state for one in ledger.groups.values()].count("online") == len(run.node.cluster.groups)
+            )
+
         await self.cluster.until(lambda: all(has(one.run) for one in self.cluster.machines), 60)
 
 
 @pytest.fixture
 def play(tmp_path, capsys, monkeypatch):
-    monkeypatch.setattr(test_three, "SOURCE", test_three.SOURCE.replace("timeout: 2s", "timeout: 3s")
-                        + MORE.replace("{", "{{").replace("}", "}}"))
+    monkeypatch.setattr(
+        test_three,
+        "SOURCE",
+        test_three.SOURCE.replace("timeout: 2s", "timeout: 3s") + MORE.replace("{", "{{").replace("}", "}}"),
+    )
     monkeypatch.setattr("sundog.resource.parameters", lambda: {"task": Task})
 
     async def played(net, scene):
@@ -60,6 +69,7 @@ def play(tmp_path, capsys, monkeypatch):
             operator = Operator(cluster, capsys)
             await operator.settled(1)
             await scene(cluster, operator)
+
     return lambda net, scene: asyncio.run(played(net, scene))
 
 
@@ -86,6 +96,7 @@ def test_a_group_restarts_only_with_consent_and_where_it_ran(play, monkeypatch):
         assert (cluster.tmp_path / "n2/etc/cluster.yaml").read_text() == cluster.text()
         assert "3 (in force)" in (await ann.types("rollback", "--list"))[1]
         assert "no host has configuration 9" in (await ann.reads("rollback", 9))["error"]
+
     play(170, scene)
 
 
@@ -99,9 +110,11 @@ def test_groups_restart_together_and_singly_under_an_earlier_leader(play, monkey
         file = ann.file(cluster.text("/bin/other").replace("start: second", "start: third"))
         assert (await ann.types("apply", file, "--yes"))[0] == 0
         after = cluster["n3"].run.node.ledger
-        assert [(one.state, one.owner, one.epoch) for one in after.groups.values()] == \
-            [("online", one.owner, one.epoch + 1) for one in before.groups.values()]
+        assert [(one.state, one.owner, one.epoch) for one in after.groups.values()] == [
+            ("online", one.owner, one.epoch + 1) for one in before.groups.values()
+        ]
         assert len(after.carried_out) - len(before.carried_out) == requests
+
     play(190 + earlier, scene)
 
 
@@ -121,8 +134,12 @@ def test_every_node_lists_the_same_versions_with_author_and_comment(play, monkey
         lists = [(await ann.reads("rollback", "--list", on=node))["versions"] for node in ("n1", "n2", "n3")]
         assert lists[0] == lists[1] == lists[2]
         assert [(one["version"], one["author"], one["comment"]) for one in lists[0]] == [
-            (1, "", ""), (2, asker(), "ticket <7>: 変更"), (3, "bob", "not meant")]
+            (1, "", ""),
+            (2, asker(), "ticket <7>: 変更"),
+            (3, "bob", "not meant"),
+        ]
         assert "not meant" in (await ann.types("rollback", "--list", on="n2"))[1]
+
     play(207, scene)
 
 
@@ -139,10 +156,14 @@ def test_no_change_undoes_another_unasked(play):
         assert (await ann.reads("apply", files[0]))["version"] == 3
         assert (await ann.reads("apply", files[1], "--base", 3))["version"] == 4
         await ann.settled(4)
-        answers = await asyncio.gather(*(cluster[node].ask(op="apply", source=f"{cluster.text()}# {number}\n",
-                                                           base_version=4)
-                                         for number, node in enumerate(("n1", "n1", "n2", "n3"))))
+        answers = await asyncio.gather(
+            *(
+                cluster[node].ask(op="apply", source=f"{cluster.text()}# {number}\n", base_version=4)
+                for number, node in enumerate(("n1", "n1", "n2", "n3"))
+            )
+        )
         assert [one["ok"] for one in answers].count(True) == 1
+
     play(172, scene)
 
 
@@ -165,6 +186,7 @@ def test_a_change_that_fails_leaves_every_group_running(play, monkeypatch):
         owner.holders = lambda *_: ["process 312 (sh)"]
         assert "process 312" in (await ann.reads("apply", file, "--yes", "--no-check"))["error"]
         await ann.settled(1)
+
     play(174, scene)
 
 
@@ -173,14 +195,15 @@ def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(pl
         raise SundogError("it does not start")
 
     async def scene(cluster, ann):
-        monkeypatch.setattr(restart, "_LASTS", 1000)    # a failure on every node is told without this wait
+        monkeypatch.setattr(restart, "_LASTS", 1000)  # a failure on every node is told without this wait
         for machine in cluster.machines:
             machine.smf.enable = refuse
             machine.smf.stop_directly = lambda *_: None
         told = await ann.reads("apply", ann.file(cluster.text("/bin/broken")), "--yes")
         assert not told["ok"] and told["version"] == 2 and list(told["failed"]) == ["web"]
-        await cluster.until(lambda: len(cluster.entry("n3").failures) == 3 and cluster.entry("n3").state == "offline",
-                            30)
+        await cluster.until(
+            lambda: len(cluster.entry("n3").failures) == 3 and cluster.entry("n3").state == "offline", 30
+        )
         monkeypatch.setattr(restart, "_LASTS", 1)
         assert list((await ann.reads("apply", ann.file(cluster.text("/bin/as-bad"))))["failed"]) == ["web"]
         for machine in cluster.machines:
@@ -188,6 +211,7 @@ def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(pl
         assert (await ann.reads("rollback", "--dry-run"))["groups"][0]["action"] == "start"
         assert (await ann.reads("rollback", 1))["ok"] and cluster.entry("n3").state == "online"
         await ann.settled(4)
+
     play(168, scene)
 
 
@@ -197,13 +221,18 @@ def test_a_change_that_waits_for_a_slow_stop_admits_no_other_and_can_be_called_o
 
     async def scene(cluster, ann):
         slow = cluster["n2"].smf
+
         def ledger():
             return cluster["n3"].run.node.ledger
+
         slow.disable = lambda *_: slow.now.update({fmri: Seen("online", True) for fmri in slow.now if "web2" in fmri})
         control = Control(cluster["n1"].smf.control)
         control.answer_s = 100
-        first = asyncio.ensure_future(asyncio.to_thread(
-            control.ask, op="apply", source=cluster.text("/bin/other").replace("second", "third"), stop=True))
+        first = asyncio.ensure_future(
+            asyncio.to_thread(
+                control.ask, op="apply", source=cluster.text("/bin/other").replace("second", "third"), stop=True
+            )
+        )
         await cluster.until(lambda: ledger().groups["web"].state == "offline", 30)
         told = await ann.reads("apply", ann.file(cluster.text("/bin/third")), "--yes")
         assert told["error"].startswith("another change is under way on n1")
@@ -214,6 +243,7 @@ def test_a_change_that_waits_for_a_slow_stop_admits_no_other_and_can_be_called_o
         with pytest.raises(SundogError, match="group web was asked for meanwhile"):
             await first
         await ann.settled(1)
+
     play(166, scene)
 
 
@@ -235,6 +265,7 @@ def test_several_groups_and_patterns(play):
         assert (await ann.reads("group", "restart", "web"))["owner"] == "n2" and cluster.entry("n3").epoch == epoch + 1
         status, text = await ann.types("node", "drain", "n2", "--reason", "patching", "--dry-run")
         assert status == 0 and "web2 would move from n2 to n1" in text and not cluster["n3"].run.node.ledger.upkeep
+
     play(176, scene)
 
 
@@ -254,4 +285,5 @@ def test_preflight_on_request_and_at_night(play, monkeypatch):
         await cluster.until(lambda: "could not come to n2: app: no such user" in str(journal.last(100)), 30)
         await cluster["n3"].kill()
         assert (await ann.reads("preflight", "--node", "n3", on="n1"))["preflight"][0]["state"] == "unknown"
+
     play(178, scene)

@@ -1,4 +1,5 @@
 """Previews, refusals and the preflight, on a ledger at rest."""
+
 import asyncio
 from dataclasses import replace
 from types import SimpleNamespace
@@ -38,23 +39,34 @@ def on_n2(configured):
     return daemon
 
 
-@pytest.mark.parametrize("text, asked, said", [
-    (TOGETHER, "move", "with it, web would move from n1 to n2"),
-    (OLD.replace("[n2, n1]", "[n1]"), "offline", "with it, web would go offline")], ids=["together", "after"])
+@pytest.mark.parametrize(
+    "text, asked, said",
+    [
+        (TOGETHER, "move", "with it, web would move from n1 to n2"),
+        (OLD.replace("[n2, n1]", "[n1]"), "offline", "with it, web would go offline"),
+    ],
+    ids=["together", "after"],
+)
 def test_a_preview_names_tied_groups_and_who_uses_them(text, asked, said):
     async def shown():
         configured = cluster(text)
         return "\n".join(lines(await preview.preview(on_n2(configured), configured.groups["db"], asked, "")))
+
     found = asyncio.run(shown())
     assert said in found and "held up: a shell in web" in found
 
 
-@pytest.mark.parametrize("old, new, drained, expected", [
-    (TOGETHER, TOGETHER.replace("db: {nodes: [n1, n2]", "db: {nodes: [n2]"), (), "db move n2, web move n2"),
-    (TOGETHER, TOGETHER, (), "db restart n1"),
-    (OLD.replace("after: [db], ", ""), OLD.replace("after", "together"), (), "db move n2, web keep n2"),
-    (OLD, OLD, ("node n1",), "web restart n2, db move n2"),
-    (OLD, OLD, ("node n1", "node n2"), "db stop None, web stop None")], ids=range(5))
+@pytest.mark.parametrize(
+    "old, new, drained, expected",
+    [
+        (TOGETHER, TOGETHER.replace("db: {nodes: [n1, n2]", "db: {nodes: [n2]"), (), "db move n2, web move n2"),
+        (TOGETHER, TOGETHER, (), "db restart n1"),
+        (OLD.replace("after: [db], ", ""), OLD.replace("after", "together"), (), "db move n2, web keep n2"),
+        (OLD, OLD, ("node n1",), "web restart n2, db move n2"),
+        (OLD, OLD, ("node n1", "node n2"), "db stop None, web stop None"),
+    ],
+    ids=range(5),
+)
 def test_a_diff_says_where_a_restart_ends_and_what_goes_along(old, new, drained, expected):
     before = cluster(old)
     after = cluster(new.replace("tank", "other"))
@@ -73,10 +85,16 @@ def test_no_change_stops_a_suspended_group_that_runs_after_the_changed_one():
         to_stop(daemon, before, after, diff(before, after), None)
 
 
-@pytest.mark.parametrize("node, errors, ready", [
-    ("n1", {"unknown": "no answer"}, False), ("n1", {"unknown": "no answer", "operator": ""}, False),
-    ("n1", {"unknown": "no answer", "on": ""}, True), ("n1", {"operator": ""}, True),
-    ("n2", {"unknown": "no answer"}, True)])
+@pytest.mark.parametrize(
+    "node, errors, ready",
+    [
+        ("n1", {"unknown": "no answer"}, False),
+        ("n1", {"unknown": "no answer", "operator": ""}, False),
+        ("n1", {"unknown": "no answer", "on": ""}, True),
+        ("n1", {"operator": ""}, True),
+        ("n2", {"unknown": "no answer"}, True),
+    ],
+)
 def test_a_standby_is_unfit_when_no_fence_device_of_the_owner_answers(node, errors, ready):
     async def rows():
         daemon = on_n2(cluster(OLD))
@@ -84,9 +102,12 @@ def test_a_standby_is_unfit_when_no_fence_device_of_the_owner_answers(node, erro
         daemon.execution.smf.dry_start.return_value = {}
         daemon.strays.register.problems.return_value = []
         daemon.execution.smf.states.return_value = dict.fromkeys(
-            (db.instance, db.resources[0].instance("db")), SimpleNamespace(state="disabled"))
+            (db.instance, db.resources[0].instance("db")), SimpleNamespace(state="disabled")
+        )
         daemon.fencer.test = AsyncMock(
-            return_value={node: [{"state": state, "error": error} for state, error in errors.items()]})
+            return_value={node: [{"state": state, "error": error} for state, error in errors.items()]}
+        )
         return await preflight.on_this_host(daemon, ["db"])
+
     verdict = ("ready",) if ready else ("unfit", ["no fence device of n1 answers this host: no answer"])
     assert asyncio.run(rows()) == [preflight.row("db", "n2", *verdict)]

@@ -1,32 +1,41 @@
 """When a group counts as healthy after a change."""
+
 import pytest
 
 from sundog.daemon.changes.health import inconclusive, is_healthy, judge
 from unit.daemon.changes.test_impact import OLD, cluster
 
-WEB = cluster(OLD.replace("/bin/app}}", "/bin/app}}, monitors: {port: {type: tcp, host: 10.0.0.9, port: 80}}")
-              ).groups["web"]
+WEB = cluster(OLD.replace("/bin/app}}", "/bin/app}}, monitors: {port: {type: tcp, host: 10.0.0.9, port: 80}}")).groups[
+    "web"
+]
 NEW = {"unverified": True}
 
 
 def seen(state, said="", app="online", for_s=0.0, **more):
-    return {"resources": {"app": app}, "watch": {"app": {"state": "good", "said": "", "for_s": 0.0}},
-            "monitors": {"port": {"state": state, "said": said, "for_s": for_s, **more}}}
+    return {
+        "resources": {"app": app},
+        "watch": {"app": {"state": "good", "said": "", "for_s": 0.0}},
+        "monitors": {"port": {"state": state, "said": said, "for_s": for_s, **more}},
+    }
 
 
-@pytest.mark.parametrize("status, online_s, has_started, expected", [
-    (seen("good"), 0, True, "healthy"),
-    (seen("good", app="offline*"), 0, True, "pending"),
-    (seen("good", app="maintenance"), 0, True, "failed"),
-    (seen("bad", "refused"), 0, True, "failed"),
-    (seen("bad", "refused", acts=False), 0, True, "healthy"),
-    (seen("waiting"), 5, True, "pending"),
-    (seen("waiting", "no monitor runs"), 5, True, "healthy"),
-    (seen("unknown", "it has yet to come up"), 29, True, "pending"),
-    (seen("unknown", "it does not answer"), 600, True, "failed"),
-    (seen("unknown", "refused", for_s=1, **NEW), 1, False, "pending"),
-    (seen("unknown", "refused", for_s=11, **NEW), 11, False, "failed"),
-    (seen("unknown", "refused", for_s=11, **NEW), 11, True, "pending")])
+@pytest.mark.parametrize(
+    "status, online_s, has_started, expected",
+    [
+        (seen("good"), 0, True, "healthy"),
+        (seen("good", app="offline*"), 0, True, "pending"),
+        (seen("good", app="maintenance"), 0, True, "failed"),
+        (seen("bad", "refused"), 0, True, "failed"),
+        (seen("bad", "refused", acts=False), 0, True, "healthy"),
+        (seen("waiting"), 5, True, "pending"),
+        (seen("waiting", "no monitor runs"), 5, True, "healthy"),
+        (seen("unknown", "it has yet to come up"), 29, True, "pending"),
+        (seen("unknown", "it does not answer"), 600, True, "failed"),
+        (seen("unknown", "refused", for_s=1, **NEW), 1, False, "pending"),
+        (seen("unknown", "refused", for_s=11, **NEW), 11, False, "failed"),
+        (seen("unknown", "refused", for_s=11, **NEW), 11, True, "pending"),
+    ],
+)
 def test_a_verdict_waits_for_evidence(status, online_s, has_started, expected):
     found = judge(WEB, status, online_s, has_started, set())
     assert ("failed" if found.failure else "pending" if found.pending else "healthy") == expected

@@ -1,4 +1,5 @@
 """What a change is foretold to do, and what is remembered for that."""
+
 from datetime import datetime
 
 import pytest
@@ -13,23 +14,30 @@ from sundog.incident.experience import Times, experience
 from sundog.resource import parameters
 from unit.two_nodes import WITNESS
 
-OLD = WITNESS + """groups:
+OLD = (
+    WITNESS
+    + """groups:
   db: {nodes: [n1, n2], resources: {data: {type: zpool, pool: tank}}}
   web: {nodes: [n2, n1], after: [db], resources: {app: {type: exec, start: /bin/app}}}
 """
+)
 
 
 def cluster(text):
     return parse(text, name="c.yaml", types=parameters(), files={})
 
 
-@pytest.mark.parametrize("old, new, expected", [
-    ("tank", "other", [("db", "restart", "n1", 5), ("web", "restart", "n2", None)]),
-    ("tank}", "tank}, logs: {type: zpool, pool: logs}", [("db", "extend", "n1", None)]),
-    ("[n1, n2]", "[n2]", [("db", "keep", "n1", None)]),
-    ("[n2, n1], after: [db], resources: {app", "[n1], after: [db], resources: {new", [("web", "move", "n1", None)]),
-    ("web:", "www:", [("web", "stop", None, None), ("www", "start", "n2", None)]),
-    ("groups:", "groups: # all", [])])
+@pytest.mark.parametrize(
+    "old, new, expected",
+    [
+        ("tank", "other", [("db", "restart", "n1", 5), ("web", "restart", "n2", None)]),
+        ("tank}", "tank}, logs: {type: zpool, pool: logs}", [("db", "extend", "n1", None)]),
+        ("[n1, n2]", "[n2]", [("db", "keep", "n1", None)]),
+        ("[n2, n1], after: [db], resources: {app", "[n1], after: [db], resources: {new", [("web", "move", "n1", None)]),
+        ("web:", "www:", [("web", "stop", None, None), ("www", "start", "n2", None)]),
+        ("groups:", "groups: # all", []),
+    ],
+)
 def test_each_group_that_a_change_concerns_is_named(old, new, expected):
     before = cluster(OLD)
     after = cluster(OLD.replace(old, new))
@@ -39,10 +47,26 @@ def test_each_group_that_a_change_concerns_is_named(old, new, expected):
 
 
 def test_times_come_from_the_chronicle():
-    lines = [(0, "ASSIGNED", "n1"), (4, "GROUP-ONLINE", "n1"), (10, "MOVE", "n1"), (12, "ASSIGNED", "n2"),
-             (17, "GROUP-ONLINE", "n2"), (30, "NODE-DOWN", "n2"), (37, "TAKEOVER", "n1"), (43, "GROUP-ONLINE", "n1")]
-    entries = [{"time": f"2026-01-01T00:00:{at:02}Z", "code": code, "node": node, "text": "",
-                "group": "" if code == "NODE-DOWN" else "db"} for at, code, node in lines]
+    lines = [
+        (0, "ASSIGNED", "n1"),
+        (4, "GROUP-ONLINE", "n1"),
+        (10, "MOVE", "n1"),
+        (12, "ASSIGNED", "n2"),
+        (17, "GROUP-ONLINE", "n2"),
+        (30, "NODE-DOWN", "n2"),
+        (37, "TAKEOVER", "n1"),
+        (43, "GROUP-ONLINE", "n1"),
+    ]
+    entries = [
+        {
+            "time": f"2026-01-01T00:00:{at:02}Z",
+            "code": code,
+            "node": node,
+            "text": "",
+            "group": "" if code == "NODE-DOWN" else "db",
+        }
+        for at, code, node in lines
+    ]
     assert experience(entries, ["db", "web"]) == {"db": Times([4, 5, 6], [2], [7]), "web": Times([], [], [])}
 
 

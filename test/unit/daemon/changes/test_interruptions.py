@@ -1,4 +1,5 @@
 """Restarts and drains: groups come back whoever dies, and do what was foretold."""
+
 from dataclasses import replace
 
 import pytest
@@ -30,8 +31,9 @@ class Shop(Site):
         return super().happen(name, event)
 
 
-@pytest.mark.parametrize("node, death", [
-    ("n1", Site.dies), ("n3", Site.dies), ("n3", lambda shop, node: shop.restart_daemon(node, {}))])
+@pytest.mark.parametrize(
+    "node, death", [("n1", Site.dies), ("n3", Site.dies), ("n3", lambda shop, node: shop.restart_daemon(node, {}))]
+)
 def test_groups_come_back_when_the_coordinator_dies_that_stopped_them_for_a_change(node, death):
     shop = Shop(db={"nodes": ["n2"]}, web={"after": ["db"]})
     shop.ask("move", "web", "n2")
@@ -42,8 +44,9 @@ def test_groups_come_back_when_the_coordinator_dies_that_stopped_them_for_a_chan
     assert shop.run(5.0).owners == ["db online n2", "web online n2"]
 
 
-@pytest.mark.parametrize("words, code", [(("offline", "web"), codes.OFFLINE_REQUESTED),
-                                        ((whole.STOP,), codes.CLUSTER_STOPPED)])
+@pytest.mark.parametrize(
+    "words, code", [(("offline", "web"), codes.OFFLINE_REQUESTED), ((whole.STOP,), codes.CLUSTER_STOPPED)]
+)
 def test_what_an_operator_stops_during_a_change_stays_offline(words, code):
     shop = Shop(web={})
     shop.ask("offline", "web", digest="n3")
@@ -78,8 +81,9 @@ def test_one_request_restarts_a_group_and_its_dependents_where_they_ran(in_use, 
     assert shop.run(3.0).owners == ["db online n1", "web online n3"]
     assert [shop.entry(name).epoch for name in ("db", "web")] == epochs
     with pytest.raises(Denied, match="also stops web"):
-        check_others("ann", Rights(groups=frozenset({"db"})), {"request": "restart", "group": "db"},
-                     shop.cluster.groups)
+        check_others(
+            "ann", Rights(groups=frozenset({"db"})), {"request": "restart", "group": "db"}, shop.cluster.groups
+        )
 
 
 @pytest.mark.parametrize("what", [{}, {"group": "web"}, {"node": "n1"}])
@@ -105,6 +109,7 @@ def test_the_leader_tells_at_once_which_groups_have_lost_their_standby(asker):
     def alone(ask):
         shop.happen(asker, events.Requested(ask, "standbys", ""))
         return of(effects.AnswerRequest, shop.run(0.01).done[asker])[-1].findings.verdicts
+
     assert alone("first") == {}
     shop.ask("move", "web", "n2")
     shop.run(2.0)

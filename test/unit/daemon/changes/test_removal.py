@@ -1,4 +1,5 @@
 """Changes of the nodes, and of size, against three whole daemons: done whole as one version, or refused."""
+
 import asyncio
 
 import pytest
@@ -23,8 +24,9 @@ async def versions(ann):
 def test_the_coordinator_finishes_a_removal_whose_client_has_gone(play):  # noqa: F811
     async def scene(cluster, ann):
         await cluster.until(lambda: len(ledger(cluster).voters) == 3 and all(ledger(cluster).voters.values()), 30)
-        request = asyncio.ensure_future(cluster["n3"].ask(op="apply", source=without_node(cluster.text(), "n1"),
-                                                          comment="old"))
+        request = asyncio.ensure_future(
+            cluster["n3"].ask(op="apply", source=without_node(cluster.text(), "n1"), comment="old")
+        )
         await cluster.until(lambda: cluster.owner() != "n1", 30)
         request.cancel()
         await cluster.until(lambda: cluster["n3"].run.daemon.settlement.version == 2, 60)
@@ -33,6 +35,7 @@ def test_the_coordinator_finishes_a_removal_whose_client_has_gone(play):  # noqa
         await cluster.until(lambda: cluster["n3"].run.daemon.settlement.history.versions(2)[-1]["original"], 30)
         assert await versions(ann) == [(1, ""), (2, "old")]
         assert (await ann.reads("rollback", "--yes"))["restored"] == 1
+
     play(208, scene)
 
 
@@ -46,12 +49,14 @@ def test_a_removal_that_cannot_finish_is_refused_before_anything_moves(play):  #
             assert ledger(cluster).groups == before
 
         assert (await ann.types("node", "drain", "n1", "--reason", "test"))[0] == 0
-        await cluster.until(lambda: [(one.state, one.owner) for one in ledger(cluster).groups.values()]
-                            == [("online", "n2")] * 2, 30)
+        await cluster.until(
+            lambda: [(one.state, one.owner) for one in ledger(cluster).groups.values()] == [("online", "n2")] * 2, 30
+        )
         await refused("no other node can run group web2")
         assert (await ann.types("node", "resume", "n1"))[0] == 0
         assert (await ann.types("group", "suspend", "web2", "--reason", "test", "--for", "1h"))[0] == 0
         await refused("group web2 is suspended")
+
     play(209, scene)
 
 
@@ -65,6 +70,7 @@ def test_under_an_earlier_leader_a_rollback_skips_the_step_of_a_removal(play, mo
         assert "only a step of the removal of n1" in (await ann.reads("rollback", 2, "--yes"))["error"]
         assert "earlier version" in (await ann.reads("node", "replace", "n2", "--no-invite"))["error"]
         assert (await ann.reads("rollback", "--yes"))["restored"] == 1
+
     play(210, scene)
 
 
@@ -77,4 +83,5 @@ def test_the_coordinator_refuses_what_a_node_would_not_start_with(play, monkeypa
         answer = await cluster["n3"].ask(op="apply", source=cluster.text().ljust(size, "#") + "\n")
         assert not answer["ok"] and f"larger than {limit}" in answer["error"]
         assert ledger(cluster).config_version == 1
+
     play(209 + newest, scene)

@@ -1,4 +1,5 @@
 """The everyday tasks of docs/tasks.md, and the usual mistakes in them, typed against three whole daemons."""
+
 import pytest
 
 from sundog.cli.main import run
@@ -108,15 +109,29 @@ def test_a_day_of_tasks(play, tmp_path, monkeypatch):  # noqa: F811
     monkeypatch.setattr("sundog.cli.parts.maintenance.QUIET_S", 0.0)
 
     async def scene(cluster, ann):
-        for part in (hosts_are_emptied, groups_are_operated, groups_are_paused, rules_change, the_log_tells,
-                     all_is_shut_down):
+        for part in (
+            hosts_are_emptied,
+            groups_are_operated,
+            groups_are_paused,
+            rules_change,
+            the_log_tells,
+            all_is_shut_down,
+        ):
             await part(cluster, ann)
+
     play(166, scene)
 
 
-@pytest.mark.parametrize("line, said", [
-    ("drain n1", "'sundog node drain'?"), ("move web", "'sundog group move'?"), ("stauts", "'sundog status'?"),
-    ("node drain n1", "Missing option '--reason'"), ("suspend --for 1h30m --reason x", "one number with one unit")])
+@pytest.mark.parametrize(
+    "line, said",
+    [
+        ("drain n1", "'sundog node drain'?"),
+        ("move web", "'sundog group move'?"),
+        ("stauts", "'sundog status'?"),
+        ("node drain n1", "Missing option '--reason'"),
+        ("suspend --for 1h30m --reason x", "one number with one unit"),
+    ],
+)
 def test_a_slip_is_answered_with_what_to_type(line, said, tmp_path, capsys):
     assert run(["--control", str(tmp_path / "control"), *line.split()]) == 2
     assert said in capsys.readouterr().err

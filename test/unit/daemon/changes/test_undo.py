@@ -1,4 +1,5 @@
 """The automatic rollback and partial restarts, typed against three whole daemons."""
+
 import asyncio
 
 import pytest
@@ -16,6 +17,7 @@ SIDE = "      side: {type: task, start: one}\n  web2:"
 
 def fail_to_start(cluster, attempts):
     """Whatever is started by a configuration with "broken" fails."""
+
     def install(machine):
         enable = machine.smf.enable
 
@@ -24,8 +26,10 @@ def fail_to_start(cluster, attempts):
                 return enable(fmris)
             attempts.append(machine.name)
             raise SundogError("it does not start")
+
         machine.smf.enable = enable_unless_broken
         machine.smf.stop_directly = lambda *_: None
+
     for machine in cluster.machines:
         install(machine)
 
@@ -60,6 +64,7 @@ def test_at_a_terminal_a_change_that_fails_is_undone_and_can_be_corrected(play, 
         file.write_text(file.read_text().replace("start: broken", "start: third"))
         assert (await ann.types("apply", file, "--yes"))[0] == 0
         await ann.settled(4)
+
     play(240 + 2 * (format - formats.SECOND), scene)
 
 
@@ -78,6 +83,7 @@ def test_a_later_change_of_somebody_else_is_not_undone(play, monkeypatch):  # no
         told = await first
         assert not told["ok"] and told["not_rolled_back"] == "configuration 3 was applied meanwhile"
         assert cluster["n3"].run.node.ledger.config_version == 3
+
     play(244, scene)
 
 
@@ -99,11 +105,13 @@ def test_a_resource_that_is_in_use_or_does_not_stop_leaves_the_configuration_as_
             del owner.disable
             owner._ask({"op": "outcome", "fmri": side, "group": "web", "method": "stop", "ok": False, "error": "busy"})
             owner.now[side] = Seen("maintenance", False)
+
         owner.disable = refuse
         told = await ann.reads("apply", file, "--yes", on="n1")
         assert told["rolled_back"] == {"version": 3, "restored": 2, "failed": {}} and "busy" in told["failed"]["web"]
         await ann.settled(4)
         assert owner.now[side].state == "online" and cluster.entry("n3").epoch == epoch
+
     play(246, scene)
 
 
@@ -114,11 +122,14 @@ def test_without_rollback_a_resource_that_does_not_start_again_fails_the_command
         assert (await ann.reads("apply", ann.file(before)))["ok"]
         await ann.settled(2)
         for machine in cluster.machines:
+
             def enable(fmris, smf=machine.smf, enable=machine.smf.enable):
                 enable(tuple(fmri for fmri in fmris if not fmri.endswith(("web,side", "group:web"))))
                 smf.now.update({fmri: Seen("maintenance", False) for fmri in fmris if fmri.endswith("web,side")})
+
             machine.smf.enable = enable
             machine.smf.stop_directly = lambda *_: None
         told = await ann.reads("apply", ann.file(before.replace("start: one", "start: two")), "--yes")
         assert not told["ok"] and told["version"] == 3 and "side" in told["failed"]["web"]
+
     play(250, scene)

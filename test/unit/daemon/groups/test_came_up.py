@@ -1,4 +1,5 @@
 """What a host itself has brought up, as its kernel does with a pool in the cache file, is stopped before it joins."""
+
 import time
 
 from sundog.config.model import Cluster, Group
@@ -10,12 +11,14 @@ def test_a_pool_that_came_up_with_its_host_is_exported_before_its_group_starts_a
 
     def bring_up(machine: Machine) -> None:
         """The next boot of this host finds the pool of web imported, and all instances disabled."""
+
         def came_up(cluster: Cluster) -> tuple[str, ...]:
             return () if "exported" in happened else ("web",)
 
         def stop_directly(group: Group, name: str) -> None:
-            time.sleep(0.2)                             # an export takes its time
+            time.sleep(0.2)  # an export takes its time
             happened.append("exported")
+
         machine.smf.came_up = came_up
         machine.smf.stop_directly = stop_directly
 
@@ -25,6 +28,7 @@ def test_a_pool_that_came_up_with_its_host_is_exported_before_its_group_starts_a
         def watched(fmris: tuple[str, ...]) -> None:
             happened.append("started")
             enable(fmris)
+
         machine.smf.enable = watched
 
     async def scene(cluster: Three) -> None:
@@ -37,11 +41,13 @@ def test_a_pool_that_came_up_with_its_host_is_exported_before_its_group_starts_a
             machine.boot()
         await cluster.until(lambda: cluster.owner() != "")
         assert happened == ["exported", "started"]
+
     play(tmp_path, 180, scene)
 
 
 def test_a_daemon_that_comes_back_to_an_admitted_host_asks_no_pool(tmp_path):
     """It must be quick, and a pool may hang."""
+
     async def scene(cluster: Three) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
@@ -49,4 +55,5 @@ def test_a_daemon_that_comes_back_to_an_admitted_host_asks_no_pool(tmp_path):
         one.smf.came_up = lambda cluster: time.sleep(10)
         one.start()
         await cluster.until(lambda: one.run.node.lease_until is not None, 5.0)
+
     play(tmp_path, 190, scene)

@@ -1,4 +1,5 @@
 """Orders carried out through an SMF of the test's own: a real thread pool, real time, states in memory."""
+
 import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -22,8 +23,9 @@ class Nothing(NamedTuple):
     pass
 
 
-WEB = Group("web", ("n1",), (Resource("data", "zpool", (), Nothing()),
-                             Resource("ip", "floating-ip", ("data",), Nothing())))
+WEB = Group(
+    "web", ("n1",), (Resource("data", "zpool", (), Nothing()), Resource("ip", "floating-ip", ("data",), Nothing()))
+)
 SHOP = Cluster("shop", "", {"n1": NodeSpec("n1", ())}, {}, {"web": WEB})
 DATA, IP, GROUP = (*(one.instance("web") for one in WEB.resources), WEB.instance)
 SEVERAL = {name: replace(WEB, name=name) for name in ("a", "b", "c", "d")}
@@ -73,8 +75,15 @@ class Stage:
         self.events: "asyncio.Queue[Any]" = asyncio.Queue()
         self.swept: list[tuple[str, str]] = []
         self.pool = ThreadPoolExecutor(2)
-        self.execution = Execution(asyncio.get_running_loop(), self.pool, self.smf, cluster, self.events.put_nowait,
-                                   lambda *args, **named: None, lambda group, name: self.swept.append((group, name)))
+        self.execution = Execution(
+            asyncio.get_running_loop(),
+            self.pool,
+            self.smf,
+            cluster,
+            self.events.put_nowait,
+            lambda *args, **named: None,
+            lambda group, name: self.swept.append((group, name)),
+        )
 
     def ordered(self) -> list[tuple[str, tuple[str, ...]]]:
         """What svcadm was told, in order."""
@@ -100,6 +109,7 @@ def play(scene: Callable[[Stage], Any], cluster: Cluster = SHOP) -> None:
         finally:
             stage.execution.close()
             stage.pool.shutdown()
+
     asyncio.run(run())
 
 
@@ -107,6 +117,7 @@ def test_activating_is_one_enable_of_all_instances_and_ends_with_the_groups_own_
     async def scene(stage: Stage) -> None:
         await stage.up()
         assert stage.ordered() == [("enable", (DATA, IP, GROUP))]
+
     play(scene)
 
 
@@ -128,6 +139,7 @@ def test_stopping_is_one_disable_a_layer_and_each_outcome_has_it_looked_at(monke
         stage.smf.set("disabled")
         stage.execution.outcome(DATA, "web", "stop", True, "")
         assert await stage.next() == Deactivated("web", 4, True)
+
     play(scene)
 
 
@@ -141,6 +153,7 @@ def test_a_look_begun_before_the_disable_does_not_end_the_stop():
         assert stage.events.empty()
         assert await stage.next() == Deactivated("web", 4, True)
         assert [what for what, _ in stage.ordered()] == ["enable", "disable", "disable"]
+
     play(scene)
 
 
@@ -150,12 +163,14 @@ def test_an_enable_that_is_refused_ends_the_activation_with_the_reason():
         stage.smf.refusal = "svcadm: Permission denied."
         stage.execution.activate(ORDER)
         assert await stage.next() == Activated("web", 4, False, "svcadm: Permission denied.")
+
     play(scene)
 
 
 @pytest.mark.parametrize(("failures", "patience_s", "ok"), [(1, 30.0, True), (4, 30.0, True), (99, 0.2, False)])
 def test_a_disable_that_fails_is_ordered_again_for_long_before_the_group_counts_as_not_stopping(
-        failures: int, patience_s: float, ok: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    failures: int, patience_s: float, ok: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """SMF's SIGTERM to the coordinator ends its svcadm too, and a process table may be full: no reason for a reset."""
     monkeypatch.setattr(stopping, "REFUSED_S", patience_s)
 
@@ -168,14 +183,17 @@ def test_a_disable_that_fails_is_ordered_again_for_long_before_the_group_counts_
             if said:
                 raise SundogError(said.pop())
             real(fmris, lasting)
-        stage.smf.disable = disable                                                 # type: ignore[method-assign]
+
+        stage.smf.disable = disable  # type: ignore[method-assign]
         stage.execution.deactivate(Deactivate("web", 4, "moved"))
         assert await stage.next() == Deactivated("web", 4, ok, "" if ok else "svcadm failed with status -15")
+
     play(scene)
 
 
 def test_a_direct_stop_for_which_there_is_no_process_is_tried_again() -> None:
     """A start has failed, and SMF has given it up: the stop is the daemon's."""
+
     async def scene(stage: Stage) -> None:
         await stage.execution.adopt({})
         full = [CommandNotRun("zpool cannot be run: Resource temporarily unavailable")]
@@ -183,11 +201,13 @@ def test_a_direct_stop_for_which_there_is_no_process_is_tried_again() -> None:
         def sweep(group: str, resource: str) -> None:
             if full:
                 raise full.pop()
+
         stage.execution.sweep = sweep
         await stage.execution._stopped_directly("web", "data")
         stage.execution.sweep = lambda group, resource: (_ for _ in ()).throw(CommandMissing("no zpool"))
         with pytest.raises(CommandMissing):
             await stage.execution._stopped_directly("web", "data")
+
     play(scene)
 
 
@@ -201,6 +221,7 @@ def test_a_start_that_waits_for_its_instances_may_be_left_to_another_node() -> N
         stage.execution.deactivate(Deactivate("web", 4, "it has failed"))
         assert await stage.next() == Deactivated("web", 4, True)
         assert stage.ordered() == []
+
     play(scene)
 
 
@@ -212,6 +233,7 @@ def test_a_group_that_an_operator_disables_is_not_left_to_the_regular_look(monke
         stage.smf.set("disabled", GROUP)
         stage.execution.outcome(GROUP, "web", "stop", True, "")
         assert await stage.next() == OperatorDisabled("web")
+
     play(scene)
 
 
@@ -229,7 +251,10 @@ def test_what_is_asked_by_svcadm_is_in_the_journal(monkeypatch):
         stage.smf.set("offline", GROUP)
         assert await stage.next() == OperatorEnabled("web")
         assert [text for code, text in told if code == "ASKED"] == [
-            "a user of svcadm asks: offline web", "a user of svcadm asks: online web"]
+            "a user of svcadm asks: offline web",
+            "a user of svcadm asks: online web",
+        ]
+
     play(scene)
 
 
@@ -240,9 +265,10 @@ def test_a_host_that_goes_down_disables_its_groups_and_that_is_no_operators_word
         stage.smf.set("disabled")
         stage.execution.outcome(GROUP, "web", "stop", True, "")
         while stage.smf.wondered < 2:
-            await asyncio.sleep(0)                      # it is looked at again and again
+            await asyncio.sleep(0)  # it is looked at again and again
         stage.execution.deactivate(Deactivate("web", 4, "moved to n2"))
         assert await stage.next() == Deactivated("web", 4, True)
+
     play(scene)
 
 
@@ -254,6 +280,7 @@ def test_what_a_failed_start_left_is_stopped_directly():
         stage.execution.deactivate(Deactivate("web", 4, "the start failed"))
         assert await stage.next() == Deactivated("web", 4, True)
         assert stage.swept == [("web", "ip"), ("web", "data")]
+
     play(scene)
 
 
@@ -263,6 +290,7 @@ def test_stopping_everything_returns_when_nothing_is_left():
         await stage.execution.stop_all()
         assert stage.execution.active() == ()
         assert all(seen.state == "disabled" for seen in stage.smf.now.values())
+
     play(scene)
 
 
@@ -277,6 +305,7 @@ def test_a_start_that_is_held_begins_when_it_is_let_go_with_the_instances_of_the
         while stage.smf.now[GROUP].state != "online":
             await asyncio.sleep(0)
         assert stage.ordered() == [("enable", (DATA, GROUP))]
+
     play(scene)
 
 
@@ -289,6 +318,7 @@ def test_a_start_that_is_taken_back_while_it_is_held_is_stopped_and_never_begins
         assert await stage.next() == Deactivated("web", 4, True)
         stage.execution.hold()
         assert not stage.ordered()
+
     play(scene)
 
 
@@ -302,6 +332,7 @@ def test_a_running_group_whose_instances_could_not_be_rewritten_is_really_stoppe
         stage.execution.activate(ORDER)
         stage.execution.refuse_held("svccfg has failed")
         assert await stage.next() == Activated("web", 4, False, "svccfg has failed")
+
     play(scene)
 
 
@@ -313,26 +344,31 @@ def test_an_adopted_group_whose_instances_could_not_be_rewritten_stays_online():
         stage.execution.activate(ORDER)
         stage.execution.refuse_held("svccfg has failed")
         assert await stage.next() == Activated("web", 4, True)
+
     play(scene)
 
 
 def test_what_the_ledger_has_here_is_stopped_with_the_rest_though_all_of_it_is_disabled():
     """A failed start may have left it: SMF has stopped nothing."""
+
     async def scene(stage: Stage) -> None:
         assert await stage.execution.adopt({"web": "partial"}) == {"web": "partial"}
         await stage.execution.stop_all()
         assert stage.swept == [("web", "ip"), ("web", "data")]
+
     play(scene)
 
 
 def test_what_the_first_ledger_says_of_here_is_stopped_with_the_rest_too():
     """The vote file was lost: when the daemon began, nobody could tell."""
+
     async def scene(stage: Stage) -> None:
         assert await stage.execution.adopt({}) == {}
         stage.execution.learned({"web": "stop-failed"})
         assert stage.execution.active() == ("web",)
         await stage.execution.stop_all()
         assert stage.swept == [("web", "ip"), ("web", "data")]
+
     play(scene)
 
 
@@ -343,12 +379,14 @@ def test_an_enable_that_fails_after_the_stop_was_ordered_is_no_failed_stop():
         def hangs(fmris: tuple[str, ...]) -> None:
             gate.wait(5)
             raise SundogError("'svcadm enable' did not end within 60 s")
-        stage.smf.enable = hangs                                                    # type: ignore[method-assign]
+
+        stage.smf.enable = hangs  # type: ignore[method-assign]
         await stage.execution.adopt({})
         stage.execution.activate(ORDER)
         stage.execution.deactivate(Deactivate("web", 4, "moved"))
         gate.set()
         assert await stage.next() == Deactivated("web", 4, True)
+
     play(scene)
 
 
@@ -360,6 +398,7 @@ def test_sweeps_that_hang_keep_no_other_group_from_starting():
         def sweep(group: str, name: str) -> None:
             begun.release()
             hangs.wait(10)
+
         stage.execution.sweep = sweep
         await stage.execution.adopt(dict.fromkeys(SEVERAL, "partial"))
         for name in SEVERAL:
@@ -370,6 +409,7 @@ def test_sweeps_that_hang_keep_no_other_group_from_starting():
         while stage.smf.now[GROUP].state != "online":
             await asyncio.sleep(0.01)
         hangs.set()
+
     play(scene, replace(SHOP, groups={"web": WEB, **SEVERAL}))
 
 
@@ -385,12 +425,14 @@ def stopped(error: SundogError, started: str = "") -> bool:
         def sweep(group: str, name: str) -> None:
             if name == "app":
                 raise error
+
         stage.execution.sweep = sweep
         await stage.execution.adopt({"web": "partial"})
         if started:
             stage.execution.outcome(APP, "web", "start", False, started)
         stage.execution.deactivate(Deactivate("web", 0, "it has failed"))
         said.append((await stage.next()).ok)
+
     play(scene, replace(SHOP, groups={"web": COMMAND}))
     return said[0]
 
@@ -401,10 +443,14 @@ def test_the_stop_of_a_command_that_never_started_may_fail():
     assert stopped(CommandRefused("stop command 'pg_ctl stop -D /tank/pg' failed with status 1"))
 
 
-@pytest.mark.parametrize("error", [
-    CommandStatus("stop command '/opt/app/stop' was ended by signal 15"),
-    CommandStatus("stop command '/opt/app/stop' did not come back within 60 s"),
-    SundogError("app cannot be stopped: Resource temporarily unavailable")])
+@pytest.mark.parametrize(
+    "error",
+    [
+        CommandStatus("stop command '/opt/app/stop' was ended by signal 15"),
+        CommandStatus("stop command '/opt/app/stop' did not come back within 60 s"),
+        SundogError("app cannot be stopped: Resource temporarily unavailable"),
+    ],
+)
 def test_but_not_one_that_was_never_run_or_did_not_end_by_itself(error):
     assert not stopped(error)
 

@@ -1,4 +1,5 @@
 """Restarts and gentle stops as they are ordered of SMF, and what is asked of the host before and meanwhile."""
+
 import threading
 from dataclasses import replace
 from typing import Any, Callable
@@ -32,6 +33,7 @@ def test_a_restart_is_one_disable_a_layer_and_one_enable_and_leaves_the_groups_o
         stage.execution.restart(RESTART)
         assert await stage.next() == Restarted("web", 4, "data", True)
         assert stage.ordered()[1:] == [("disable", (IP,)), ("disable", (DATA,)), ("enable", (DATA, IP))]
+
     play(scene)
 
 
@@ -43,6 +45,7 @@ def test_of_two_restarts_at_once_the_second_waits() -> None:
         assert await stage.next() == Restarted("web", 4, "data", True)
         assert await stage.next() == Restarted("web", 4, "ip", True)
         assert [what for what, _ in stage.ordered()[1:]] == ["disable", "disable", "enable", "disable", "enable"]
+
     play(scene)
 
 
@@ -54,6 +57,7 @@ def test_what_does_not_run_here_is_not_restarted(resource: str) -> None:
         stage.execution.restart(replace(RESTART, resource=resource))
         answer = await stage.next()
         assert (type(answer), answer.ok) == (Restarted, False)
+
     play(scene)
 
 
@@ -61,8 +65,9 @@ def with_script(text: str, path: Any) -> Any:
     path.write_text(text)
     path.chmod(0o755)
     steps = Steps(script=str(path))
-    return replace(SHOP, groups={"web": replace(WEB, resources=tuple(replace(one, steps=steps)
-                                                                     for one in WEB.resources))})
+    return replace(
+        SHOP, groups={"web": replace(WEB, resources=tuple(replace(one, steps=steps) for one in WEB.resources))}
+    )
 
 
 def test_the_script_runs_before_the_restart_and_knows_why(tmp_path: Any) -> None:
@@ -71,8 +76,14 @@ def test_the_script_runs_before_the_restart_and_knows_why(tmp_path: Any) -> None
         stage.execution.restart(RESTART)
         await stage.next()
         assert (tmp_path / "said").read_text() == "restart web data data does not answer\n"
-    play(scene, with_script('#!/bin/sh\necho $SUNDOG_STEP $SUNDOG_GROUP $SUNDOG_RESOURCE $SUNDOG_REASON >'
-                            f'{tmp_path}/said\n', tmp_path / "script"))
+
+    play(
+        scene,
+        with_script(
+            f"#!/bin/sh\necho $SUNDOG_STEP $SUNDOG_GROUP $SUNDOG_RESOURCE $SUNDOG_REASON >{tmp_path}/said\n",
+            tmp_path / "script",
+        ),
+    )
 
 
 @pytest.mark.parametrize(("code", "step"), [(codes.FAILOVER, "move"), (codes.FINAL_STOP, "final")])
@@ -87,7 +98,8 @@ def test_it_runs_before_an_ill_group_goes_too(code: str, step: str, tmp_path: An
         stage.execution.deactivate(Deactivate("web", 4, "an operator takes it offline"))
         assert (await stage.next()).ok
         assert (tmp_path / "said").read_text().count("\n") == 1
-    play(scene, with_script(f'#!/bin/sh\necho $SUNDOG_STEP $SUNDOG_RESOURCE >>{tmp_path}/said\n', tmp_path / "script"))
+
+    play(scene, with_script(f"#!/bin/sh\necho $SUNDOG_STEP $SUNDOG_RESOURCE >>{tmp_path}/said\n", tmp_path / "script"))
 
 
 @pytest.mark.parametrize("text", ["#!/bin/sh\necho no space; exit 3\n", "#!/nowhere\n"])
@@ -99,13 +111,14 @@ def test_a_script_that_fails_is_told_and_stops_nothing(text: str, tmp_path: Any)
         stage.execution.tell = lambda *args, **named: told.append(args)
         stage.execution.restart(RESTART)
         assert (await stage.next()).ok
+
     play(scene, with_script(text, tmp_path / "script"))
     assert told[0][0] == "SCRIPT-FAILED"
     assert "nowhere" in text or told[0][2].endswith("status 3 (it said: no space)")
 
 
 def holding(stage: Stage, answer: Callable[[str], list[str]]) -> None:
-    stage.smf.holders = lambda group, name: answer(name)                            # type: ignore[method-assign]
+    stage.smf.holders = lambda group, name: answer(name)  # type: ignore[method-assign]
 
 
 def test_a_gentle_stop_that_somebody_holds_up_stops_nothing_and_names_him() -> None:
@@ -117,6 +130,7 @@ def test_a_gentle_stop_that_somebody_holds_up_stops_nothing_and_names_him() -> N
         assert len(stage.ordered()) == 1
         stage.execution.deactivate(replace(GENTLE, gentle=False))
         assert await stage.next() == Deactivated("web", 4, True)
+
     play(scene)
 
 
@@ -132,11 +146,13 @@ def test_who_cannot_be_found_out_holds_nothing_up(how: str, monkeypatch: pytest.
                 raise SundogError("fuser did not end")
             late.wait(10)
             return [ANN]
+
         await stage.up()
         holding(stage, answer)
         stage.execution.deactivate(GENTLE)
         assert await stage.next() == Deactivated("web", 4, True)
         late.set()
+
     play(scene)
 
 
@@ -149,6 +165,7 @@ def test_another_stop_does_not_wait_for_the_question() -> None:
         stage.execution.deactivate(replace(GENTLE, gentle=False))
         assert await stage.next() == Deactivated("web", 4, True)
         late.set()
+
     play(scene)
 
 
@@ -162,6 +179,7 @@ def test_a_restart_does_not_lose_a_stop_that_waits_for_the_question() -> None:
         assert (await stage.next()).ok
         late.set()
         assert await stage.next() == Deactivated("web", 4, True)
+
     play(scene)
 
 
@@ -172,11 +190,12 @@ SUSPENDED = "pool tank is suspended"
 def test_a_group_on_a_suspended_pool_does_not_stop_and_that_is_known_at_once(gentle: bool) -> None:
     async def scene(stage: Stage) -> None:
         await stage.up()
-        stage.smf.lost = lambda group: SUSPENDED                                    # type: ignore[method-assign]
+        stage.smf.lost = lambda group: SUSPENDED  # type: ignore[method-assign]
         stage.smf.obeys = False
         stage.execution.deactivate(replace(GENTLE, gentle=gentle))
         assert await stage.next() == Deactivated("web", 4, False, SUSPENDED)
         assert len(stage.ordered()) == (1 if gentle else 2)
+
     play(scene)
 
 
@@ -189,13 +208,16 @@ def test_what_a_stop_waits_for_is_known_while_it_lasts() -> None:
         def lingering(group: Group) -> dict[str, str]:
             asked.set()
             return {"ip": "process 313 (httpd)"}
-        stage.smf.lingering = lingering                                             # type: ignore[method-assign]
+
+        stage.smf.lingering = lingering  # type: ignore[method-assign]
         stage.execution.deactivate(replace(GENTLE, gentle=False))
         stage.smf.set("online*", DATA, IP)
         while not under_way(stage.execution, "web").get("waits_for", "").startswith("data is being exported"):
             await execute.asyncio.sleep(0.01)
-        while "; process 313 (httpd) of ip not ended yet: killed at " not in \
-                under_way(stage.execution, "web")["waits_for"]:
+        while (
+            "; process 313 (httpd) of ip not ended yet: killed at "
+            not in under_way(stage.execution, "web")["waits_for"]
+        ):
             await execute.asyncio.sleep(0.01)
         stage.smf.set("maintenance", IP)
         while "process 313" in under_way(stage.execution, "web")["waits_for"]:
@@ -203,4 +225,5 @@ def test_what_a_stop_waits_for_is_known_while_it_lasts() -> None:
         stage.smf.set("disabled", DATA, IP, GROUP)
         assert await stage.next() == Deactivated("web", 4, True)
         assert under_way(stage.execution, "web") == {}
+
     play(scene)

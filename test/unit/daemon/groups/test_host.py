@@ -1,4 +1,5 @@
 """What the host's own errors become for the daemon: reasons that it can tell, never its end."""
+
 import errno
 import os
 import signal
@@ -62,13 +63,16 @@ def servers() -> Iterator[Sequence[int]]:
 
 @pytest.mark.parametrize("stop", [None, "/bin/true", "/nowhere/stop"])
 def test_what_smf_has_given_up_is_ended_whatever_its_stop_command_does(
-        servers: Sequence[int], stop: Optional[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    servers: Sequence[int], stop: Optional[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
     """After svcadm mark -I maintenance, or a start that failed: no contract of the instance is watched any more."""
+
     def ctstat(argv: Sequence[str], **_: Any) -> Done:
         assert argv[0] == "/usr/bin/ctstat"
         mine, other = (scripted.alive(pid) for pid in servers)
-        return Done(tuple(argv), 0, scripted.contract(71, APP, *mine) + scripted.contract(72, APP + "2", *other), "",
-                    False, 0.0)
+        return Done(
+            tuple(argv), 0, scripted.contract(71, APP, *mine) + scripted.contract(72, APP + "2", *other), "", False, 0.0
+        )
 
     monkeypatch.setattr(exec_type, "SHELL", "/bin/sh")
     host, cluster = host_with(Resource("server", "exec", (), exec_type.Params(start="true", stop=stop)))
@@ -82,7 +86,7 @@ def test_what_smf_has_given_up_is_ended_whatever_its_stop_command_does(
 
 def test_a_command_that_does_not_end_has_not_stopped(servers: Sequence[int], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(contract, "ENDED_WITHIN_S", 0.0)
-    monkeypatch.setattr(os, "kill", lambda pid, number: None)           # it hangs in the kernel
+    monkeypatch.setattr(os, "kill", lambda pid, number: None)  # it hangs in the kernel
     host, cluster = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
     host.host = scripted.host(ctstat=(0, scripted.contract(71, APP, servers[0]), ""))[0]
     with pytest.raises(SundogError, match=f"process {servers[0]} does not end"):
@@ -115,9 +119,17 @@ def test_the_process_of_the_next_start_gets_no_signal(monkeypatch: pytest.Monkey
 
 
 def test_only_groups_with_a_pool_that_is_here_have_come_up_with_the_host() -> None:
-    groups = {name: Group(name, ("n1",), (Resource("data", "zpool", (), zpool.Params(PoolName(name))),
-                                          Resource("server", "exec", ("data",), exec_type.Params(start="true"))))
-              for name in ("web", "db")}
+    groups = {
+        name: Group(
+            name,
+            ("n1",),
+            (
+                Resource("data", "zpool", (), zpool.Params(PoolName(name))),
+                Resource("server", "exec", ("data",), exec_type.Params(start="true")),
+            ),
+        )
+        for name in ("web", "db")
+    }
     host = ThisHost()
     host.host, script = scripted.host(zpool_set=(0, "", ""))
     script.answers["zpool list"] = (0, "web\tONLINE\t1\n", "")
@@ -127,7 +139,8 @@ def test_only_groups_with_a_pool_that_is_here_have_come_up_with_the_host() -> No
 
 @pytest.mark.parametrize("fails", [CommandFailed(Done(("zpool",), -9, "", "", True, 60.0)), CommandNotRun("no memory")])
 def test_a_pool_that_does_not_answer_hides_none_behind_it_and_is_waited_for_beside_the_others(
-        fails: SundogError, monkeypatch: pytest.MonkeyPatch) -> None:
+    fails: SundogError, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Another node would take those by force: this host's boot is its proof that they are not in use."""
     others = threading.Barrier(2)
 
@@ -136,26 +149,45 @@ def test_a_pool_that_does_not_answer_hides_none_behind_it_and_is_waited_for_besi
             others.wait(10)
             raise fails
         return True
+
     monkeypatch.setattr(zpool, "came_up", came_up)
-    groups = {name: Group(name, ("n1",), (Resource("data", "zpool", (), zpool.Params(PoolName(name))),))
-              for name in ("db", "files", "web")}
+    groups = {
+        name: Group(name, ("n1",), (Resource("data", "zpool", (), zpool.Params(PoolName(name))),))
+        for name in ("db", "files", "web")
+    }
     assert ThisHost().came_up(Cluster("shop", "", {"n1": NodeSpec("n1", ())}, {}, groups)) == ("web",)
 
 
-ABSENT = (1, "", "svcprop: Couldn't find property group `options_ovr' for instance `svc:/system/svc/restarter:default'."
-          "\n")
+ABSENT = (
+    1,
+    "",
+    "svcprop: Couldn't find property group `options_ovr' for instance `svc:/system/svc/restarter:default'.\n",
+)
 
 
-@pytest.mark.parametrize(("for_now", "lasting", "ends"), [
-    (ABSENT, ABSENT, False), ((0, "all\n", ""), (0, "none\n", ""), False), ((0, "none\n", ""), ABSENT, True),
-    (ABSENT, (0, "svc:/milestone/single-user:default\n", ""), True)])
+@pytest.mark.parametrize(
+    ("for_now", "lasting", "ends"),
+    [
+        (ABSENT, ABSENT, False),
+        ((0, "all\n", ""), (0, "none\n", ""), False),
+        ((0, "none\n", ""), ABSENT, True),
+        (ABSENT, (0, "svc:/milestone/single-user:default\n", ""), True),
+    ],
+)
 def test_a_host_that_goes_to_another_milestone_ends_its_coordinator_though_that_is_enabled_yet(
-        for_now: Any, lasting: Any, ends: bool) -> None:
+    for_now: Any, lasting: Any, ends: bool
+) -> None:
     """svc.startd disables it when nothing that depends on it is up any more."""
     host = ThisHost()
-    host.host = Host(scripted.Script({"svcprop -c -p general_ovr/enabled": (0, "true\n", ""),
-                             "svcprop -c -p options_ovr/milestone": for_now,
-                             "svcprop -c -p options/milestone": lasting}))
+    host.host = Host(
+        scripted.Script(
+            {
+                "svcprop -c -p general_ovr/enabled": (0, "true\n", ""),
+                "svcprop -c -p options_ovr/milestone": for_now,
+                "svcprop -c -p options/milestone": lasting,
+            }
+        )
+    )
     assert host.coordinator_disabled() is ends
 
 
@@ -168,6 +200,7 @@ def test_a_preflight_is_ended_with_the_command_it_runs_and_begins_no_other(monke
         began.set()
         ended.append(host.run(["/bin/sh", "-c", "echo $$; exec sleep 60"], timeout_s=60))
         return []
+
     monkeypatch.setattr(exec_type, "preflight", preflight)
     host, cluster = host_with(Resource("one", "exec", (), exec_type.Params(start="true")))
     cluster.groups["db"] = replace(cluster.groups["web"], name="db")
@@ -181,12 +214,13 @@ def test_a_preflight_is_ended_with_the_command_it_runs_and_begins_no_other(monke
 
 def test_disks_that_a_listing_did_not_come_to_tell_are_no_proof_of_a_fence() -> None:
     host, cluster = host_with(Resource("data", "zpool", (), zpool.Params(PoolName("tank"))))
-    host._looks, _ = scripted.host(zpool_list=(1, "", "no such pool\n"), zpool_import=(-9, "", ""),
-                                   hostid=(0, "0abc\n", ""))
+    host._looks, _ = scripted.host(
+        zpool_list=(1, "", "no such pool\n"), zpool_import=(-9, "", ""), hostid=(0, "0abc\n", "")
+    )
     assert host.unfit(cluster, "n1", ()) == {}
     fenced = replace(cluster, fence={"n1": (FenceLevel("scsi", Scsi(("/dev/rdsk/c0t1d0s2",), "shop")),)})
     assert "not known on which disks pool tank is" in host.unfit(fenced, "n1", ())["web"]
-    address = Resource("ip", "floating-ip", (), floating_ip.Params(Cidr("10.0.0.9/24")))        # has no interface
+    address = Resource("ip", "floating-ip", (), floating_ip.Params(Cidr("10.0.0.9/24")))  # has no interface
     assert host_module._unguarded(host._looks, fenced, "n1", [Group("db", ("n1",), (address,))]) == {"db": []}
 
 
@@ -197,11 +231,16 @@ def test_a_host_without_its_link_says_so_without_a_look_at_its_disks() -> None:
     cluster.groups["web"] = replace(cluster.groups["web"], resources=(pool, address))
     cluster.groups["db"] = replace(cluster.groups["web"], name="db")
     cluster.groups["else"] = replace(cluster.groups["web"], name="else", nodes=("n2",))
-    script = scripted.Script({"ipadm show-addr": (0, "net1/v4:static:inaccessible:10.0.0.1/24\n", ""),
-                              "ipadm show-if": (0, "net1:failed\n", "")})
+    script = scripted.Script(
+        {
+            "ipadm show-addr": (0, "net1/v4:static:inaccessible:10.0.0.1/24\n", ""),
+            "ipadm show-if": (0, "net1:failed\n", ""),
+        }
+    )
     host._looks = Host(script)
     assert host.cut_off(cluster, "n1", ("db",)) == {
-        "web": "ip: interface net1 is failed, so 10.0.0.9/24 cannot be used; dladm show-link net1"}
+        "web": "ip: interface net1 is failed, so 10.0.0.9/24 cannot be used; dladm show-link net1"
+    }
     assert not any(line.startswith("zpool") for line in script.asked)
     script.answers["ipadm show-if"] = (0, "net1:ok\n", "")
     assert host.cut_off(cluster, "n1", ()) == {}

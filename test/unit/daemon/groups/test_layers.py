@@ -1,4 +1,5 @@
 """A stop goes in layers, against the lab's model of svc.startd and in any order of events."""
+
 import asyncio
 import random
 from typing import Any
@@ -38,11 +39,20 @@ class Host:
         self.there: set[str] = set()
         self.events: list[Any] = []
         self.fails = ""
-        needs = {**{FMRI[name]: tuple(map(FMRI.get, below)) for name, below in NEEDS.items()},
-                 SHOP.instance: tuple(FMRI.values())}
-        self.feed(orders.Loaded(tuple(
-            orders.Configured(fmri, Spec("transient", (Dependency("needs", "require_all", "restart", below),)), False)
-            for fmri, below in needs.items())))
+        needs = {
+            **{FMRI[name]: tuple(map(FMRI.get, below)) for name, below in NEEDS.items()},
+            SHOP.instance: tuple(FMRI.values()),
+        }
+        self.feed(
+            orders.Loaded(
+                tuple(
+                    orders.Configured(
+                        fmri, Spec("transient", (Dependency("needs", "require_all", "restart", below),)), False
+                    )
+                    for fmri, below in needs.items()
+                )
+            )
+        )
 
     def feed(self, event: orders.Event) -> None:
         for order in self.machine.step(self.now, event):
@@ -77,8 +87,11 @@ class Host:
         """One of the methods under way ends, or the track looks."""
         self.now += 0.2
         if not self.methods or self.random.random() < 0.5:
-            self.follow(self.track.look(self.now, {fmri: Seen(unit.state, unit.moving)
-                                                   for fmri, unit in self.machine.units.items()}))
+            self.follow(
+                self.track.look(
+                    self.now, {fmri: Seen(unit.state, unit.moving) for fmri, unit in self.machine.units.items()}
+                )
+            )
             return
         ended = self.methods.pop(self.random.randrange(len(self.methods)))
         name = self.track.names.get(ended.fmri, "the group")
@@ -182,6 +195,7 @@ def test_a_stop_method_under_a_running_dependent_waits_for_a_restart_in_layers()
         assert await stage.execution.stop_waits_for(DATA, "web") == ("ip",)
         assert await stage.next() == Restarted("web", 4, "data", True)
         assert stage.ordered()[1:] == [("disable", (IP,)), ("disable", (DATA,)), ("enable", (DATA, IP))]
+
     play(scene)
 
 
@@ -193,6 +207,7 @@ def test_it_causes_one_restart_only_where_the_dependent_does_not_stop():
         with pytest.raises(SundogError):
             await stage.execution.stop_waits_for(DATA, "web")
         assert stage.execution.tracks["web"].phase == ACTIVE
+
     play(scene)
 
 
@@ -208,6 +223,7 @@ def test_it_fails_a_start_that_is_under_way_and_waits_for_the_stop():
         assert await stage.execution.stop_waits_for(DATA, "web") == ("ip",)
         stage.smf.set("disabled", IP)
         assert await stage.execution.stop_waits_for(DATA, "web") == ()
+
     play(scene)
 
 
@@ -216,9 +232,11 @@ def test_what_a_leftover_needs_is_not_stopped_directly_while_that_does_not_stop(
         def sweep(group: str, name: str) -> None:
             stage.swept.append((group, name))
             raise SundogError("it is busy")
+
         stage.execution.sweep = sweep
         await stage.execution.adopt({"web": "partial"})
         stage.execution.deactivate(Deactivate("web", 4, "it has failed"))
         assert not (await asyncio.wait_for(stage.next(), 5)).ok
         assert stage.swept == [("web", "ip")]
+
     play(scene)

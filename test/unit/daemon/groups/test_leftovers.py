@@ -3,6 +3,7 @@
 SMF runs no stop method of an instance whose start has failed: a pool may be imported while all its instances are
 disabled.
 """
+
 from dataclasses import replace
 from typing import Any, NamedTuple
 
@@ -97,7 +98,7 @@ def test_no_third_node_takes_by_force_what_the_second_has_imported_by_force(cell
     cell.run(1.0)
     del cell.nodes["n1"]
     cell.run(6.0)
-    order, = of(effects.Activate, cell.done["n2"])
+    (order,) = of(effects.Activate, cell.done["n2"])
     assert order.permit.force
     cannot_mount(cell, "n2", order.permit.epoch)
     starts_again(cell, "n2", 2)

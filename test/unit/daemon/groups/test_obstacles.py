@@ -1,4 +1,5 @@
 """What is said of a stop that has no end, or waits: the pool that is suspended, the processes that are left."""
+
 import os
 from typing import Any
 
@@ -21,11 +22,17 @@ DATA = Resource("data", "zpool", (), zpool.Params(pool="tank"))
 GROUP = Group("web", ("n1",), (DATA, APP))
 
 
-@pytest.mark.parametrize(("state", "lost"), [
-    (State(Condition.ONLINE, "DEGRADED"), False), (State(Condition.OFFLINE, "pool tank is not imported"), False),
-    (State(Condition.FAILED, "pool tank is SUSPENDED on this host", "reset"), True)])
+@pytest.mark.parametrize(
+    ("state", "lost"),
+    [
+        (State(Condition.ONLINE, "DEGRADED"), False),
+        (State(Condition.OFFLINE, "pool tank is not imported"), False),
+        (State(Condition.FAILED, "pool tank is SUSPENDED on this host", "reset"), True),
+    ],
+)
 def test_only_a_pool_that_a_reset_alone_would_cure_makes_a_stop_hopeless(
-        state: State, lost: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    state: State, lost: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(zpool, "probe", lambda *_: state)
     assert obstacles.lost(Host(), GROUP) == ("data: pool tank is SUSPENDED on this host" if lost else "")
 
@@ -33,6 +40,7 @@ def test_only_a_pool_that_a_reset_alone_would_cure_makes_a_stop_hopeless(
 def test_where_no_pool_answers_since_one_hangs_its_disks_are_asked(monkeypatch: pytest.MonkeyPatch) -> None:
     def silent(host: Host, *_: Any) -> State:
         raise CommandFailed(host.run(["/usr/sbin/zpool", "list"], timeout_s=60.0))
+
     monkeypatch.setattr(zpool, "probe", silent)
     monkeypatch.setattr(zpool, "second_look", lambda *_: State(Condition.FAILED, "its disks cannot be read", "reset"))
     asked: list[float] = []
@@ -40,14 +48,17 @@ def test_where_no_pool_answers_since_one_hangs_its_disks_are_asked(monkeypatch: 
     def run(argv: Any, *, timeout_s: float) -> Done:
         asked.append(timeout_s)
         return Done(tuple(argv), -9, "", "", True, timeout_s)
+
     assert obstacles.lost(Host(run), GROUP) == "data: its disks cannot be read"
     assert asked == [obstacles.ANSWER_S]
 
 
 def test_what_a_zone_has_mounted_of_a_pool_goes_with_the_zone() -> None:
     """zonecfg's "add fs" of type lofs: mount(8) of the global zone lists it as well."""
-    mounts = ("/tank/www - /tank/zones/web1/root/www lofs - no rw,nodevices,zone=web1\n"
-              "/tank/www - /export/www lofs - no rw,devices\n")
+    mounts = (
+        "/tank/www - /tank/zones/web1/root/www lofs - no rw,nodevices,zone=web1\n"
+        "/tank/www - /export/www lofs - no rw,devices\n"
+    )
     host, _ = scripted.host(mount=(0, mounts, ""), svcprop=(0, "", ""))
     assert holding.mounts(host, ["/tank"], "tank") == ["/tank/www is mounted on /export/www (lofs)"]
 
@@ -58,9 +69,14 @@ def test_a_type_that_knows_nobody_who_could_hold_it_up_has_none(monkeypatch: pyt
     assert obstacles.holders(Host(), GROUP, "app") == []
 
 
-@pytest.mark.parametrize(("ps", "named"), [
-    ("{0} /usr/lib/httpd\n{1} sh\n", "processes {0} (httpd), {1} (sh)"), ("", "processes {0}, {1}"),
-    (None, "processes {0}, {1}")])
+@pytest.mark.parametrize(
+    ("ps", "named"),
+    [
+        ("{0} /usr/lib/httpd\n{1} sh\n", "processes {0} (httpd), {1} (sh)"),
+        ("", "processes {0}, {1}"),
+        (None, "processes {0}, {1}"),
+    ],
+)
 def test_what_a_command_has_left_is_named_with_its_programs(ps: Any, named: str) -> None:
     pids: list[int] = [os.getppid(), 1]
 
@@ -72,6 +88,7 @@ def test_what_a_command_has_left_is_named_with_its_programs(ps: Any, named: str)
         app = APP.instance("web")
         method = scripted.contract(72, app, 4242).replace("aux:                   start", "aux:                   stop")
         return Done(tuple(argv), 0, scripted.contract(71, app, *pids) + method, "", False, 0.0)
+
     assert obstacles.lingering(Host(run), GROUP) == {"app": named.format(*pids)}
 
 

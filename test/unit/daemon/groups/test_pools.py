@@ -1,4 +1,5 @@
 """The coordinator holds a pool's method back until the ledger has its current devices, and says when it cannot."""
+
 import asyncio
 from dataclasses import replace
 from types import SimpleNamespace
@@ -31,8 +32,14 @@ class Owner:
         self.codes = []
         here, self.script = host(zpool_status=answer)
         execution = SimpleNamespace(active=lambda: ("db",), tracks={"db": Track(Group("db", ("n1",), (DATA,)))})
-        self.watch = PoolWatch(asyncio.get_running_loop(), here.run, execution, lambda: self.ledger,
-                               self.events.put_nowait, lambda code, *_: self.codes.append(code))
+        self.watch = PoolWatch(
+            asyncio.get_running_loop(),
+            here.run,
+            execution,
+            lambda: self.ledger,
+            self.events.put_nowait,
+            lambda code, *_: self.codes.append(code),
+        )
 
 
 @pytest.fixture(autouse=True)
@@ -53,6 +60,7 @@ def test_a_start_with_one_half_ends_only_when_the_ledger_has_that():
         await method
         await owner.watch.record_now("db", FMRI)
         assert owner.codes == ["POOL-STALE"]
+
     asyncio.run(scenario())
 
 
@@ -61,6 +69,7 @@ def test_a_check_that_fails_is_a_warning_and_holds_no_method_up():
         owner = Owner((-9, "", ""))
         await owner.watch.record_now("db", FMRI)
         assert owner.codes == ["POOL-UNRECORDED"] and owner.events.empty()
+
     asyncio.run(scenario())
 
 
@@ -69,4 +78,5 @@ def test_nothing_is_checked_while_a_node_of_an_earlier_version_is_a_member():
         owner = Owner(ONLY_A, formats.SECOND)
         await owner.watch.record_now("db", FMRI)
         assert not owner.script.asked
+
     asyncio.run(scenario())

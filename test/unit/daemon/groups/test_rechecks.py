@@ -1,4 +1,5 @@
 """A node checks itself for the groups that have failed on it: when, for which resources, and what it reports."""
+
 import asyncio
 from dataclasses import replace
 
@@ -11,8 +12,15 @@ from sundog.daemon.groups import rechecks as daemon
 from sundog.errors import SundogError
 from unit.core.core_cell import CLUSTER
 
-WEB = Group("web", ("n1", "n2"), (Resource("ip", "floating-ip", (), ()), Resource("pool", "zpool", (), ()),
-                                  Resource("db", "service", ("pool",), ())))
+WEB = Group(
+    "web",
+    ("n1", "n2"),
+    (
+        Resource("ip", "floating-ip", (), ()),
+        Resource("pool", "zpool", (), ()),
+        Resource("db", "service", ("pool",), ()),
+    ),
+)
 FAILURE = Failure("n1", 1, "db: it does not answer", True, causes.UNCHECKED, epoch=3)
 
 
@@ -22,8 +30,12 @@ def ledger(state=ONLINE, owner="n2", failure=FAILURE):
 
 def test_a_check_is_due_once_the_group_has_left_and_while_it_can_change_anything():
     assert rechecks.due(ledger(), "n1") == {"web": FAILURE}
-    for other in (ledger(STOPPING, "n1"), ledger(failure=replace(FAILURE, cause=causes.UNEXPLAINED)),
-                  ledger(failure=replace(FAILURE, node="n3")), replace(ledger(), format=formats.SECOND)):
+    for other in (
+        ledger(STOPPING, "n1"),
+        ledger(failure=replace(FAILURE, cause=causes.UNEXPLAINED)),
+        ledger(failure=replace(FAILURE, node="n3")),
+        replace(ledger(), format=formats.SECOND),
+    ):
         assert rechecks.due(other, "n1") == {}
 
 
@@ -50,12 +62,21 @@ def test_the_failed_resource_and_what_it_needs_are_checked_and_an_error_is_no_re
 
     async def scene():
         failed = ledger()
-        checks = daemon.Rechecks(asyncio.get_running_loop(), "n1", lambda: replace(CLUSTER, groups={"web": WEB}),
-                                 lambda: failed, failing, lambda: ("memory",), happened.append, passing.append)
+        checks = daemon.Rechecks(
+            asyncio.get_running_loop(),
+            "n1",
+            lambda: replace(CLUSTER, groups={"web": WEB}),
+            lambda: failed,
+            failing,
+            lambda: ("memory",),
+            happened.append,
+            passing.append,
+        )
         running = asyncio.ensure_future(checks.run())
         while len(happened) < 3 and not running.done():
             await asyncio.sleep(0.005)
         running.cancel()
+
     asyncio.run(asyncio.wait_for(scene(), 60))
     assert asked[0] == ["pool", "db"] and len(asked) > len(happened)
     assert [one.results["web"] for one in happened[:2]] == [Recheck(3, ok, ("memory",)) for ok in (False, True)]

@@ -1,4 +1,5 @@
 """A start that was refused its permit has begun nothing, so nothing of it is stopped, which could reset the host."""
+
 from typing import Any, NamedTuple
 
 import pytest
@@ -42,7 +43,7 @@ def refuse(track: Track) -> None:
 def swept(track: Track) -> list[str]:
     """What is stopped directly when the group has been disabled, and its pool exported."""
     track.outcome(DATA, "stop", True, "")
-    found, = track.look(9, DOWN)
+    (found,) = track.look(9, DOWN)
     if isinstance(found, Sweep):
         return list(found.resources)
     assert found == Deactivated("web", 3, True)
@@ -93,7 +94,7 @@ def test_a_start_before_it_that_had_its_permit_may_have_left_something(track: Tr
 
 def test_a_start_that_is_permitted_after_the_refusal_may_too(track: Track) -> None:
     refuse(track)
-    track.permitted("app")                  # an operator's svcadm clear
+    track.permitted("app")  # an operator's svcadm clear
     track.deactivate(3)
     assert swept(track) == ["app"]
 

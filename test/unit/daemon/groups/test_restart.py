@@ -1,4 +1,5 @@
 """A resource that is restarted while its group is online, a stop that is given up: down, up again, one answer."""
+
 from typing import Any
 
 import pytest
@@ -63,7 +64,7 @@ def test_the_groups_own_instance_goes_with_it_only_where_it_is_in_maintenance(tr
     track.look(1, states("online", "online", "maintenance"))
     assert track.restart(3, "ip") == (IP, GROUP)
     assert track.look(2, states("online", "disabled", "disabled")) == [Enable((DATA, IP, GROUP))]
-    assert track.look(3, states("online", "disabled", "disabled")) == []        # SMF has not begun yet
+    assert track.look(3, states("online", "disabled", "disabled")) == []  # SMF has not begun yet
     assert comes_back(track) == [Restarted("web", 3, "ip", True)]
 
 
@@ -193,7 +194,8 @@ def test_so_is_one_that_is_over_its_time_and_says_what_it_stands_at(track: Track
     assert track.look(1, states("online*", "disabled", "disabled")) == []
     assert track.look(600, states("online*", "disabled", "disabled")) == []
     assert track.look(640, states("online*", "disabled", "disabled")) == [
-        Deactivated("web", 3, False, "data: data is being exported, and has not done so for 630 s")]
+        Deactivated("web", 3, False, "data: data is being exported, and has not done so for 630 s")
+    ]
 
 
 def test_and_one_that_smf_does_not_carry_out(track: Track) -> None:

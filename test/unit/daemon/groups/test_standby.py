@@ -13,8 +13,9 @@ def test_what_two_looks_have_found_is_told_once_and_so_is_its_end() -> None:
     assert told == []
     for _ in range(3):
         standby.found({"web": "pool tank is on no device"}, GROUPS)
-    assert told == [("STANDBY-UNFIT", "warning", "group web could not come to this host: pool tank is on no device",
-                     "web")]
+    assert told == [
+        ("STANDBY-UNFIT", "warning", "group web could not come to this host: pool tank is on no device", "web")
+    ]
     standby.found({"db": "no"}, GROUPS)
     assert told[1:] == [("STANDBY-FIT", "notice", "group web could come to this host again", "web")]
 

@@ -1,4 +1,5 @@
 """Which starts are SMF's own restarts, and which resources a restart of others leaves stopped."""
+
 from dataclasses import replace
 
 import pytest

@@ -1,4 +1,5 @@
 """`sundog resume` names the checks for strays that gave no answer."""
+
 import asyncio
 from types import SimpleNamespace
 
@@ -25,12 +26,18 @@ groups:
 async def note(folder, pool_answers, probe_answer):
     async def ask_all(*_):
         return {}
+
     loop = asyncio.get_running_loop()
     daemon = SimpleNamespace(
-        name="n1", loop=loop, begin=loop.create_task, tell=print, members=lambda: ["n1"],
+        name="n1",
+        loop=loop,
+        begin=loop.create_task,
+        tell=print,
+        members=lambda: ["n1"],
         settlement=SimpleNamespace(cluster=parse(SOURCE, name="cluster.yaml", types=parameters(), files={})),
         node=SimpleNamespace(leader="n1", ledger=SimpleNamespace(format=formats.THIRD, groups={})),
-        execution=SimpleNamespace(tracks={}))
+        execution=SimpleNamespace(tracks={}),
+    )
     host = SimpleNamespace(check_activity=lambda _: pool_answers, run_probe=lambda _: probe_answer)
     peers = SimpleNamespace(ask_all=ask_all, up=list)
     scanner = StrayScanner(daemon, host, StandbyProbes(daemon, host, peers, f"{folder}/trust"), f"{folder}/strays")

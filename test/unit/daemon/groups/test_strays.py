@@ -1,4 +1,5 @@
 """Which probes are trusted, and what a host reports of the strays that it has found."""
+
 import pytest
 
 from sundog.config.load import parse
@@ -115,9 +116,17 @@ def test_only_a_graceful_stop_fails_and_only_by_a_probe_that_has_confirmed_one(s
     assert started.record_yes("p") is (has_confirmed and is_graceful)
 
 
-@pytest.mark.parametrize("probe, counts", [
-    ("/opt/ask", True), ("/bin/test -f /a && kill -0 $(cat /a)", True), ("/bin/test -e /proc/$(cat /a)", True),
-    ("/bin/test -f /var/run/app.pid", False), ("/usr/bin/test -s /a", False), ("/usr/bin/[ -e /a ]", False)])
+@pytest.mark.parametrize(
+    "probe, counts",
+    [
+        ("/opt/ask", True),
+        ("/bin/test -f /a && kill -0 $(cat /a)", True),
+        ("/bin/test -e /proc/$(cat /a)", True),
+        ("/bin/test -f /var/run/app.pid", False),
+        ("/usr/bin/test -s /a", False),
+        ("/usr/bin/[ -e /a ]", False),
+    ],
+)
 def test_a_yes_after_an_end_during_a_suspension_counts_unless_it_is_of_a_file(started, probe, counts):
     started.record_suspended_end("p", only_tests_a_file(app(probe=probe)))
     assert started.record_yes("p") is counts
@@ -141,8 +150,16 @@ def test_a_floating_address_in_the_command_is_recognised(probe, names):
     assert names_floating_address(cluster(probe), app(probe=probe)) is names
 
 
-@pytest.mark.parametrize("watch, pool, probe", [("on", True, True), ("{standby: on}", True, True), ("off", True, False),
-                                                ("{standby: off}", False, False), ("{standby: false}", False, False)])
+@pytest.mark.parametrize(
+    "watch, pool, probe",
+    [
+        ("on", True, True),
+        ("{standby: on}", True, True),
+        ("off", True, False),
+        ("{standby: off}", False, False),
+        ("{standby: false}", False, False),
+    ],
+)
 def test_the_configuration_says_what_is_checked_on_standbys(watch, pool, probe):
     data, _, server = cluster(watch=watch).groups["web"].resources
     assert (has_check(data), bool(probe_command(server))) == (pool, probe)

@@ -1,4 +1,5 @@
 """One group followed through SMF: which states mean what."""
+
 from typing import Any, NamedTuple
 
 import pytest
@@ -17,8 +18,9 @@ class Nothing(NamedTuple):
 DATA = "svc:/system/sundog/resource/zpool:web,data"
 IP = "svc:/system/sundog/resource/floating-ip:web,ip"
 GROUP = "svc:/system/sundog/group:web"
-WEB = Group("web", ("n1",), (Resource("data", "zpool", (), Nothing()),
-                             Resource("ip", "floating-ip", ("data",), Nothing())))
+WEB = Group(
+    "web", ("n1",), (Resource("data", "zpool", (), Nothing()), Resource("ip", "floating-ip", ("data",), Nothing()))
+)
 
 
 @pytest.fixture
@@ -99,7 +101,8 @@ def down_to_the_pool(track: Track) -> None:
 def test_a_resource_that_goes_to_maintenance_is_a_failure_told_once(track):
     active(track)
     assert track.look(1, states("online", "maintenance", "offline")) == [
-        GroupFailed("web", "ip", f"ip is in maintenance (svcs -x {IP})")]
+        GroupFailed("web", "ip", f"ip is in maintenance (svcs -x {IP})")
+    ]
     assert track.look(2, states("online", "maintenance", "offline")) == []
 
 
@@ -149,7 +152,8 @@ def test_a_stop_that_failed_is_told_with_its_reason(track):
     track.deactivate(3)
     track.outcome(DATA, "stop", False, "pool shopweb is busy")
     assert track.look(1, states("maintenance", "disabled", "disabled")) == [
-        Deactivated("web", 3, False, "data: pool shopweb is busy")]
+        Deactivated("web", 3, False, "data: pool shopweb is busy")
+    ]
 
 
 def test_a_kill_that_did_not_empty_its_contract_is_a_failed_stop_too(track):
@@ -200,10 +204,17 @@ def test_an_instance_that_somebody_enables_while_the_group_stops_is_disabled_aga
     assert [one.fmris for one in found] == [(DATA,)]
 
 
-@pytest.mark.parametrize("seen, adopted", [
-    (DOWN, None), (UP, "online"), (states("online", "offline*", "offline"), "partial"),
-    (states("maintenance", "disabled", "disabled"), "stop-failed"),
-    (states("online", "maintenance", "offline"), "partial"), (states("disabled", "disabled", "offline"), None)])
+@pytest.mark.parametrize(
+    "seen, adopted",
+    [
+        (DOWN, None),
+        (UP, "online"),
+        (states("online", "offline*", "offline"), "partial"),
+        (states("maintenance", "disabled", "disabled"), "stop-failed"),
+        (states("online", "maintenance", "offline"), "partial"),
+        (states("disabled", "disabled", "offline"), None),
+    ],
+)
 def test_what_runs_when_the_daemon_starts_is_adopted(track, seen, adopted):
     assert track.adopt(seen) == adopted
 
@@ -294,9 +305,15 @@ def test_but_one_that_does_not_even_leave_its_maintenance_has_not():
     assert found[3] == [Deactivated("web", 3, False, f"ip is in maintenance (svcs -x {APP})")]
 
 
-@pytest.mark.parametrize(("data", "seen", "assigned", "never"), [
-    ("disabled", "maintenance", None, False), ("disabled", "disabled", "stop-failed", False),
-    ("maintenance", "disabled", "stop-failed", False), ("disabled", "disabled", "partial", True)])
+@pytest.mark.parametrize(
+    ("data", "seen", "assigned", "never"),
+    [
+        ("disabled", "maintenance", None, False),
+        ("disabled", "disabled", "stop-failed", False),
+        ("maintenance", "disabled", "stop-failed", False),
+        ("disabled", "disabled", "partial", True),
+    ],
+)
 def test_nor_is_one_that_a_run_before_has_failed_to_stop(data, seen, assigned, never):
     track = Track(COMMAND)
     track.adopt(app_states(data, seen, "disabled"), assigned)
@@ -318,12 +335,19 @@ def test_nor_is_one_whose_start_method_was_seen_to_run():
     assert meanwhile.look(2, app_states("disabled", "disabled", "disabled")) == [Sweep("web", 3, ("ip",), (), ("ip",))]
 
 
-@pytest.mark.parametrize(("needs", "kinds", "stranded"), [
-    ("data", ("zpool", "exec"), True), ("data", ("floating-ip", "exec"), False), ("zone", ("zpool", "exec"), True)])
+@pytest.mark.parametrize(
+    ("needs", "kinds", "stranded"),
+    [("data", ("zpool", "exec"), True), ("data", ("floating-ip", "exec"), False), ("zone", ("zpool", "exec"), True)],
+)
 def test_only_what_needs_a_pool_may_have_gone_with_it(needs, kinds, stranded):
     between = (Resource("zone", "zone", ("data",), Nothing()),) if needs == "zone" else ()
-    track = Track(Group("web", ("n1",), (Resource("data", kinds[0], (), Nothing()), *between,
-                                         Resource("ip", kinds[1], (needs,), Nothing()))))
+    track = Track(
+        Group(
+            "web",
+            ("n1",),
+            (Resource("data", kinds[0], (), Nothing()), *between, Resource("ip", kinds[1], (needs,), Nothing())),
+        )
+    )
     track.activate(3)
     track.outcome(APP, "start", False, "status 1")
     track.deactivate(3)
@@ -337,6 +361,6 @@ def test_a_stop_that_has_failed_is_not_taken_for_a_failed_start_later():
     track.deactivate(3)
     track.outcome(APP, "stop", False, "status 1")
     track.look(1, app_states("online", "maintenance", "disabled"))
-    track.outcome(APP, "start", False, "no permit")             # after an operator's svcadm clear
+    track.outcome(APP, "start", False, "no permit")  # after an operator's svcadm clear
     track.deactivate(3)
     assert track.look(2, app_states("disabled", "disabled", "disabled")) == [Sweep("web", 3, ("ip",))]

@@ -1,4 +1,5 @@
 """The ping arbiter: what it says is checked in a configuration, what it decides, and its pings over loopback."""
+
 import asyncio
 import os
 import socket
@@ -52,32 +53,42 @@ def test_ping_for_two_nodes_is_good_and_its_risks_are_said() -> None:
     assert not [line for line in said(GOOD) if "2 votes" in line]
 
 
-@pytest.mark.parametrize(("old", "new", "what"), [
-    ("arbiter: ping, ", "", "quorum.targets without 'arbiter: ping'"),
-    (", targets: [10.0.0.254, 10.0.0.253]", "", "arbiter ping has no targets"),
-    ("10.0.0.254", "10.0.0.2", "target 10.0.0.2 is node n2's own"),
-    ("10.0.0.254", "10.0.0.100", "target 10.0.0.100 is an address of group web"),
-    ("10.0.0.254", "10.0.0.253", "target 10.0.0.253 is there twice"),
-    ("threshold: 1", "threshold: 3", "quorum.threshold is 3, of 2 targets"),
-    ("quorum: {", "quorum: {holders: {d: {type: disk, device: /dev/d}}, ", "arbiter ping beside d"),
-    ("192.168.7.2]}", "192.168.7.2]}\n  n3: {addresses: [10.0.0.3, 192.168.7.3]}", "here are 3 nodes, 3 with a vote"),
-    ("192.168.7.2]", "192.168.7.2], votes: 0", "here are 2 nodes, 1 with a vote"),
-    ("n2: {", "arbiter: {", "arbiter is the name of the arbiter's vote"),
-])
+@pytest.mark.parametrize(
+    ("old", "new", "what"),
+    [
+        ("arbiter: ping, ", "", "quorum.targets without 'arbiter: ping'"),
+        (", targets: [10.0.0.254, 10.0.0.253]", "", "arbiter ping has no targets"),
+        ("10.0.0.254", "10.0.0.2", "target 10.0.0.2 is node n2's own"),
+        ("10.0.0.254", "10.0.0.100", "target 10.0.0.100 is an address of group web"),
+        ("10.0.0.254", "10.0.0.253", "target 10.0.0.253 is there twice"),
+        ("threshold: 1", "threshold: 3", "quorum.threshold is 3, of 2 targets"),
+        ("quorum: {", "quorum: {holders: {d: {type: disk, device: /dev/d}}, ", "arbiter ping beside d"),
+        (
+            "192.168.7.2]}",
+            "192.168.7.2]}\n  n3: {addresses: [10.0.0.3, 192.168.7.3]}",
+            "here are 3 nodes, 3 with a vote",
+        ),
+        ("192.168.7.2]", "192.168.7.2], votes: 0", "here are 2 nodes, 1 with a vote"),
+        ("n2: {", "arbiter: {", "arbiter is the name of the arbiter's vote"),
+    ],
+)
 def test_what_ping_cannot_be_is_an_error(old: str, new: str, what: str) -> None:
     found = errors(GOOD.replace(old, new, 1))
     assert any(what in line for line in found), found
 
 
 def test_of_two_that_would_shoot_each_other_the_first_by_name_has_a_head_start() -> None:
-    devices = ("fence: {n1: [{type: agent, trust: cuts-power, agent: fence_a}], "
-               "n2: [{type: agent, trust: cuts-power, agent: fence_b}, {type: manual}]}\n")
+    devices = (
+        "fence: {n1: [{type: agent, trust: cuts-power, agent: fence_a}], "
+        "n2: [{type: agent, trust: cuts-power, agent: fence_b}, {type: manual}]}\n"
+    )
     assert any("risk: arbiter ping beside fence devices" in line for line in said(GOOD + devices))
 
     def delays(text: str) -> "dict[str, list[float]]":
         cluster = examine(text, name="c.yaml", types={"floating-ip": Ip}, fetch=str).cluster
         assert cluster is not None
         return {node: [level.delay_s for level in levels] for node, levels in cluster.fence.items()}
+
     assert delays(GOOD + devices) == {"n1": [5.0], "n2": [0.0, 0.0]}
     own = devices.replace("fence_b}", "fence_b, delay: 2s}")
     assert delays(GOOD + own) == {"n1": [0.0], "n2": [2.0, 0.0]}
@@ -94,8 +105,15 @@ def test_on_double_owner_is_for_ping_only() -> None:
 
 def two(*targets: str) -> Cluster:
     nodes = {name: NodeSpec(name, (f"10.0.0.{n}",)) for n, name in enumerate(("n1", "n2"), 1)}
-    return Cluster("c", "key", nodes, {"lan": LanLink("lan", "10.0.0.0/24")}, {}, Timing(1.0),
-                   arbiter=PingArbiter(targets or ("127.0.0.1",), len(targets) or 1))
+    return Cluster(
+        "c",
+        "key",
+        nodes,
+        {"lan": LanLink("lan", "10.0.0.0/24")},
+        {},
+        Timing(1.0),
+        arbiter=PingArbiter(targets or ("127.0.0.1",), len(targets) or 1),
+    )
 
 
 def test_the_targets_speak_only_after_silence_and_only_while_fresh() -> None:
@@ -142,7 +160,7 @@ def test_two_owners_are_those_that_both_say_they_run() -> None:
 def test_an_echo_message_has_the_checksum_of_the_rfc() -> None:
     raw = pings.echo(8, 0x1234, 7, b"\1" * 8)
     assert sum(struct.unpack(">8H", raw)) % 0xFFFF == 0
-    head = b"\x46" + b"\0" * 23         # an IPv4 header of 24 bytes
+    head = b"\x46" + b"\0" * 23  # an IPv4 header of 24 bytes
     reply = pings.echo(0, 0x1234, 7, b"\1" * 8)
     assert pings.reply_in(socket.AF_INET, head + reply) == (0x1234, 7, b"\1" * 8)
     assert pings.reply_in(socket.AF_INET, head + raw) is None
@@ -170,6 +188,5 @@ def test_a_round_that_reaches_enough_targets_is_told_with_its_beginning(targets:
             pinger.close()
         assert began_at <= event.began_at <= loop.time()
         assert {name for name, one in pinger.state()["targets"].items() if one["answers"]} == set(targets)
+
     asyncio.run(run())
-
-

@@ -1,4 +1,5 @@
 """Probes of the host, what is made of them, and what failfast is told and says."""
+
 import asyncio
 import subprocess
 import sys
@@ -25,8 +26,9 @@ def test_a_healthy_host_passes_every_probe(tmp_path):
 def limited(limit, call):
     """What a probe says in a process under a real limit of the kernel."""
     code = f"import resource\n{limit}\nimport sundog.daemon.guard.probes as p\nprint(p.{call})"
-    return subprocess.run([sys.executable, "-c", code], env={"PYTHONPATH": LIBRARY}, stdout=subprocess.PIPE, text=True,
-                          check=True).stdout.strip()
+    return subprocess.run(
+        [sys.executable, "-c", code], env={"PYTHONPATH": LIBRARY}, stdout=subprocess.PIPE, text=True, check=True
+    ).stdout.strip()
 
 
 def test_a_process_or_memory_that_cannot_be_had_is_said():
@@ -55,12 +57,14 @@ def scene(run):
 def test_a_check_that_hangs_holds_up_nobody_and_is_waited_for():
     async def run():
         import threading
+
         gate = threading.Event()
         prober = Prober(asyncio.get_running_loop(), "gate", lambda: "" if gate.wait(10) else "late")
         assert await prober.look(0.01) is None
         gate.set()
         assert await prober.look(10.0) == ""
         prober.close()
+
     scene(run)
 
 
@@ -73,8 +77,15 @@ class Host:
         self.changes = 0
         spec = Probe(action, 30.0)
         self.now = 0.0
-        self.health = Health(self, lambda: Protection(processes=spec, memory=spec, root_disk=spec), "/nowhere",
-                             lambda code, severity, text: self.told.append(code), lambda: active, self.end, self.change)
+        self.health = Health(
+            self,
+            lambda: Protection(processes=spec, memory=spec, root_disk=spec),
+            "/nowhere",
+            lambda code, severity, text: self.told.append(code),
+            lambda: active,
+            self.end,
+            self.change,
+        )
 
     def time(self):
         return self.now
@@ -129,7 +140,8 @@ def test_a_root_disk_that_hangs_is_not_written_about():
     assert host.health.said()["root_disk"] == "root_disk: no answer from the host"
     assert sick({"node": "n1", "host": {**host.health.said(), "failfast": {"watchdog": "failing"}}}) == [
         "n1 is not well: root_disk: no answer from the host",
-        "n1: its controller's watchdog does not take its commands"]
+        "n1: its controller's watchdog does not take its commands",
+    ]
     host.health.close()
 
 
@@ -161,6 +173,7 @@ def ordered(run):
         orders = Orders(asyncio.get_running_loop(), "n1", peer.send, lambda code, *_: peer.told.append(code))
         await run(orders, peer)
         orders.close()
+
     scene(scene_of)
 
 
@@ -175,7 +188,7 @@ def test_failfast_is_told_until_it_has_acknowledged_and_again_when_it_is_another
     async def run(orders, peer):
         orders.follow(Protection(expiry="panic"))
         orders.ask()
-        peer.sent.clear()                               # lost
+        peer.sent.clear()  # lost
         orders.ask()
         assert peer.answers(orders, b"pid=7", b"watchdog=off") == ["state", "expiry", "watchdog", "stop"]
         peer.answers(orders)
@@ -185,35 +198,40 @@ def test_failfast_is_told_until_it_has_acknowledged_and_again_when_it_is_another
         orders.ask()
         peer.answers(orders, b"pid=8")
         assert peer.answers(orders) == ["expiry", "watchdog", "stop"]
+
     ordered(run)
 
 
 def test_what_is_waited_for_is_said_again_where_failfast_was_away_for_a_moment():
     """The last word of a daemon that ends: a deadline that nobody takes back would reset the host."""
+
     async def run(orders, peer):
         acquainted(orders, peer)
         orders.stop_by(asyncio.get_running_loop().time() + 300)
         peer.answers(orders)
         orders.stop_by(None)
-        peer.sent.clear()                               # lost
+        peer.sent.clear()  # lost
         waits = asyncio.ensure_future(orders.confirmed(5.0))
         while not waits.done():
             peer.answers(orders, b"pid=8")
             await asyncio.sleep(0.01)
         assert waits.result()
+
     ordered(run)
 
 
 def test_what_was_acknowledged_before_the_last_word_is_no_answer_to_it():
     """Failfast keeps the deadline and ends before it answers; the word that takes it back finds nobody."""
+
     async def run(orders, peer):
         acquainted(orders, peer)
         orders.stop_by(asyncio.get_running_loop().time() + 300)
-        peer.sent.clear()                               # carried out, its answer is lost
+        peer.sent.clear()  # carried out, its answer is lost
         orders.stop_by(None)
-        peer.sent.clear()                               # lost
+        peer.sent.clear()  # lost
         assert not await orders.confirmed(0.15) and set(peer.answers(orders)) == {"stop"}
         assert await orders.confirmed(0)
+
     ordered(run)
 
 
@@ -228,6 +246,7 @@ def test_nor_is_an_answer_that_comes_late_to_the_same_word_said_before():
         peer.sent = said
         peer.answers(orders, b"pid=7", b"watchdog=off")
         assert not await orders.confirmed(0)
+
     ordered(run)
 
 
@@ -237,6 +256,7 @@ def test_an_answer_that_takes_its_time_counts():
         orders.stop_by(5.0)
         asyncio.get_running_loop().call_later(0.25, lambda: [peer.answers(orders), peer.answers(orders)])
         assert await orders.confirmed(5.0)
+
     ordered(run)
 
 
@@ -247,6 +267,7 @@ def test_an_old_failfast_is_told_of_once():
             peer.answers(orders, bad=True)
         assert peer.told == ["FAILFAST-OLD"]
         assert not await orders.confirmed(0.01)
+
     ordered(run)
 
 
@@ -255,22 +276,34 @@ def test_what_a_host_lacks_for_its_watchdog_is_said(tmp_path, monkeypatch):
     watchdog = Watchdog(20.0, "lanplus", "none", {"n1": "10.9.0.1"}, "sundog", str(password))
     monkeypatch.setattr(watchdog_module, "_IPMITOOL", ("/nowhere/ipmitool",))
     assert [one.split(";")[1] for one in missing(watchdog)] == [
-        " pkg install ipmitool", " write the controller's password into it"]
+        " pkg install ipmitool",
+        " write the controller's password into it",
+    ]
     monkeypatch.setattr(watchdog_module, "_IPMITOOL", ("/bin/sh",))
     password.write_text("secret")
     password.chmod(0o644)
-    assert missing(watchdog) == [f"protection.watchdog.password_file: {password} can be read by others; "
-                                 f"chmod 600 {password}"]
+    assert missing(watchdog) == [
+        f"protection.watchdog.password_file: {password} can be read by others; chmod 600 {password}"
+    ]
     password.chmod(0o600)
     assert missing(watchdog) == []
     password.write_text("a password that is too long\n")
-    assert missing(watchdog) == [f"protection.watchdog.password_file: {password} has a password of 27 bytes, and IPMI "
-                                 "takes 20: choose a shorter one"]
+    assert missing(watchdog) == [
+        f"protection.watchdog.password_file: {password} has a password of 27 bytes, and IPMI "
+        "takes 20: choose a shorter one"
+    ]
 
 
-@pytest.mark.parametrize(("drivers", "asked", "used"), [
-    (("bmc",), "bmc", "bmc"), (("ipmi0",), "bmc", "open"), (("bmc",), "open", "bmc"), ((), "bmc", "bmc"),
-    (("bmc", "ipmi0"), "open", "open")])
+@pytest.mark.parametrize(
+    ("drivers", "asked", "used"),
+    [
+        (("bmc",), "bmc", "bmc"),
+        (("ipmi0",), "bmc", "open"),
+        (("bmc",), "open", "bmc"),
+        ((), "bmc", "bmc"),
+        (("bmc", "ipmi0"), "open", "open"),
+    ],
+)
 def test_a_hosts_own_controller_is_reached_by_the_driver_that_it_has(tmp_path, monkeypatch, drivers, asked, used):
     """One configuration is for all nodes: Solaris has /dev/bmc, illumos on x86 /dev/ipmi0."""
     monkeypatch.setattr(watchdog_module, "DRIVERS", {"bmc": str(tmp_path / "bmc"), "open": str(tmp_path / "ipmi0")})
@@ -287,9 +320,11 @@ def test_a_watchdog_that_fails_is_told_of_and_when_it_is_back():
         assert order.split(b"\0")[0].split()[2:] == [b"20.0"]
         assert order.split(b"\0")[1] == b"0"
         assert b" ".join(order.split(b"\0")[2:]).endswith(
-            b"ipmitool -I lanplus -H 10.9.0.1 -U sundog -L OPERATOR -f /etc/bmc -R 1 -C 3")
+            b"ipmitool -I lanplus -H 10.9.0.1 -U sundog -L OPERATOR -f /etc/bmc -R 1 -C 3"
+        )
         for watchdog in (b"counting", b"failing", b"failing", b"counting"):
             orders.ask()
             peer.answers(orders, b"pid=7", b"watchdog=" + watchdog)
         assert peer.told == ["WATCHDOG-FAILED", "WATCHDOG-BACK"]
+
     ordered(run)

@@ -1,4 +1,5 @@
 """Which passive holders a node writes to, over changes of the configuration and restarts."""
+
 from dataclasses import replace
 
 from sundog.config.model import Cluster, DiskHolder, WitnessHolder, ZooKeeperHolder
@@ -62,8 +63,11 @@ def test_a_worker_is_begun_when_needed_replaced_with_its_device_and_ended_when_l
 
 
 def test_every_kind_of_holder_is_remembered_as_it_was(tmp_path) -> None:
-    every = {"d1": DiskHolder("d1", "/dev/a"), "w1": WitnessHolder("w1", "10.9.0.9", 4000),
-             "zk": ZooKeeperHolder("zk", ("10.0.0.5:2181", "10.0.0.6:2181"), "/shop", "sundog", "/etc/sundog/zk")}
+    every = {
+        "d1": DiskHolder("d1", "/dev/a"),
+        "w1": WitnessHolder("w1", "10.9.0.9", 4000),
+        "zk": ZooKeeperHolder("zk", ("10.0.0.5:2181", "10.0.0.6:2181"), "/shop", "sundog", "/etc/sundog/zk"),
+    }
     path = str(tmp_path / "holders")
     Racks(path).with_retired(replace(cluster(), holders=every))
     assert Racks(path).known == every

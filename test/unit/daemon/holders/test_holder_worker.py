@@ -1,4 +1,5 @@
 """A holder's worker: what is slow or hangs is answered as failed, and delays neither the loop nor its end."""
+
 import asyncio
 import subprocess
 import sys
@@ -23,7 +24,7 @@ class Scripted(Passive):
     """A holder that does what the test says, exchange by exchange. `go` lets one exchange go on."""
 
     def __init__(self, *outcomes: Any) -> None:
-        self.outcomes, self.go, self.seen = list(outcomes), threading.Semaphore(0), []   # type: ignore[var-annotated]
+        self.outcomes, self.go, self.seen = list(outcomes), threading.Semaphore(0), []  # type: ignore[var-annotated]
         self.closed = threading.Event()
 
     def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
@@ -45,9 +46,17 @@ class Bench:
     def __init__(self, passive: Passive, within_s: float = 30.0, kind: str = "witness") -> None:
         self.answers: "asyncio.Queue[DiskAnswered]" = asyncio.Queue()
         self.told: list[tuple[str, str, str]] = []
-        self.worker = HolderWorker(asyncio.get_running_loop(), "n1", "w1", kind, passive, within_s,
-                                   Aliases(Racks("/nonexistent")), self.answers.put_nowait,
-                                   lambda *told: self.told.append(told))
+        self.worker = HolderWorker(
+            asyncio.get_running_loop(),
+            "n1",
+            "w1",
+            kind,
+            passive,
+            within_s,
+            Aliases(Racks("/nonexistent")),
+            self.answers.put_nowait,
+            lambda *told: self.told.append(told),
+        )
 
     async def exchange(self, request: int, block: Optional[Block] = None) -> DiskAnswered:
         self.worker.write(WriteDisk("w1", request, block))
@@ -80,17 +89,22 @@ def test_one_that_hangs_is_answered_as_failed_and_goes_on_when_it_comes_back() -
         assert bench.codes() == ["HOLDER-FAILED", "HOLDER-BACK"]
         bench.worker.close()
         assert passive.closed.wait(20)
+
     run(story)
 
 
 def test_failures_are_told_once_and_by_their_kind() -> None:
     async def story() -> None:
-        bench = Bench(Scripted(HolderFailed("gone"), HolderFailed("gone"), HolderRefused("wrong key", "copy it"),
-                               ("a", ()), ("b", ())))
+        bench = Bench(
+            Scripted(
+                HolderFailed("gone"), HolderFailed("gone"), HolderRefused("wrong key", "copy it"), ("a", ()), ("b", ())
+            )
+        )
         assert [(await bench.exchange(number)).error for number in range(3)] == ["gone", "gone", "wrong key; copy it"]
         assert [(await bench.exchange(number)).life for number in (3, 4)] == ["a", "b"]
         assert bench.codes() == ["HOLDER-FAILED", "HOLDER-REFUSED", "HOLDER-BACK", "HOLDER-FORGOT"]
         bench.worker.close()
+
     run(story)
 
 
@@ -108,14 +122,27 @@ def test_a_disk_that_a_human_must_see_to_is_told_as_refused_and_one_that_fails_a
     async def story() -> None:
         bench = Bench(SlotDisk(str(device), "shop", ("n1",), "n1", KEY), kind="disk")
         await bench.exchange(0)
-        for raw, cluster, key in ((b"UFS!" * (1 << 15), "", KEY), (BLANK, "shop", KEY), (BLANK, "bank", KEY),
-                                  (BLANK, "shop", KEY), (BLANK, "shop", bytes([1] * 32))):
+        for raw, cluster, key in (
+            (b"UFS!" * (1 << 15), "", KEY),
+            (BLANK, "shop", KEY),
+            (BLANK, "bank", KEY),
+            (BLANK, "shop", KEY),
+            (BLANK, "shop", bytes([1] * 32)),
+        ):
             holds(raw, cluster, key)
             await bench.exchange(1)
-        assert bench.codes() == ["DISK-FAILED", "HOLDER-REFUSED", "DISK-BACK", "HOLDER-REFUSED", "DISK-BACK",
-                                 "HOLDER-FORGOT", "HOLDER-REFUSED"]
+        assert bench.codes() == [
+            "DISK-FAILED",
+            "HOLDER-REFUSED",
+            "DISK-BACK",
+            "HOLDER-REFUSED",
+            "DISK-BACK",
+            "HOLDER-FORGOT",
+            "HOLDER-REFUSED",
+        ]
         assert all("sundog quorum init-disk" in text for code, _, text in bench.told if code == "HOLDER-REFUSED")
         bench.worker.close()
+
     run(story)
 
 
@@ -127,6 +154,7 @@ def test_a_defect_reaches_the_loop() -> None:
         bench.worker.write(WriteDisk("w1", 1, None))
         assert isinstance(await asyncio.wait_for(found.get(), 20), ZeroDivisionError)
         bench.worker.close()
+
     run(story)
 
 

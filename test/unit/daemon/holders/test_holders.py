@@ -1,4 +1,5 @@
 """The workers of the passive holders: one after the other on one disk, and never two."""
+
 import asyncio
 import os
 import threading
@@ -60,15 +61,17 @@ def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(t
         def make(holder: Any) -> HolderWorker:
             kind = SlotDisk if hangs.is_set() else Hanging
             made = kind(holder.device, "shop", NODES, "n1", KEY)
-            return HolderWorker(loop, "n1", holder.name, "disk", made, WITHIN_S, aliases, answers.put_nowait,
-                                lambda *said: None)
+            return HolderWorker(
+                loop, "n1", holder.name, "disk", made, WITHIN_S, aliases, answers.put_nowait, lambda *said: None
+            )
 
         async def acknowledged(number: int) -> bool:
             holders.write(WriteDisk("d", number, block(number)))
             return (await answers.get()).blocks is not None
+
         racks = Racks()
-        aliases = Aliases(racks)                                                    # type: ignore[arg-type]
-        holders = Holders(racks, make)                                              # type: ignore[arg-type]
+        aliases = Aliases(racks)  # type: ignore[arg-type]
+        holders = Holders(racks, make)  # type: ignore[arg-type]
         racks.known = {"d": DiskHolder("d", str(tmp_path / "old"))}
         assert await acknowledged(1) and await acknowledged(2)
         hangs.set()
@@ -80,7 +83,7 @@ def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(t
         await asyncio.sleep(0.1)
         assert answers.empty(), "nothing is acknowledged while the write under way may land yet"
         goes_on.set()
-        while answers.empty():                          # as a beat later, until the first has come to its end
+        while answers.empty():  # as a beat later, until the first has come to its end
             holders.write(WriteDisk(name, 5, block(5)))
             await asyncio.sleep(0.02)
         while (answer := await answers.get()).blocks is None:
@@ -88,6 +91,7 @@ def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(t
         seen = SlotDisk(path, "shop", NODES, "n2", KEY).exchange(None)
         assert seen[0].mbal == (5, "n1/a")
         holders.close()
+
     asyncio.run(asyncio.wait_for(story(), 30))
 
 
@@ -112,14 +116,26 @@ def test_a_partition_under_two_names_has_one_vote_and_keeps_what_it_acknowledged
         loop = asyncio.get_running_loop()
         racks = Racks()
         racks.known = {name: DiskHolder(name, str(tmp_path / name)) for name in ("c2", "c3")}
-        aliases = Aliases(racks)                                                    # type: ignore[arg-type]
-        holders = Holders(racks, lambda holder: HolderWorker(                       # type: ignore[arg-type]
-            loop, "n1", holder.name, "disk", Hanging(str(tmp_path / holder.name), "shop", NODES, "n1", KEY), WITHIN_S,
-            aliases, answers.put_nowait, lambda code, severity, text: told.append(f"{code} {text}")))
+        aliases = Aliases(racks)  # type: ignore[arg-type]
+        holders = Holders(
+            racks,
+            lambda holder: HolderWorker(  # type: ignore[arg-type]
+                loop,
+                "n1",
+                holder.name,
+                "disk",
+                Hanging(str(tmp_path / holder.name), "shop", NODES, "n1", KEY),
+                WITHIN_S,
+                aliases,
+                answers.put_nowait,
+                lambda code, severity, text: told.append(f"{code} {text}"),
+            ),
+        )
 
         async def answer(name: str, number: int) -> DiskAnswered:
             holders.write(WriteDisk(name, number, block(number)))
             return await answers.get()
+
         assert (await answer("c3", 1)).blocks is not None, "nobody has seen yet that it is c2, too"
         hangs.set()
         write_hurriedly(holders, "c3", 2)
@@ -134,4 +150,5 @@ def test_a_partition_under_two_names_has_one_vote_and_keeps_what_it_acknowledged
         assert any(line.startswith("HOLDER-REFUSED") and "quorum remove c3" in line for line in told)
         assert SlotDisk(str(tmp_path / "c2"), "shop", NODES, "n2", KEY).exchange(None)[0].mbal == (4, "n1/a")
         holders.close()
+
     asyncio.run(asyncio.wait_for(story(), 30))

@@ -1,4 +1,5 @@
 """When this node claims shared disks, when a start is refused for them, and when their loss ends the host."""
+
 import asyncio
 import contextlib
 import threading
@@ -37,9 +38,19 @@ class World:
 
     def begin(self) -> Reservations:
         self.loop = asyncio.get_running_loop()
-        return Reservations(self.loop, "n1", lambda: self.cluster, self._lease, self._leased_from,
-                            lambda: self.members, lambda: self.running, self._condemn, self._changed,
-                            lambda code, severity, text: self.told.append(code), self.array.run_on("n1"))
+        return Reservations(
+            self.loop,
+            "n1",
+            lambda: self.cluster,
+            self._lease,
+            self._leased_from,
+            lambda: self.members,
+            lambda: self.running,
+            self._condemn,
+            self._changed,
+            lambda code, severity, text: self.told.append(code),
+            self.array.run_on("n1"),
+        )
 
     def _lease(self) -> Optional[float]:
         self.rights += 1
@@ -125,6 +136,7 @@ def test_a_node_claims_its_disks_when_it_has_a_right_and_not_before() -> None:
             world.other_joins()
             await until(lambda: world.told.count("SCSI-HELD") == 2)
             assert world.array.held == {A: "n1", B: "n1"} and world.changes >= 2
+
     run(scenario)
 
 
@@ -140,17 +152,20 @@ def test_a_start_waits_for_the_key_and_puts_it_there() -> None:
         one.follow()
         world.running = {"web"}
         assert await ready(one, "web") and len(world.array.asked) > asked
+
     run(scenario)
 
 
 def test_a_start_that_put_its_key_there_needs_a_lease_from_after_that() -> None:
     """Paused in between it may have been barred: only the cluster can tell."""
+
     async def scenario() -> None:
         world = World()
         world.last_lease = asyncio.get_running_loop().time() + LEASE_S
         world.running = {"web"}
         with pytest.raises(NotPermitted, match="no new lease since its key is on the disks"):
             await ready(world.begin(), "web")
+
     run(scenario)
 
 
@@ -159,6 +174,7 @@ def test_a_node_without_disks_of_its_own_starts_at_once() -> None:
         world = World()
         world.cluster = Cluster("shop", "k", {}, {}, {})
         assert not await ready(world.begin(), "web") and not world.array.asked
+
     run(scenario)
 
 
@@ -177,6 +193,7 @@ def test_no_key_is_put_where_something_may_write() -> None:
         world.running = {"web"}
         one.follow()
         assert await ready(one, "web") and world.array.may_write("n1", A)
+
     run(scenario)
 
 
@@ -188,6 +205,7 @@ def test_a_key_that_is_taken_away_ends_a_host_that_runs_something() -> None:
             world.other_takes(B)
             await until(lambda: world.condemned)
             assert world.told.count("SCSI-BARRED") == 1 and not world.array.may_write("n1", B)
+
     run(scenario)
 
 
@@ -201,6 +219,7 @@ def test_a_key_that_is_taken_from_an_idle_node_is_put_back() -> None:
             world.other_takes(A)
             await until(lambda: world.array.may_write("n1", A))
             assert not world.condemned
+
     run(scenario)
 
 
@@ -214,6 +233,7 @@ def test_a_disk_that_has_forgotten_all_ends_nobody_and_is_said() -> None:
             world.array.held.pop(A)
             await until(lambda: "SCSI-KEYLESS" in world.told)
             assert not world.condemned and not world.array.disks[A]
+
     run(scenario)
 
 
@@ -226,12 +246,13 @@ def test_half_a_mirror_that_is_away_stops_no_start_but_a_strangers_key_does() ->
         assert await ready(one, "web") and "SCSI-KEYLESS" in world.told
         assert one.obstacles() == []
         world.array.silent = []
-        world.array.disks[B] = {"x": 0xabc}
+        world.array.disks[B] = {"x": 0xABC}
         world.running = {"db"}
         one.follow()
         with pytest.raises(NotPermitted, match="0xabc, which is no key of this cluster"):
             await ready(one, "db")
         assert "0xabc" in "".join(one.obstacles()), "the node's health report has it"
+
     run(scenario)
 
 
@@ -251,4 +272,5 @@ def test_a_host_without_threads_starts_nothing_and_its_daemon_goes_on(monkeypatc
                 with pytest.raises(NotPermitted, match="no thread can be started"):
                     await ready(one, "web")
             assert await ready(one, "web") and world.array.may_write("n1", A)
+
     run(scenario)

@@ -1,4 +1,5 @@
 """Cluster links between real daemons on loopback, with an SMF in memory."""
+
 import asyncio
 import base64
 import os
@@ -58,15 +59,23 @@ class Sides:
         lan = next(port for port in iter(free_port, None) if port != self.port)
         text = form.format(name=name, folder=self.folder, net=self.net, port=lan) + (
             f"cluster_links: {{{'shop' if name == 'data' else 'data'}: "
-            f"{{key_file: {self.folder}/link, port: {self.port}, {link}}}}}\n")
-        machines = [Machine(str(self.folder / node), node, text, f"0000000{number}")
-                    for number, node in enumerate(("n1", "n2", "n3") if form is CLUSTER else (name,), 1)]
+            f"{{key_file: {self.folder}/link, port: {self.port}, {link}}}}}\n"
+        )
+        machines = [
+            Machine(str(self.folder / node), node, text, f"0000000{number}")
+            for number, node in enumerate(("n1", "n2", "n3") if form is CLUSTER else (name,), 1)
+        ]
         for machine in machines:
             machine.boot()
             self.machines.append(machine)
         side = Three(self.folder, machines, None)
-        await side.until(lambda: all(side.entry(one.name).state == "online"
-                                     and len(one.run.daemon.members()) == len(machines) for one in machines), 40)
+        await side.until(
+            lambda: all(
+                side.entry(one.name).state == "online" and len(one.run.daemon.members()) == len(machines)
+                for one in machines
+            ),
+            40,
+        )
         return side
 
     def recorder(self):
@@ -86,6 +95,7 @@ class Sides:
                 for machine in self.machines:
                     if not machine.task.done():
                         await machine.kill()
+
         run_without_pauses(whole(), 160)
 
 
@@ -97,19 +107,25 @@ def test_the_owner_carries_out_an_event_once_whichever_host_gets_it(tmp_path, ca
     sides = Sides(tmp_path, 236)
 
     async def scene():
-        shop = await sides.start("shop", CLUSTER, "receive: {db-moved: {groups: [web], restart: app}, "
-                                 f"note: {sides.recorder()}, bad: {{groups: [web], run: /bin/false}}}}")
+        shop = await sides.start(
+            "shop",
+            CLUSTER,
+            "receive: {db-moved: {groups: [web], restart: app}, "
+            f"note: {sides.recorder()}, bad: {{groups: [web], run: /bin/false}}}}",
+        )
         owner = shop[shop.owner()]
         starts = []
         enable = owner.smf.enable
         owner.smf.enable = lambda fmris: (starts.append(fmris), enable(fmris))
-        data = await sides.start("data", SINGLE, f"addresses: [{sides.net}.9, {sides.net}.3], "
-                                 "send: {db-moved: {group: web}}")
+        data = await sides.start(
+            "data", SINGLE, f"addresses: [{sides.net}.9, {sides.net}.3], send: {{db-moved: {{group: web}}}}"
+        )
         await data.until(lambda: said(data, "EVENT-SENT"), 40)
         assert len(starts) == 1 and owner.runs() and not said(shop, "RESOURCE-ILL")
 
         async def typed(line):
             return await asyncio.to_thread(run, ["--control", data["data"].smf.control, *line.split()[1:]])
+
         assert [await typed(line) for line in task("Tell another cluster")] == [0, 0]
         assert capsys.readouterr().out.count("the restart of web.app is done") == 3 and len(starts) == 2
         for words, error in (("shop bad", "status 1"), ("shop other", "has no other"), ("x y", "no cluster link")):
@@ -120,11 +136,17 @@ def test_the_owner_carries_out_an_event_once_whichever_host_gets_it(tmp_path, ca
 
         def broken(fmris):
             raise SundogError("it does not start")
+
         owner.smf.enable = broken
         owner.smf.stop_directly = lambda group, name: None
         assert (await sides.send(3, "db-moved", "fails")).state == "failed"
-        await shop.until(lambda: all(shop.entry(one.name).state == "online" and shop.entry(one.name).owner != owner.name
-                                     for one in shop.machines), 40)
+        await shop.until(
+            lambda: all(
+                shop.entry(one.name).state == "online" and shop.entry(one.name).owner != owner.name
+                for one in shop.machines
+            ),
+            40,
+        )
         other = shop[shop.entry("n3").owner]
         other.run.daemon.cluster_links.inbox.records = Records(str(tmp_path / "as if it had been away"))
         assert (await sides.send(3, "note", "one")).repeated
@@ -138,6 +160,7 @@ def test_the_owner_carries_out_an_event_once_whichever_host_gets_it(tmp_path, ca
         await shop.until(lambda: other.run.node.ledger.upkeep, 40)
         assert (await sides.send(3, "note", "three"))[:2] == ("waiting", "group web is suspended")
         assert sides.ran() == ["one"]
+
     sides.play(scene)
 
 
@@ -158,13 +181,19 @@ def test_events_outlive_their_host_while_the_receiver_is_away_and_come_in_order(
         await sides.start("shop", SINGLE, f"listen: [{sides.net}.9], receive: {{note: {sides.recorder()}}}")
         monkeypatch.setattr(outbox, "PAUSES_S", (0.1,))
         for box in rest:
-            box.resume()                # The pause is over.
+            box.resume()  # The pause is over.
         await data.until(lambda: not any(box.waiting("shop") for box in rest), 40)
         assert sides.ran() == list("abc")
         lost.start()
-        await data.until(lambda: hasattr(lost.run, "daemon") and [
-            one.state for one in lost.run.daemon.cluster_links.outbox.records.all()] == ["done"] * 3, 40)
+        await data.until(
+            lambda: (
+                hasattr(lost.run, "daemon")
+                and [one.state for one in lost.run.daemon.cluster_links.outbox.records.all()] == ["done"] * 3
+            ),
+            40,
+        )
         assert sides.ran() == list("abc")
+
     sides.play(scene)
 
 
@@ -184,24 +213,35 @@ def test_old_records_are_removed(tmp_path):
         for name in "ab":
             await records.put(Record("data", "note", name, "web", 0.0, "done"))
         return [one.id for one in Records(str(tmp_path)).all()]
+
     assert asyncio.run(scene()) == ["b"]
 
 
-@pytest.mark.parametrize(("keys", "error"), [
-    ("key_file: /k/own, addresses: [127.0.0.1]", "the cluster's own key"),
-    ("key_file: /k, send: {a: {group: web}}", "no addresses"),
-    ("key_file: /k, addresses: [127.0.0.1], send: {a: {group: wbe}}", "no group 'wbe'"),
-    ("key_file: /k, receive: {a: {groups: [web]}}", "one of restart and run"),
-    ("key_file: /k, receive: {a: {groups: [web], restart: ap}}", "has no resource 'ap'")])
+@pytest.mark.parametrize(
+    ("keys", "error"),
+    [
+        ("key_file: /k/own, addresses: [127.0.0.1]", "the cluster's own key"),
+        ("key_file: /k, send: {a: {group: web}}", "no addresses"),
+        ("key_file: /k, addresses: [127.0.0.1], send: {a: {group: wbe}}", "no group 'wbe'"),
+        ("key_file: /k, receive: {a: {groups: [web]}}", "one of restart and run"),
+        ("key_file: /k, receive: {a: {groups: [web], restart: ap}}", "has no resource 'ap'"),
+    ],
+)
 def test_a_wrong_link_is_refused_with_its_cause(keys, error):
     with pytest.raises(SundogError, match=error):
-        parse(SINGLE.format(name="shop", folder="/k") + f"cluster_links: {{data: {{{keys}}}}}\n", name="x",
-              types={"task": Task}, files={})
+        parse(
+            SINGLE.format(name="shop", folder="/k") + f"cluster_links: {{data: {{{keys}}}}}\n",
+            name="x",
+            types={"task": Task},
+            files={},
+        )
 
 
 def test_an_event_behind_another_says_what_holds_that_up(monkeypatch, capsys):
-    rows = [{"direction": "to", "link": "shop", "state": "waiting", "event": event, "text": text}
-            for event, text in (("first", "no key"), ("second", ""))]
+    rows = [
+        {"direction": "to", "link": "shop", "state": "waiting", "event": event, "text": text}
+        for event, text in (("first", "no key"), ("second", ""))
+    ]
     monkeypatch.setattr("sundog.cli.parts.session.Session.control", Mock(ask=lambda **_: {"id": "2", "events": rows}))
     assert run(["event", "send", "shop", "second", "--timeout", "0"]) == 4
     assert "the earlier event first is held up: no key" in capsys.readouterr().err

@@ -1,4 +1,5 @@
 """Operations on monitors, asked of a coordinator that does not run them."""
+
 import asyncio
 import time
 
@@ -17,8 +18,10 @@ SQL = {"group": "web", "monitor": "sql"}
 def test_any_host_answers_for_all_and_a_freeze_ends_by_itself(tmp_path, monkeypatch):
     monkeypatch.setattr(test_three, "SOURCE", test_three.SOURCE.replace("timeout: 2s", "timeout: 5s") + MONITORS)
     now = time.time()
-    for node, samples in {"n1": [Sample(now - 10 * n, "good", 0.5) for n in range(1900, 0, -1)],
-                          "n2": [Sample(now - 19500, "bad", 0.25)]}.items():
+    for node, samples in {
+        "n1": [Sample(now - 10 * n, "good", 0.5) for n in range(1900, 0, -1)],
+        "n2": [Sample(now - 19500, "bad", 0.25)],
+    }.items():
         kept = History(print, str(tmp_path / node / "var/answers"))
         for one in samples:
             kept.add("web.sql", one)
@@ -26,15 +29,24 @@ def test_any_host_answers_for_all_and_a_freeze_ends_by_itself(tmp_path, monkeypa
 
     async def scene(cluster):
         three = cluster["n3"]
-        await cluster.until(lambda: cluster.entry("n3").state == "online" and three.run.node.ledger.format > 1
-                            and len(three.run.daemon.members()) == 3, 30)
+        await cluster.until(
+            lambda: (
+                cluster.entry("n3").state == "online"
+                and three.run.node.ledger.format > 1
+                and len(three.run.daemon.members()) == 3
+            ),
+            30,
+        )
         owner = cluster.owner()
         await cluster[owner].ask(op="timings", took={"web.sql": "0.5 2"})
         rows = (await three.ask(op="monitors"))["monitors"]
         assert {(one["monitor"], one["node"], one["took_s"]) for one in rows} == {
-            ("sql", owner, 0.5), *(("swap", node, None) for node in ("n1", "n2", "n3"))}
-        points = (await asyncio.to_thread(Control(three.smf.control).ask, op="monitor-answers", **SQL,
-                                          points=2000))["points"]
+            ("sql", owner, 0.5),
+            *(("swap", node, None) for node in ("n1", "n2", "n3")),
+        }
+        points = (await asyncio.to_thread(Control(three.smf.control).ask, op="monitor-answers", **SQL, points=2000))[
+            "points"
+        ]
         assert sum(one["count"] for one in points) == 1901 and points[0]["node"] == "n2"
         failures = (await three.ask(op="monitor-replay", **SQL, tries=1))["proposed"]["failures"]
         assert [(one["node"], one["action"]) for one in failures] == [("n2", "restart")]
@@ -44,6 +56,11 @@ def test_any_host_answers_for_all_and_a_freeze_ends_by_itself(tmp_path, monkeypa
             assert not (await three.ask(op="monitor-replay", **{**SQL, **wrong}))["ok"]
         frozen = await three.ask(op="freeze", request="suspend", name="swap", reason="load", for_s=1, by="ann")
         assert frozen["text"] == "monitor swap is suspended: load (ann)"
-        await cluster.until(lambda: any(entry["code"] == "MAINTENANCE-OVER" for one in cluster.machines
-                                        for entry in one.run.journal.last(5)), 30)
+        await cluster.until(
+            lambda: any(
+                entry["code"] == "MAINTENANCE-OVER" for one in cluster.machines for entry in one.run.journal.last(5)
+            ),
+            30,
+        )
+
     test_three.play(tmp_path, 210, scene)

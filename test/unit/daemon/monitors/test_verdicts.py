@@ -1,4 +1,5 @@
 """Which verdicts lead to recovery: combinations, frozen monitors, comparison with other hosts, the host's own."""
+
 import asyncio
 from dataclasses import replace
 
@@ -18,8 +19,11 @@ WHY = Upkeep("load", "ann", 0, 1)
 
 
 def world_with(monkeypatch, kind):
-    monkeypatch.setattr(test_watched, "GROUPS", test_watched.GROUPS + "      port: {type: tcp, port: 80}\n"
-                        f"      both: {{type: {kind}, of: [page, port]}}\n")
+    monkeypatch.setattr(
+        test_watched,
+        "GROUPS",
+        test_watched.GROUPS + f"      port: {{type: tcp, port: 80}}\n      both: {{type: {kind}, of: [page, port]}}\n",
+    )
     world = test_watched.World()
     world.phase(ACTIVE)
     return world
@@ -33,8 +37,10 @@ def test_any_is_bad_when_its_last_member_is_and_members_do_not_act(monkeypatch):
     assert world.happened == []
     world.found("port", "bad", "refused")
     world.found("page", "good")
-    assert world.happened == [ResourceIll("web", "db", "page: 503; port: refused", "restart", "both"),
-                              ResourceWell("web", "db")]
+    assert world.happened == [
+        ResourceIll("web", "db", "page: 503; port: refused", "restart", "both"),
+        ResourceWell("web", "db"),
+    ]
 
 
 @pytest.mark.parametrize("frozen", ["web.page", "web.both"])
@@ -51,9 +57,16 @@ def test_all_is_bad_with_one_member_once_nothing_is_frozen(monkeypatch, frozen):
     assert world.happened == [ResourceIll("web", "db", "page: 503", "restart", "both")]
 
 
-@pytest.mark.parametrize(("here", "there", "moves"), [
-    ("bad", "good", True), ("bad", "bad", False), ("good", "good", False), ("bad", "unknown", False),
-    ("bad", None, False)])
+@pytest.mark.parametrize(
+    ("here", "there", "moves"),
+    [
+        ("bad", "good", True),
+        ("bad", "bad", False),
+        ("good", "good", False),
+        ("bad", "unknown", False),
+        ("bad", None, False),
+    ],
+)
 def test_a_silent_target_counts_only_while_another_host_reaches_it(here, there, moves):
     states = {"n1": here, "n2": there}
     reported = []
@@ -71,13 +84,17 @@ def test_a_silent_target_counts_only_while_another_host_reaches_it(here, there, 
 
 def own_course(verdicts, script="", suspended=(), journal=()):
     """What a host monitor with `final: reset-host` leads to."""
+
     async def scene():
         told = []
         tasks = []
-        own = OwnMonitors(asyncio.get_running_loop(), lambda: dict.fromkeys(suspended, WHY),
-                          lambda code, *_, **__: told.append(code),
-                          lambda work: tasks.append(asyncio.create_task(work)),
-                          lambda: (told.append("reset"), own.forget()))
+        own = OwnMonitors(
+            asyncio.get_running_loop(),
+            lambda: dict.fromkeys(suspended, WHY),
+            lambda code, *_, **__: told.append(code),
+            lambda work: tasks.append(asyncio.create_task(work)),
+            lambda: (told.append("reset"), own.forget()),
+        )
         own.recall(journal)
         own.configure((replace(QUICK, steps=Steps(final="reset-host", script=script)),))
         for state in verdicts:
@@ -85,6 +102,7 @@ def own_course(verdicts, script="", suspended=(), journal=()):
         if tasks:
             await asyncio.wait(tasks, timeout=60 if script else 0.02)
         return [code.removeprefix("HOST-MONITOR-") for code in told]
+
     return asyncio.run(scene())
 
 
@@ -106,8 +124,7 @@ def test_good_again_is_told_after_a_restart_of_the_coordinator():
 
 
 def test_a_host_monitor_counts_as_bad_until_it_has_answered_well():
-    own = OwnMonitors(asyncio.new_event_loop(), dict, lambda *_, **__: None, lambda work: work.close(),
-                      lambda: None)
+    own = OwnMonitors(asyncio.new_event_loop(), dict, lambda *_, **__: None, lambda work: work.close(), lambda: None)
     own.recall([{"code": "HOST-MONITOR-BAD", "text": "monitor disk: hung"}])
     own.configure((QUICK,))
     own.found("disk", Found("unknown", "no answer"))

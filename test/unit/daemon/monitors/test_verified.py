@@ -1,4 +1,5 @@
 """The record of monitors that have had a good result: it outlasts a restart, reaches other nodes, and no change."""
+
 import asyncio
 import time
 
@@ -13,8 +14,10 @@ PAGE = "page: {type: http, url: 'http://10.0.0.9/'}"
 
 
 def cluster(monitors=PAGE):
-    text = TWO + ("groups: {web: {nodes: [n1, n2], resources: {server: {type: exec, start: /opt/web}}, "
-                  f"monitors: {{{monitors}}}}}}}")
+    text = TWO + (
+        "groups: {web: {nodes: [n1, n2], resources: {server: {type: exec, start: /opt/web}}, "
+        f"monitors: {{{monitors}}}}}}}"
+    )
     found = examine(text, name="c.yaml", types=parameters(), fetch=lambda name: "")
     assert found.cluster is not None, found.problems
     return found.cluster
@@ -78,6 +81,7 @@ def test_a_node_that_was_down_learns_it_and_keeps_it_through_a_restart(tmp_path)
         n1.stop()
         n2.stop()
         assert Node("n2", tmp_path, running).record.keys == {key()}
+
     asyncio.run(run())
 
 
@@ -91,6 +95,7 @@ def test_a_node_that_gets_the_configuration_later_is_sent_the_key_again(tmp_path
         assert not n2.record.keys
         n2.record.configure(cluster())
         await until(lambda: n2.record.keys)
+
     asyncio.run(run())
 
 
@@ -101,6 +106,7 @@ def test_a_changed_monitor_is_not_verified_by_a_late_result_of_the_old_one(tmp_p
         n1.record.configure(cluster("page: {type: http, url: 'http://10.0.0.9/shpo'}"))
         n1.record.record_good(key())
         assert n1.record.exchange([key()]) == [] and not n1.record.keys
+
     asyncio.run(run())
 
 
@@ -113,4 +119,5 @@ def test_a_link_is_verified_only_on_its_own_host(tmp_path):
         n1.record.record_good(key(link))
         await until(lambda: read_verified(n1.path))
         assert not n1.requests and n2.record.exchange([key(link)]) == [] and not n2.record.keys
+
     asyncio.run(run())

@@ -1,4 +1,5 @@
 """The coordinator's side of the monitor: what it is told to look at, and what becomes of what it finds."""
+
 import asyncio
 from dataclasses import replace
 from typing import Any
@@ -16,7 +17,9 @@ from sundog.daemon.monitors.watched import METHOD_GRACE_S, Found, Watched
 from sundog.resource import parameters
 from unit.two_nodes import TWO
 
-GROUPS = TWO + """groups:
+GROUPS = (
+    TWO
+    + """groups:
   web:
     nodes: [n1, n2]
     resources:
@@ -26,10 +29,12 @@ GROUPS = TWO + """groups:
     monitors:
       page: {type: http, url: "http://10.0.0.9/$x", resource: db, tries: 3}
 """
+)
 
 
 class Loop:
     """A clock, and the one timer that there is."""
+
     now = 100.0
 
     def time(self) -> float:
@@ -62,8 +67,7 @@ class World:
         self.watched = Watched(loop, "n1", execution, lambda: self.ledger, self.happened.append, self.tell)
         self.track = self.execution.tracks["web"]
 
-    def tell(self, code: str, severity: str, text: str, group: str = "", more: Any = None,
-             fields: Any = None) -> None:
+    def tell(self, code: str, severity: str, text: str, group: str = "", more: Any = None, fields: Any = None) -> None:
         self.more = more
         self.journal.append((code, text))
 
@@ -90,9 +94,14 @@ def test_what_is_online_here_is_to_be_looked_at_as_it_stands_in_smf(world: World
     world.phase(ACTIVE)
     web = world.watched.wanted()["groups"]["web"]
     assert web["epoch"] == 4 and list(web["resources"]) == ["data", "db"]
-    assert web["resources"]["data"] == {"type": "zpool", "params": {"pool": "tank"}, "every_s": 5.0, "within_s": 30.0,
-                                        "separator": ",",
-                                        "needs": []}
+    assert web["resources"]["data"] == {
+        "type": "zpool",
+        "params": {"pool": "tank"},
+        "every_s": 5.0,
+        "within_s": 30.0,
+        "separator": ",",
+        "needs": [],
+    }
     assert web["resources"]["db"]["params"] == {"start": "/opt/db start", "probe": "/usr/bin/test -e /tank/%24USER"}
 
 
@@ -106,8 +115,9 @@ def test_a_monitor_hears_of_changes_and_of_nothing_else(world: World) -> None:
             world.phase(ACTIVE)
             assert not changed.is_set()
             run = world.watched.wanted()["groups"]["web"]["run"]
-            world.phase(ACTIVE, Restarted("web", 4, "db", True))        # so short that nobody saw it away
+            world.phase(ACTIVE, Restarted("web", 4, "db", True))  # so short that nobody saw it away
             assert changed.is_set() and world.watched.wanted()["groups"]["web"]["run"] > run
+
     asyncio.run(scene())
 
 
@@ -139,8 +149,9 @@ def test_a_restart_by_svcadm_is_no_failure_of_the_resource_or_of_what_needs_it(w
 
 
 @pytest.mark.parametrize("still_running, later_s", [(False, 1), (True, METHOD_GRACE_S)])
-def test_a_deferred_failure_counts_once_the_method_has_ended_or_hangs(world: World, still_running: bool,
-                                                                      later_s: float) -> None:
+def test_a_deferred_failure_counts_once_the_method_has_ended_or_hangs(
+    world: World, still_running: bool, later_s: float
+) -> None:
     world.phase(ACTIVE)
     set_method_running(world, "data", True)
     world.found("data", "bad", "not imported")
@@ -186,7 +197,7 @@ def test_what_is_ill_after_a_restart_is_said_again(world: World) -> None:
     world.phase(ACTIVE)
     world.found("db", "bad", "refused")
     world.phase("restarting")
-    world.found("db", "bad", "refused")                 # of no use: it is being stopped
+    world.found("db", "bad", "refused")  # of no use: it is being stopped
     world.phase(ACTIVE, Restarted("web", 4, "db", True))
     world.found("db", "bad", "refused")
     assert world.happened == [ResourceIll("web", "db", "refused")] * 2
@@ -205,9 +216,9 @@ def test_what_smf_starts_again_by_itself_is_judged_anew_and_nothing_else(world: 
     run = world.watched.wanted()["groups"]["web"]["run"]
     world.watched.starts("web", "db")
     world.watched.started("web", "db")
-    world.watched.starts("web", "")                     # the group's own instance follows
+    world.watched.starts("web", "")  # the group's own instance follows
     web = world.watched.wanted()["groups"]["web"]
-    assert web["run"] > run == web["first_run"]         # a monitor that knows only `run` makes all anew
+    assert web["run"] > run == web["first_run"]  # a monitor that knows only `run` makes all anew
     assert web["again"] == {"db": web["run"], "page": web["run"]}
     assert world.states() == {"data": "good", "db": "waiting", "log": "off"}
     assert world.watched.answers(world.track.group)["page"]["state"] == "waiting"
@@ -231,8 +242,10 @@ def test_a_start_by_smf_is_in_the_journal_once_in_ten_minutes(world: World) -> N
         world.watched.starts("web", "log")
         world.watched.started("web", "log")
         world.loop.now += 75
-    assert world.journal == [("STARTED-AGAIN", "log: SMF starts it again"),
-                             ("STARTED-AGAIN", "log: SMF starts it again, 8 times since this was last said")]
+    assert world.journal == [
+        ("STARTED-AGAIN", "log: SMF starts it again"),
+        ("STARTED-AGAIN", "log: SMF starts it again, 8 times since this was last said"),
+    ]
 
 
 def test_the_status_marks_a_monitor_whose_answer_makes_nothing_ill(world: World) -> None:
@@ -272,6 +285,7 @@ def test_the_status_says_what_is_known_and_who_is_missing(world: World) -> None:
             world.loop.now += 7
             world.found("db", "good", "serves well")
             assert world.watched.told(world.track.group)["db"] == {"state": "good", "said": "serves well", "for_s": 7.0}
+
     asyncio.run(scene())
     assert world.states() == {"data": "waiting", "db": "waiting", "log": "off"}
 
@@ -286,14 +300,22 @@ def test_a_monitor_that_stays_away_while_something_runs_is_missed(world: World) 
             assert world.journal[1][0] == "MONITOR-BACK"
         world.phase(IDLE)
         assert world.loop.call is None
+
     asyncio.run(scene())
 
 
 def test_a_monitor_makes_the_resource_ill_that_it_is_for_until_it_is_well_by_both(world: World) -> None:
     world.phase(ACTIVE)
     page = world.watched.wanted()["groups"]["web"]["monitors"]["page"]
-    assert page == {"type": "http", "params": {"url": "http://10.0.0.9/%24x", "certificate": "any"}, "every_s": 10.0,
-                    "within_s": 5.0, "needs": ["db"], "tries": 3, "start_wait_s": 30.0}
+    assert page == {
+        "type": "http",
+        "params": {"url": "http://10.0.0.9/%24x", "certificate": "any"},
+        "every_s": 10.0,
+        "within_s": 5.0,
+        "needs": ["db"],
+        "tries": 3,
+        "start_wait_s": 30.0,
+    }
     world.found("page", "bad", "status 503")
     world.found("db", "good")
     world.found("page", "unknown", "slow")
@@ -316,8 +338,14 @@ def test_a_monitor_that_the_configuration_has_no_more_makes_nothing_ill(world: W
 
 def watch(world: World, name: str, on: bool) -> None:
     group = world.track.group
-    world.track.follow(replace(group, resources=tuple(
-        replace(one, watch=replace(one.watch, on=on)) if one.name == name else one for one in group.resources)))
+    world.track.follow(
+        replace(
+            group,
+            resources=tuple(
+                replace(one, watch=replace(one.watch, on=on)) if one.name == name else one for one in group.resources
+            ),
+        )
+    )
     world.phase(ACTIVE)
 
 
@@ -325,7 +353,7 @@ def test_a_resource_whose_watch_is_switched_off_is_not_ill_by_what_was_found(wor
     world.phase(ACTIVE)
     world.found("db", "bad", "refused")
     watch(world, "db", False)
-    world.found("db", "bad", "refused")                 # it was on its way
+    world.found("db", "bad", "refused")  # it was on its way
     world.found("page", "good")
     watch(world, "db", True)
     assert world.happened[1:] == [ResourceWell("web", "db")]

@@ -1,4 +1,5 @@
 """An unexpected exception is logged, and is a problem for a while."""
+
 import pytest
 
 from sundog.daemon.reports.defects import HEALTH, HISTORY, Defects

@@ -1,4 +1,5 @@
 """Three whole daemons give one verdict, whichever node has the evidence."""
+
 import asyncio
 import json
 
@@ -44,8 +45,9 @@ class Monitord:
 
     async def finds(self, state, said="", **more):
         epoch = self.machine.run.node.ledger.groups["web"].epoch
-        answer = await self.machine.ask(op="found", group="web", epoch=epoch, resource="app", state=state, said=said,
-                                        **more)
+        answer = await self.machine.ask(
+            op="found", group="web", epoch=epoch, resource="app", state=state, said=said, **more
+        )
         assert answer["ok"]
 
 
@@ -66,8 +68,10 @@ async def agreed(cluster, health, problems=(), nodes=("n1", "n2", "n3")):
     until = asyncio.get_running_loop().time() + 60
     while True:
         seen = await statuses(cluster, nodes)
-        if all(ageless(one) == ageless(seen[0]) for one in seen) \
-                and (seen[0]["health"], keys(seen[0])) == (health, set(problems)):
+        if all(ageless(one) == ageless(seen[0]) for one in seen) and (seen[0]["health"], keys(seen[0])) == (
+            health,
+            set(problems),
+        ):
             return seen
         assert asyncio.get_running_loop().time() < until, json.dumps([ageless(one) for one in seen], indent=1)
         await asyncio.sleep(0.1)
@@ -129,6 +133,7 @@ def test_what_one_node_finds_is_the_verdict_of_all(tmp_path, monkeypatch):
             _, on_n2, _ = await agreed(cluster, "degraded", [silent, absent])
             assert all(one["remedy"].startswith("run 'svcadm enable ") for one in on_n2["problems"])
         await agreed(cluster, "degraded", [absent])
+
     play(tmp_path, 216, scene)
 
 
@@ -150,6 +155,7 @@ def test_a_failed_resource_is_critical_on_every_node_and_planned_work_is_not(tmp
         assert (await cluster["n2"].ask(op="maintain", request="resume", group="web"))["ok"]
         for status in await agreed(cluster, "critical", [("group-unhealthy", "web", "n1")]):
             assert status["groups"]["web"]["serving"] is False
+
     play(tmp_path, 218, scene)
 
 
@@ -172,11 +178,20 @@ def test_a_problem_keeps_its_age_when_the_leader_dies_and_a_node_without_quorum_
         last = first if owner == second else second
         monitords[owner].task.cancel()
         await cluster[owner].power_off()
-        (status,) = await agreed(cluster, "critical", [
-            ("no-quorum", "shop", None), ("node-down", leader, leader), ("node-down", owner, owner),
-            *([absent] if last == first else [])], (last,))
+        (status,) = await agreed(
+            cluster,
+            "critical",
+            [
+                ("no-quorum", "shop", None),
+                ("node-down", leader, leader),
+                ("node-down", owner, owner),
+                *([absent] if last == first else []),
+            ],
+            (last,),
+        )
         assert (status["groups"]["web"]["serving"], status["groups"]["web"]["resources"]) == (None, {"app": "unknown"})
         assert all("network" in one["remedy"] for one in status["problems"] if one["code"] == "node-down")
+
     play(tmp_path, 222, scene)
 
 
@@ -185,8 +200,9 @@ def test_a_node_of_an_earlier_version_is_unknown_and_a_bad_message_is_refused(tm
         return {"ok": False, "error": "unknown op 'health-exchange'", "remedy": ""}
 
     partners = exchange.Exchange._partners
-    monkeypatch.setattr(exchange.Exchange, "_partners",
-                        lambda self: [] if self._daemon.name == "n3" else partners(self))
+    monkeypatch.setattr(
+        exchange.Exchange, "_partners", lambda self: [] if self._daemon.name == "n3" else partners(self)
+    )
 
     async def scene(cluster):
         await cluster.until(lambda: hasattr(cluster["n3"].run, "daemon"))
@@ -194,15 +210,20 @@ def test_a_node_of_an_earlier_version_is_unknown_and_a_bad_message_is_refused(tm
         await cluster.until(lambda: cluster.owner() == "n1", 60)
         for node in ("n1", "n2"):
             daemon = cluster[node].run.daemon
-            await cluster.until(lambda daemon=daemon: any(
-                one["code"] == "report-missing" and one["node"] == "n3" and one["planned"]
-                for one in daemon.status()["problems"]), 60)
+            await cluster.until(
+                lambda daemon=daemon: any(
+                    one["code"] == "report-missing" and one["node"] == "n3" and one["planned"]
+                    for one in daemon.status()["problems"]
+                ),
+                60,
+            )
 
         message = cluster["n2"].run.daemon.board.message()
         for text in ("", "[]", "[" * 100_000, '{"own": 1}', json.dumps({**message, "clock": "noon"})):
             assert not (await cluster["n1"].ask(op=exchange.OPERATION, node="n2", message=text))["ok"]
         assert not (await cluster["n1"].ask(op=exchange.OPERATION, node="n9", message=json.dumps(message)))["ok"]
         assert (await cluster["n1"].ask(op=exchange.OPERATION, node="n2", message=json.dumps(message)))["ok"]
+
     play(tmp_path, 226, scene)
 
 
@@ -216,6 +237,7 @@ def test_a_defect_in_health_or_history_is_a_problem_and_ends_no_coordinator(tmp_
             assert all(machine.run.crash is None for machine in cluster.machines)
             seen = [machine.run.daemon.status() for machine in cluster.machines]
             return all(one["health"] == "degraded" and code in {key[0] for key in keys(one)} for one in seen)
+
         await cluster.until(is_everywhere, 60)
 
     def forget(cluster):
@@ -224,8 +246,14 @@ def test_a_defect_in_health_or_history_is_a_problem_and_ends_no_coordinator(tmp_
 
     async def scene(cluster):
         await healthy(cluster)
-        for where, name in ((model, "assess"), (own.OwnReport, "make"), (observe, "cluster_view"),
-                            (board.Board, "message"), (board.Board, "take"), (exchange.Exchange, "_partners")):
+        for where, name in (
+            (model, "assess"),
+            (own.OwnReport, "make"),
+            (observe, "cluster_view"),
+            (board.Board, "message"),
+            (board.Board, "take"),
+            (exchange.Exchange, "_partners"),
+        ):
             with monkeypatch.context() as patch:
                 patch.setattr(where, name, defect)
                 for machine in cluster.machines:
@@ -257,6 +285,7 @@ def test_a_defect_in_health_or_history_is_a_problem_and_ends_no_coordinator(tmp_
             assert (await cluster["n2"].ask(op="incidents"))["ok"]
             await reported(cluster, "history-failed")
         assert cluster.owner() == "n1"
+
     play(tmp_path, 216, scene)
 
 
@@ -266,7 +295,11 @@ def test_a_standby_whose_failfast_hangs_is_not_ready(tmp_path, monkeypatch):
         for node in ("n2", "n3"):
             monkeypatch.setattr(cluster[node], "reply", lambda datagram, sender: None)
             cluster[node].run.daemon.orders.heard_at -= own.FAILFAST_SILENT_S
-        for status in await agreed(cluster, "degraded", [
-                ("no-standby", "web", None), ("failfast-down", "failfast", "n2"), ("failfast-down", "failfast", "n3")]):
+        for status in await agreed(
+            cluster,
+            "degraded",
+            [("no-standby", "web", None), ("failfast-down", "failfast", "n2"), ("failfast-down", "failfast", "n3")],
+        ):
             assert "failfast does not answer" in status["problems"][0]["message"]
+
     play(tmp_path, 218, scene)

@@ -1,4 +1,5 @@
 """The leader searches for standbys only when the answer may have changed."""
+
 import asyncio
 import itertools
 from dataclasses import replace
@@ -30,6 +31,7 @@ def test_the_leader_of_a_settled_cluster_answers_a_status_without_a_search(tmp_p
             if leader and 0 < before == len(searches):
                 return
         raise AssertionError("every status has caused a search")
+
     play(tmp_path, 44, scene)
 
 

@@ -1,4 +1,5 @@
 """The configuration on its way between nodes: only who has the key gets it, only what was asked for is taken."""
+
 import asyncio
 import hmac
 import os
@@ -47,6 +48,7 @@ def fetched(tmp_path, digest: str, key: bytes = KEY) -> Bundle:
             return await fetch([("127.0.3.1", port)], key, digest)
         finally:
             await server.close()
+
     return asyncio.run(asyncio.wait_for(scene(), 10))
 
 
@@ -65,6 +67,7 @@ def test_who_has_another_key_gets_nothing(tmp_path):
 
 async def read_along(seat: Any, heard: bytearray, ask: Callable[[Any], Awaitable[Any]]) -> Any:
     """What `ask` gives when it is answered through somebody who keeps all that passes."""
+
     async def carry(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         while True:
             part = await reader.read(65536)
@@ -77,6 +80,7 @@ async def read_along(seat: Any, heard: bytearray, ask: Callable[[Any], Awaitable
     async def between(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         there = await asyncio.open_connection(*seat)
         await asyncio.gather(carry(reader, there[1]), carry(there[0], writer), return_exceptions=True)
+
     relay = await asyncio.start_server(between, "127.0.3.1", 0)
     try:
         return await ask(relay.sockets[0].getsockname())
@@ -94,6 +98,7 @@ def test_who_reads_along_learns_nothing_of_the_configuration(tmp_path):
         assert len(heard) > len(OURS.packed())
         assert OURS.packed() not in heard and bytes.fromhex(OURS.digest) not in heard
         await server.close()
+
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
@@ -119,6 +124,7 @@ def test_who_stands_in_between_with_a_certificate_of_his_own_is_told_nothing(tmp
             except (asyncio.IncompleteReadError, OSError):
                 asked.append(b"")
             there[1].close()
+
         relay = await asyncio.start_server(between, "127.0.3.1", 0)
         with pytest.raises(FetchFailed, match="who answers has another key"):
             await fetch([relay.sockets[0].getsockname()], KEY, OURS.digest)
@@ -127,6 +133,7 @@ def test_who_stands_in_between_with_a_certificate_of_his_own_is_told_nothing(tmp
         assert asked == [b""]
         relay.close()
         await server.close()
+
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
@@ -151,13 +158,13 @@ def test_nodes_of_the_first_release_give_and_take_as_ever(tmp_path):
         old.close()
         server = serving(tmp_path)
         await server.open([("127.0.3.1", 0)])
-        reader, writer = await asyncio.open_connection(
-            *seat_of(server))
+        reader, writer = await asyncio.open_connection(*seat_of(server))
         challenge = await reader.readexactly(32)
         writer.write(digest + first_proof(challenge, digest))
         assert (await reader.read(1 << 20))[4:] == OURS.packed()
         writer.close()
         await server.close()
+
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
@@ -206,8 +213,9 @@ def test_what_travels_takes_the_place_of_no_secret(tmp_path):
         assert (tmp_path / "etc/files/keys/shop").read_text() == text
         reading = examine_file(str(tmp_path / "etc/cluster.yaml"), parameters())
         assert reading.cluster.files == {"keys/shop": text}
-        assert f"{secret} is a file of this host's own: the cluster's is {tmp_path}/etc/files/keys/shop" in \
-            str(reading.problems[-1])
+        assert f"{secret} is a file of this host's own: the cluster's is {tmp_path}/etc/files/keys/shop" in str(
+            reading.problems[-1]
+        )
     secret.unlink()
     shelf.install(Bundle(ZONE, {"keys/shop": "create\n"}))
     assert secret.read_text() == "create\n", "nothing else is there by that name"
@@ -266,6 +274,7 @@ def test_an_address_that_comes_later_is_listened_on(tmp_path, monkeypatch):
             assert await fetch([("127.0.3.3", seat[1])], KEY, OURS.digest) == OURS
         await until_fetched(seat)
         await server.close()
+
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
@@ -280,6 +289,7 @@ def test_a_server_that_is_closed_waits_for_no_address(tmp_path):
             await server.close()
             await asyncio.wait(waiting, timeout=10)
             assert asyncio.all_tasks() == before
+
     asyncio.run(asyncio.wait_for(scene(), 20))
 
 
@@ -314,4 +324,5 @@ def test_who_proves_nothing_takes_no_more_than_some_connections(tmp_path):
         for _, writer in strangers:
             writer.close()
         await server.close()
+
     asyncio.run(asyncio.wait_for(scene(), 20))

@@ -1,4 +1,5 @@
 """A cluster.yaml that is changed by hand under groups that run: they are stopped by what they were started with."""
+
 import os
 import threading
 from typing import Any, Callable
@@ -19,8 +20,9 @@ def written(cluster: Three, text: str) -> None:
         file.write(text)
 
 
-@pytest.mark.parametrize(("net", "edit"), [
-    (110, lambda text: text.replace("/bin/true", "/bin/false")), (120, lambda text: "cluster: [\n")])
+@pytest.mark.parametrize(
+    ("net", "edit"), [(110, lambda text: text.replace("/bin/true", "/bin/false")), (120, lambda text: "cluster: [\n")]
+)
 def test_what_runs_goes_on_by_the_configuration_before(tmp_path, net: int, edit: Callable[[str], str]):
     async def scene(cluster: Three) -> None:
         one = cluster["n1"]
@@ -33,6 +35,7 @@ def test_what_runs_goes_on_by_the_configuration_before(tmp_path, net: int, edit:
         aside = os.path.join(one.paths.etc, "edited", "cluster.yaml")
         with open(aside) as file, open(os.path.join(one.paths.etc, "cluster.yaml")) as in_force:
             assert (file.read(), in_force.read()) == (edit(cluster.text()), cluster.text())
+
     play(tmp_path, net, scene)
 
 
@@ -48,6 +51,7 @@ def test_so_it_does_where_another_node_had_applied_that_one(tmp_path):
         one.start()
         await cluster.until(lambda: "CONFIG-EDITED" in {entry["code"] for entry in one.run.journal.last(100)})
         assert one.run.cluster.source == new
+
     play(tmp_path, 140, scene)
 
 
@@ -60,6 +64,7 @@ def test_where_nothing_runs_the_file_counts(tmp_path):
         written(cluster, new)
         one.boot()
         assert one.run.cluster.source == new
+
     play(tmp_path, 130, scene)
 
 
@@ -93,6 +98,7 @@ def test_a_file_that_is_no_text_is_set_aside_whole(tmp_path) -> None:
 @pytest.mark.parametrize(("net", "half_applied"), [(200, False), (210, True)])
 def test_a_restart_renews_the_lease_before_the_instances_are_made_anew(tmp_path, net: int, half_applied: bool) -> None:
     """svccfg may take longer than the lease: a comment in the file, or a restart in the midst of an apply."""
+
     async def scene(cluster: Three) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
@@ -112,4 +118,5 @@ def test_a_restart_renews_the_lease_before_the_instances_are_made_anew(tmp_path,
         goes_on.set()
         await cluster.until(lambda: os.path.exists(os.path.join(one.paths.run, "laid_out")))
         assert cluster.owner() == "n1" and cluster.entry("n2").epoch == 1
+
     play(tmp_path, net, scene)

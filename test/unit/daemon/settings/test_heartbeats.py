@@ -1,4 +1,5 @@
 """A change of links or timing is refused where hosts might lose each other over it."""
+
 import pytest
 
 from sundog.config.diff import diff
@@ -13,8 +14,9 @@ NEW = Ledger(format=2)
 
 
 def check(before, after, ledger=NEW, **states):
-    old, new = (parse(text, name="cluster.yaml", types={"task": Task}, files={})
-                for text in (TEXT, TEXT.replace(before, after)))
+    old, new = (
+        parse(text, name="cluster.yaml", types={"task": Task}, files={}) for text in (TEXT, TEXT.replace(before, after))
+    )
     must_stay_in_touch(old, new, diff(old, new), ledger, lambda peer: states if peer == "n3" else {})
 
 
@@ -25,10 +27,14 @@ def test_the_link_that_stays_must_work_unless_its_host_is_off():
         check("127.0.2.3", "127.0.2.9", private="lost", public="up")
 
 
-@pytest.mark.parametrize("before, after, ledger, said", [
-    ("3121", "3122", NEW, "no link between n1 and n2 stays"),
-    ("2s", "3s", Ledger(), "until all hosts have this version"),
-    ("2s", "3s", Ledger(format=2, alone="n1"), "n1 carries on alone")])
+@pytest.mark.parametrize(
+    "before, after, ledger, said",
+    [
+        ("3121", "3122", NEW, "no link between n1 and n2 stays"),
+        ("2s", "3s", Ledger(), "until all hosts have this version"),
+        ("2s", "3s", Ledger(format=2, alone="n1"), "n1 carries on alone"),
+    ],
+)
 def test_a_refusal_says_why(before, after, ledger, said):
     with pytest.raises(ConfigProblem, match=said):
         check(before, after, ledger)

@@ -1,4 +1,5 @@
 """A host that is renamed, or whose key file is spoilt, while it serves: its coordinator goes on as what it was."""
+
 import base64
 import os
 from types import SimpleNamespace
@@ -19,8 +20,12 @@ class Host:
         self.folder = folder
         self.patch = patch
         self.key = folder / "etc-key"
-        self.cluster = parse(SOURCE.format(key=self.key, net=1, more=2, port=3121, start="/bin/true"), name="x",
-                             types={"task": Task}, files={})
+        self.cluster = parse(
+            SOURCE.format(key=self.key, net=1, more=2, port=3121, start="/bin/true"),
+            name="x",
+            types={"task": Task},
+            files={},
+        )
         self.called("n1")
         self.holds(1)
 
@@ -42,7 +47,8 @@ def host(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> Host:
 
 @pytest.mark.parametrize("runs", [False, True])
 def test_a_host_that_lost_its_name_or_its_key_goes_on_in_this_boot_and_says_so_until_it_is_mended(
-        host: Host, runs: bool) -> None:
+    host: Host, runs: bool
+) -> None:
     assert not host.starts(runs).troubles(host.cluster)
     host.called("web7")
     host.holds(1, 0o644)
@@ -91,4 +97,5 @@ def test_status_and_journal_say_it_while_the_group_runs_on(tmp_path: Any) -> Non
         assert "chmod 600" in (await one.ask(op="status"))["status"]["host"]["identity"]
         await cluster.until(lambda: one.run.node.lease_until is not None)
         assert cluster.owner() == "n1"
+
     play(tmp_path, 250, scene)

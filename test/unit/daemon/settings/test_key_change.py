@@ -1,4 +1,5 @@
 """The cluster's key changes while its nodes run, and what each holder of votes makes of two keys."""
+
 import asyncio
 import base64
 import json
@@ -81,17 +82,20 @@ def test_the_key_changes_on_one_node_after_the_other_and_moves_nothing(tmp_path:
             for machine in cluster.machines:
                 if step is not FIRST:
                     assert await in_the_way(machine.name) == []
-                key_file.write_bytes(written(step))     # each host has its own, which counts at its daemon's start
+                key_file.write_bytes(written(step))  # each host has its own, which counts at its daemon's start
                 await machine.kill()
                 machine.start()
                 held[machine.name] = step
                 await cluster.until(lambda machine=machine: (machine.run.node.lease_until or 0) > loop.time())
                 if machine.name == "n1" and step is not THIRD:
                     assert [text.partition(":")[0] for text in await in_the_way("n1")] == [
-                        "n2 has yet to make the step before", "n3 has yet to make the step before"]
+                        "n2 has yet to make the step before",
+                        "n3 has yet to make the step before",
+                    ]
             assert (cluster.owner(), cluster.entry("n3").epoch) == ("n1", 1)
         seats = [list(paths.seats(config, one.name).values()) for one in cluster.machines]
         assert [await rekey.standing(one, THIRD, OLD) for one in seats] == [rekey.REFUSES] * 3
+
     play(tmp_path, 190, scene)
 
 
@@ -109,6 +113,7 @@ def sundog(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Captu
         code = run(["--control", str(tmp_path / "control"), "key", *words])
         said = capsys.readouterr()
         return code, said.out + said.err
+
     return call
 
 
@@ -180,8 +185,7 @@ def site(tmp_path: Path) -> Any:
 
 
 @pytest.mark.parametrize("keys", [(OLD, OLD), (OLD, FIRST), (NEW, FIRST), (OLD, SECOND)])
-def test_a_witness_with_the_clusters_key_or_its_own_serves_who_accepts_it(
-        site: Site, keys: tuple[bytes, Key]) -> None:
+def test_a_witness_with_the_clusters_key_or_its_own_serves_who_accepts_it(site: Site, keys: tuple[bytes, Key]) -> None:
     for key in (keys[0], witness_key(keys[0], "w1")):
         site.serve("shop", key)
         site.start()

@@ -1,4 +1,5 @@
 """`sundog secret`, typed against three whole daemons."""
+
 import shutil
 from pathlib import Path
 
@@ -39,4 +40,5 @@ def test_a_secret_is_set_listed_sent_to_a_node_that_lost_it_and_removed(play, tm
         assert (await operator.reads("secret", "remove", "bmc"))["changed"] is True
         assert not any(file.exists() for file in files)
         assert (await operator.reads("secret", "list"))["secrets"] == []
+
     play(232, scene)

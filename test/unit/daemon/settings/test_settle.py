@@ -1,4 +1,5 @@
 """A configuration that the ledger names comes into force, however often that fails before."""
+
 import asyncio
 import gc
 import threading
@@ -27,13 +28,16 @@ nodes:
 links:
   private: {type: lan, network: 127.0.0.0/24}
 """
-NEW = OLD + """
+NEW = (
+    OLD
+    + """
 groups:
   web:
     nodes: [n1, n2]
     resources:
       app: {type: task, start: a.sh}
 """
+)
 
 
 class Task(NamedTuple):
@@ -54,9 +58,20 @@ class Scene:
         self.loop.set_exception_handler(lambda loop, context: self.failed.append(context))
         self.shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
         self.settlement = Settlement(
-            self.loop, ThreadPoolExecutor(1), parse(OLD, name="cluster.yaml", types={"task": Task}, files={}), "n1",
-            bytes(32), self.shelf, {"task": Task}, self, Ledger, self.ask, lambda cluster: does(),  # type: ignore[arg-type]
-            self.happened.append, lambda code, severity, text: self.told.append((code, text)))
+            self.loop,
+            ThreadPoolExecutor(1),
+            parse(OLD, name="cluster.yaml", types={"task": Task}, files={}),
+            "n1",
+            bytes(32),
+            self.shelf,
+            {"task": Task},
+            self,
+            Ledger,
+            self.ask,
+            lambda cluster: does(),  # type: ignore[arg-type]
+            self.happened.append,
+            lambda code, severity, text: self.told.append((code, text)),
+        )
         self.new = Bundle(NEW, {"a.sh": "exit 0"})
         self.shelf.put(self.new)
         self.order = FetchConfig(3, self.new.digest, "n2")
@@ -108,16 +123,20 @@ def test_a_configuration_that_cannot_be_written_is_told_and_tried_again(tmp_path
         (tmp_path / "etc/files").unlink()
         await one.until(lambda: one.happened)
         assert (tmp_path / "etc/cluster.yaml").read_text() == NEW and not one.failed
+
     play(scene)
 
 
-@pytest.mark.parametrize("trouble", [OSError(28, "No space left on device"), OSError(24, "Too many open files", "/tmp"),
-                                     SundogError("svccfg failed")])
+@pytest.mark.parametrize(
+    "trouble",
+    [OSError(28, "No space left on device"), OSError(24, "Too many open files", "/tmp"), SundogError("svccfg failed")],
+)
 def test_whatever_goes_wrong_with_this_host_is_tried_again(tmp_path: Path, trouble: Exception) -> None:
     def does() -> None:
         if len(tries) < 2:
             tries.append(trouble)
             raise trouble
+
     tries: list[Exception] = []
 
     async def scene() -> None:
@@ -127,6 +146,7 @@ def test_whatever_goes_wrong_with_this_host_is_tried_again(tmp_path: Path, troub
         await one.until(lambda: one.happened)
         assert [code for code, _ in one.told] == ["CONFIG-NOT-TAKEN", "CONFIGURED"]
         assert not one.failed
+
     play(scene)
 
 
@@ -140,6 +160,7 @@ def test_a_defect_in_it_is_not_passed_over_in_silence(tmp_path: Path) -> None:
         one.settlement.wanted(one.order)
         await one.until(lambda: one.failed)
         assert isinstance(one.failed[0]["exception"], LookupError)
+
     play(scene)
 
 
@@ -150,6 +171,7 @@ def test_what_an_operator_applies_and_cannot_be_kept_is_refused_with_the_place(t
         (tmp_path / "etc").write_text("in the way")
         with pytest.raises(SundogError, match="etc/bundles.*df -h"):
             await one.settlement.apply(NEW, {})
+
     play(scene)
 
 
@@ -164,6 +186,7 @@ def test_what_is_asked_for_while_another_comes_into_force_stays(tmp_path: Path) 
         def does() -> None:
             one.loop.call_soon_threadsafe(began.set)
             assert goes_on.wait(10)
+
         one = Scene(tmp_path, does)
         one.shelf.put(Bundle("older"))
         one.settlement.wanted(one.order)
@@ -179,12 +202,14 @@ def test_what_is_asked_for_while_another_comes_into_force_stays(tmp_path: Path) 
         assert (await applied)["ok"]
         assert (tmp_path / "etc/cluster.yaml").read_text() == newer
         assert sorted(path.name for path in (tmp_path / "kept").iterdir()) == [asked.digest]
+
     play(scene)
 
 
 @pytest.mark.parametrize("trouble", ["", "no"])
 def test_the_starts_of_a_group_that_changes_wait_until_its_instances_are_made(tmp_path: Path, trouble: str) -> None:
     """It is offline, so its configuration may come into force; an operator has it online in the middle of that."""
+
     async def scene() -> None:
         held: list[list[str]] = []
 
@@ -192,6 +217,7 @@ def test_the_starts_of_a_group_that_changes_wait_until_its_instances_are_made(tm
             held.append(list(here.held))
             if trouble and len(held) == 2:
                 raise SundogError(trouble)
+
         (tmp_path / "etc").mkdir()
         here = Scene(tmp_path, makes)
         here.settlement.wanted(here.order)
@@ -201,6 +227,7 @@ def test_the_starts_of_a_group_that_changes_wait_until_its_instances_are_made(tm
         here.settlement.wanted(FetchConfig(4, changed.digest, "n2"))
         await here.until(lambda: here.happened[1:] or "CONFIG-NOT-TAKEN" in dict(here.told))
         assert held[:2] == [[], ["web"]] and here.held == []
+
     play(scene)
 
 
@@ -218,6 +245,7 @@ def test_a_group_that_changes_while_it_is_active_here_is_waited_for(tmp_path: Pa
         assert len(here.happened) == 1
         here.running = ()
         await here.until(lambda: len(here.happened) == 2)
+
     play(scene)
 
 
@@ -233,6 +261,7 @@ def test_a_holder_that_votes_is_not_given_another_name(tmp_path: Path) -> None:
         one.settlement.ledger = lambda: Ledger(voters={"disk1": "x"})
         with pytest.raises(SundogError, match="holder disk2: disk1, which votes, is the same place"):
             await one.settlement.apply(OLD + disk.format("disk2"), {})
+
     play(scene)
 
 
@@ -259,11 +288,13 @@ def test_an_older_configuration_that_is_still_being_put_in_force_does_not_come_a
         goes_on.set()
         await one.until(lambda: one.happened)
         assert written == [NEW, newest.source] and [one.version for one in one.happened] == [4] and not one.failed
+
     play(scene)
 
 
 def test_files_that_are_being_put_in_place_are_waited_for_at_the_end_and_what_smf_makes_of_them_is_not(
-        tmp_path: Path) -> None:
+    tmp_path: Path,
+) -> None:
     began = threading.Event()
     goes_on = threading.Event()
     hangs = threading.Event()
@@ -277,19 +308,23 @@ def test_files_that_are_being_put_in_place_are_waited_for_at_the_end_and_what_sm
             began.set()
             goes_on.wait(10)
             install(bundle)
-        one.shelf.install = slowly                                                  # type: ignore[method-assign]
+
+        one.shelf.install = slowly  # type: ignore[method-assign]
         one.settlement.wanted(one.order)
         await one.until(began.is_set)
         threading.Timer(0.1, goes_on.set).start()
         await one.settlement.close()
         assert (tmp_path / "etc/cluster.yaml").read_text() == NEW and not hangs.is_set()
         hangs.set()
+
     play(scene)
 
 
 def test_groups_whose_instances_are_yet_to_be_made_wait_for_them_also_while_another_configuration_comes(
-        tmp_path: Path) -> None:
+    tmp_path: Path,
+) -> None:
     """A coordinator that was restarted under running groups has not laid out its own configuration yet."""
+
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
         held: list[list[str]] = []
@@ -298,6 +333,7 @@ def test_groups_whose_instances_are_yet_to_be_made_wait_for_them_also_while_anot
         def makes() -> None:
             held.append(here.held)
             goes_on.wait(10)
+
         here = Scene(tmp_path, makes)
         here.settlement.catch_up(makes, ["db"])
         await here.until(lambda: held)
@@ -307,6 +343,7 @@ def test_groups_whose_instances_are_yet_to_be_made_wait_for_them_also_while_anot
         goes_on.set()
         await here.until(lambda: here.happened)
         assert held == [["db"], ["db"]] and here.held == []
+
     play(scene)
 
 
@@ -319,10 +356,12 @@ def test_instances_that_cannot_be_made_are_tried_again_and_their_groups_wait(tmp
             tried.append(here.held)
             if len(tried) < 3:
                 raise SundogError("svccfg failed")
+
         here.settlement.catch_up(makes, ["db"])
         await here.until(lambda: here.held == [])
         assert tried == [["db"]] * 3
         assert [code for code, _ in here.told] == ["CONFIG-NOT-TAKEN"]
+
     play(scene)
 
 
@@ -331,6 +370,7 @@ def test_a_group_that_smf_refuses_is_held_and_logged_once_while_the_configuratio
         tries.append(None)
         if len(tries) < 3:
             raise LayoutFailed({"web": "svccfg refused 'add web,app'"})
+
     tries: list[None] = []
 
     async def scene() -> None:
@@ -342,11 +382,13 @@ def test_a_group_that_smf_refuses_is_held_and_logged_once_while_the_configuratio
         await here.until(lambda: not here.settlement.failures)
         assert here.held == []
         assert [code for code, _ in here.told] == ["CONFIGURED", "CONFIG-NOT-TAKEN", "CONFIGURED"]
+
     play(scene)
 
 
 def test_a_configuration_that_smf_keeps_refusing_is_tried_less_and_less_often_and_at_once_for_an_operator(
-        tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     async def scene() -> None:
         here = Scene(tmp_path)
         tries = []
@@ -361,6 +403,7 @@ def test_a_configuration_that_smf_keeps_refusing_is_tried_less_and_less_often_an
             pauses.append(seconds)
             if len(pauses) == 13:
                 await real(3600.0, version)
+
         real = here.settlement._back_off
         monkeypatch.setattr(here.settlement, "_back_off", back_off)
         monkeypatch.setattr(settle, "_LASTS_S", 0.0)
@@ -369,6 +412,7 @@ def test_a_configuration_that_smf_keeps_refusing_is_tried_less_and_less_often_an
         assert pauses[:3] == [0.02, 0.04, 0.08] and pauses[-2:] == [30.0, 30.0] and not insisting.done()
         await here.settlement.outcome(3)
         await insisting
+
     play(scene)
 
 
@@ -377,6 +421,7 @@ def test_a_failing_layout_that_a_new_configuration_overtakes_does_not_end_the_da
         begun.set()
         overtaken.wait(20)
         raise LayoutFailed({"old": "svccfg has failed"})
+
     begun = threading.Event()
     overtaken = threading.Event()
 
@@ -391,6 +436,7 @@ def test_a_failing_layout_that_a_new_configuration_overtakes_does_not_end_the_da
         await here.until(lambda: here.happened)
         gc.collect()
         assert not here.failed
+
     play(scene)
 
 
@@ -401,6 +447,7 @@ def test_a_value_that_svccfg_cannot_read_is_refused_on_the_control_socket_too(tm
         with pytest.raises(SundogError, match="groups.web.resources.app.start is too long for SMF"):
             await here.settlement.apply(NEW.replace("a.sh", "a" * 1023), {})
         assert not here.asked
+
     play(scene)
 
 
@@ -416,6 +463,7 @@ def test_monitors_wait_until_every_node_can_read_them(tmp_path: Path) -> None:
             await one.settlement.apply(NEW + "alerts: {ops: {type: syslog}}\n", {})
         one.settlement.ledger = lambda: Ledger(format=2)
         assert (await one.settlement.apply(watched, {}))["ok"]
+
     play(scene)
 
 
@@ -429,6 +477,7 @@ def test_a_host_that_the_configuration_in_force_does_not_have_waits_and_says_wha
         assert "sundog node add n1" in one.told[0][1] and not one.happened
         with pytest.raises(ConfigProblem, match="n1, this host, is not among its nodes"):
             await one.settlement.apply(without.source, {})
+
     play(scene)
 
 
@@ -445,11 +494,13 @@ def test_a_node_that_is_taken_out_gives_up_its_vote_first(tmp_path: Path, monkey
         one.settlement.ledger = lambda: Ledger(voters={"n1": "a"})
         answer = await one.settlement.apply(without, {})
         assert "leaving" not in answer and one.asked[-1] == Bundle(without).digest
+
     play(scene)
 
 
 def test_a_host_that_has_missed_who_came_does_not_throw_that_out(
-        tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Nobody would have looked whether it has a group, or votes."""
     monkeypatch.setattr(settle, "_AGREED_WITHIN_S", 0.0)
 
@@ -460,12 +511,14 @@ def test_a_host_that_has_missed_who_came_does_not_throw_that_out(
             await one.settlement.apply(OLD, {})
         one.settlement.ledger = lambda: Ledger(5, 2, "newer", {"n3": Member("b", 1, "h", False)})
         assert (await one.settlement.apply(OLD, {}))["ok"] and one.asked
+
     play(scene)
 
 
 @pytest.mark.parametrize("fails", [True, False], ids=["while it fails", "while it is written"])
 def test_a_configuration_that_is_rolled_back_before_this_host_has_it_does_not_come_into_force(
-        tmp_path: Path, fails: bool) -> None:
+    tmp_path: Path, fails: bool
+) -> None:
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
         here = Scene(tmp_path)
@@ -477,10 +530,12 @@ def test_a_configuration_that_is_rolled_back_before_this_host_has_it_does_not_co
             here.settlement.ledger = lambda: Ledger(config_version=4, config_digest=old.digest)
             if fails and cluster.digest != old.digest:
                 raise SundogError("svccfg failed")
+
         here.settlement.apply_to_smf = write
         here.settlement.wanted(here.order)
         await here.until(lambda: here.happened)
         assert [(one.cluster.digest, one.version) for one in here.happened] == [(old.digest, 4)]
         assert written == [NEW, OLD] and (tmp_path / "etc/cluster.yaml").read_text() == OLD
         assert not here.held and not here.failed
+
     play(scene)

@@ -1,4 +1,5 @@
 """A machine of svc.startd without a process or a clock, for the tests of its rules."""
+
 from typing import Mapping
 
 from sunlab import platform
@@ -34,13 +35,14 @@ def needs(*names: str, grouping: str = "require_all", restart_on: str = "none") 
 class World:
     """A machine whose methods end when the test says so; `auto` ends them at once, well."""
 
-    def __init__(self, throttle: Throttle = ILLUMOS, auto: bool = True,
-                 exits: Mapping[int, str] = platform.ILLUMOS.exits) -> None:
+    def __init__(
+        self, throttle: Throttle = ILLUMOS, auto: bool = True, exits: Mapping[int, str] = platform.ILLUMOS.exits
+    ) -> None:
         self.files: set = set()
         self.alive: dict[str, bool] = {}
         self.now = 0.0
         self.auto = auto
-        self.ran: list[str] = []            # "start a", "stop b", ...
+        self.ran: list[str] = []  # "start a", "stop b", ...
         self.pending: list[Run] = []
         self.orders: list[Order] = []
         self.machine = Machine(throttle, exits, self.files.__contains__, lambda f: not self.alive.get(f, True))
@@ -91,5 +93,8 @@ class World:
         self.orders.clear()
 
     def states(self, name: str) -> list[str]:
-        return [o.state + ("*" if o.next != "none" else "") for o in self.orders
-                if isinstance(o, State) and o.fmri == fmri(name)]
+        return [
+            o.state + ("*" if o.next != "none" else "")
+            for o in self.orders
+            if isinstance(o, State) and o.fmri == fmri(name)
+        ]

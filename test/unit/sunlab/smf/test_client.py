@@ -1,4 +1,5 @@
 """client.c prints what svc.startd answers, byte for byte, and leaves all but plain questions to client.py."""
+
 import json
 import socket
 import subprocess
@@ -13,8 +14,19 @@ from sunlab.smf.request import Reply
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
     folder = tmp_path_factory.mktemp("door")
-    subprocess.run(["gcc", "-Wall", "-Werror", f'-DDOOR="{folder}/door"', f'-DIN_PYTHON="{folder}/python-"', "-o",
-                    folder / "svcadm", Path(sunlab.__file__).parent / "smf/client.c"], check=True)
+    subprocess.run(
+        [
+            "gcc",
+            "-Wall",
+            "-Werror",
+            f'-DDOOR="{folder}/door"',
+            f'-DIN_PYTHON="{folder}/python-"',
+            "-o",
+            folder / "svcadm",
+            Path(sunlab.__file__).parent / "smf/client.c",
+        ],
+        check=True,
+    )
     (folder / "python-svcadm").write_text('#!/bin/sh\necho in Python: "$@"\n')
     (folder / "python-svcadm").chmod(0o755)
     return folder
@@ -35,15 +47,25 @@ def test_question_and_answer(folder, door):
     reply = Reply()
     reply.out(text)
     reply.err("wrong")
-    with subprocess.Popen([folder / "svcadm", "enable", "-t", "a b*"], cwd="/", stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.PIPE) as command:
+    with subprocess.Popen(
+        [folder / "svcadm", "enable", "-t", "a b*"],
+        cwd="/",
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+    ) as command:
         with door.accept()[0] as caller, caller.makefile() as lines:
             asked = json.loads(lines.readline())
             caller.sendall("\n".join([*reply.lines, json.dumps({"exit": 3}), ""]).encode())
         assert command.communicate() == (text.encode(errors="surrogateescape") + b"\n", b"wrong\n")
     assert command.returncode == 3
-    assert asked == {"command": "svcadm", "args": ["enable", "-t", "a b*"], "folder": "/", "terminal": False,
-                     "input": ""}
+    assert asked == {
+        "command": "svcadm",
+        "args": ["enable", "-t", "a b*"],
+        "folder": "/",
+        "terminal": False,
+        "input": "",
+    }
 
 
 @pytest.mark.parametrize("words", [["enable", "-ts", "a"], ["-z", "web", "enable", "a"], ["é"], ['"'], ["\\"]])

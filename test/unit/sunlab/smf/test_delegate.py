@@ -15,8 +15,10 @@ def told(world: World) -> list[str]:
 
 def bound(**specs: Spec) -> World:
     """A world whose restarter `inetd` listens; every instance but that one and `plain…` is its."""
-    world = World().load(inetd=Spec(), **{name: spec if name.startswith("plain") else spec._replace(restarter=OURS)
-                                          for name, spec in specs.items()})
+    world = World().load(
+        inetd=Spec(),
+        **{name: spec if name.startswith("plain") else spec._replace(restarter=OURS) for name, spec in specs.items()},
+    )
     world.feed(Bound(OURS))
     return world
 

@@ -1,4 +1,5 @@
 """Who stops with whom, and what administrators ask: svc.startd's rules (smf(7), svcadm(8))."""
+
 from typing import Optional
 
 import pytest
@@ -15,8 +16,12 @@ from unit.sunlab.smf.smf_world import World, fmri, needs
 # --- restart_on
 
 
-STOPPED_BY = {"none": (), "error": ("signal", "core"), "restart": ("signal", "core", "exit", "restart"),
-              "refresh": ("signal", "core", "exit", "restart", "refresh")}
+STOPPED_BY = {
+    "none": (),
+    "error": ("signal", "core"),
+    "restart": ("signal", "core", "exit", "restart"),
+    "refresh": ("signal", "core", "exit", "restart", "refresh"),
+}
 
 
 @pytest.mark.parametrize("restart_on", list(STOPPED_BY))
@@ -67,8 +72,11 @@ def test_a_dependent_with_require_any_restarts_on_another_provider() -> None:
 
 
 def test_disable_takes_dependents_down_first_leaves_foremost() -> None:
-    world = World().load(a=Spec(), b=Spec(dependencies=(needs("a", restart_on="restart"),)),
-                         c=Spec(dependencies=(needs("b", restart_on="refresh"),)))
+    world = World().load(
+        a=Spec(),
+        b=Spec(dependencies=(needs("a", restart_on="restart"),)),
+        c=Spec(dependencies=(needs("b", restart_on="refresh"),)),
+    )
     world.forget()
     world.disable("a")
     assert world.ran == ["stop c", "stop b", "stop a"]
@@ -76,8 +84,11 @@ def test_disable_takes_dependents_down_first_leaves_foremost() -> None:
 
 
 def test_leaves_stop_side_by_side() -> None:
-    world = World().load(a=Spec(), b=Spec(dependencies=(needs("a", restart_on="restart"),)),
-                         c=Spec(dependencies=(needs("a", restart_on="restart"),)))
+    world = World().load(
+        a=Spec(),
+        b=Spec(dependencies=(needs("a", restart_on="restart"),)),
+        c=Spec(dependencies=(needs("a", restart_on="restart"),)),
+    )
     world.forget()
     world.auto = False
     world.disable("a")
@@ -94,8 +105,11 @@ def test_disable_leaves_dependents_with_none_or_error_up(restart_on: str) -> Non
 
 
 def test_disabling_a_whole_chain_at_once_goes_from_the_leaf_to_the_root() -> None:
-    world = World().load(a=Spec(), b=Spec(dependencies=(needs("a", restart_on="restart"),)),
-                         c=Spec(dependencies=(needs("b", restart_on="restart"),)))
+    world = World().load(
+        a=Spec(),
+        b=Spec(dependencies=(needs("a", restart_on="restart"),)),
+        c=Spec(dependencies=(needs("b", restart_on="restart"),)),
+    )
     world.forget()
     world.auto = False
     for name in "abc":

@@ -1,4 +1,5 @@
 """What the lab takes for a valid manifest is what libxml2 takes for one (service_bundle.dtd.1)."""
+
 import random
 import subprocess
 from pathlib import Path
@@ -18,8 +19,12 @@ def valid(text: str, tmp_path: Path) -> bool:
     """xmllint's verdict."""
     path = tmp_path / "m.xml"
     path.write_text(text)
-    done = subprocess.run(["xmllint", "--noout", "--nonet", "--dtdvalid", str(DTD), str(path)],
-                          capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        ["xmllint", "--noout", "--nonet", "--dtdvalid", str(DTD), str(path)],
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     assert done.returncode in (0, 3), done.stderr
     return done.returncode == 0
 

@@ -1,4 +1,5 @@
 """Manifests, what they become in the repository, and what an upgrade keeps (service_bundle(5), svccfg(8) import)."""
+
 import re
 import subprocess
 from pathlib import Path
@@ -102,21 +103,29 @@ def test_svc_startd_reads_the_running_snapshot_into_a_spec() -> None:
     spec = read(the(repository).running())
     assert {(d.name, d.grouping, d.restart_on, d.entities) for d in spec.dependencies} == {
         ("net", "require_all", "error", ("svc:/milestone/network", "svc:/site/b:x")),
-        ("conf", "require_all", "none", ("file://localhost/etc/a.conf",))}
+        ("conf", "require_all", "none", ("file://localhost/etc/a.conf",)),
+    }
     assert spec.duration == "contract" and not spec.invalid
     assert [timeout_s(the(repository).running(), m) for m in ("start", "stop")] == [60.0, None]
 
 
 def test_a_grouping_that_is_none_makes_the_dependency_invalid() -> None:
-    group = Group("dependency", {"entities": Prop("fmri", ("svc:/a",)), "grouping": Prop("astring", ("some",)),
-                                 "restart_on": Prop("astring", ("none",)), "type": Prop("astring", ("service",))})
+    group = Group(
+        "dependency",
+        {
+            "entities": Prop("fmri", ("svc:/a",)),
+            "grouping": Prop("astring", ("some",)),
+            "restart_on": Prop("astring", ("none",)),
+            "type": Prop("astring", ("service",)),
+        },
+    )
     assert read({"d": group}).invalid
 
 
 def test_importing_the_same_again_changes_nothing() -> None:
     repository = Repository()
     imported(repository, text())
-    imported(repository, text())        # takes the snapshot `previous`
+    imported(repository, text())  # takes the snapshot `previous`
     before = dict(the(repository).current())
     repository.changed = False
     assert imported(repository, text()) == [] and the(repository).current() == before
@@ -143,7 +152,8 @@ def test_changed_on_both_sides_is_a_conflict_that_the_administrator_wins() -> No
     imported(repository, text())
     set_pool(repository, "mine")
     assert imported(repository, text(pool="dozer")) == [
-        'Conflict upgrading svc:/site/a (property "sundog/pool" has different values).']
+        'Conflict upgrading svc:/site/a (property "sundog/pool" has different values).'
+    ]
     assert pool(repository) == "mine"
 
 
@@ -185,19 +195,24 @@ def wanted(**props: str) -> manifest.GroupDef:
     return definition
 
 
-@pytest.mark.parametrize(("last", "new", "now", "after", "warned"), [
-    ({"a": "1"}, {"a": "2"}, {"a": "1"}, {"a": "2"}, ""),
-    ({"a": "1"}, {"a": "2"}, {"a": "x"}, {"a": "x"}, '(property "g/a" has different values)'),
-    ({"a": "1"}, {"a": "2"}, {"a": "2"}, {"a": "2"}, ""),
-    ({"a": "1"}, {}, {"a": "1"}, {}, ""),
-    ({"a": "1"}, {}, {"a": "x"}, {"a": "x"}, '(property "g/a" has different values)'),
-    ({"a": "1"}, {"a": "2"}, {}, {}, '(property "g/a" is missing)'),
-    ({"a": "1"}, {}, {}, {}, ""),
-    ({}, {"a": "2"}, {}, {"a": "2"}, ""),
-    ({}, {"a": "2"}, {"a": "x"}, {"a": "x"}, '(new property "g/a" has different values)'),
-    ({"a": "1"}, {"a": "1"}, {}, {}, "")])
-def test_each_way_that_a_property_can_have_changed(last: dict[str, str], new: dict[str, str], now: dict[str, str],
-                                                   after: dict[str, str], warned: str) -> None:
+@pytest.mark.parametrize(
+    ("last", "new", "now", "after", "warned"),
+    [
+        ({"a": "1"}, {"a": "2"}, {"a": "1"}, {"a": "2"}, ""),
+        ({"a": "1"}, {"a": "2"}, {"a": "x"}, {"a": "x"}, '(property "g/a" has different values)'),
+        ({"a": "1"}, {"a": "2"}, {"a": "2"}, {"a": "2"}, ""),
+        ({"a": "1"}, {}, {"a": "1"}, {}, ""),
+        ({"a": "1"}, {}, {"a": "x"}, {"a": "x"}, '(property "g/a" has different values)'),
+        ({"a": "1"}, {"a": "2"}, {}, {}, '(property "g/a" is missing)'),
+        ({"a": "1"}, {}, {}, {}, ""),
+        ({}, {"a": "2"}, {}, {"a": "2"}, ""),
+        ({}, {"a": "2"}, {"a": "x"}, {"a": "x"}, '(new property "g/a" has different values)'),
+        ({"a": "1"}, {"a": "1"}, {}, {}, ""),
+    ],
+)
+def test_each_way_that_a_property_can_have_changed(
+    last: dict[str, str], new: dict[str, str], now: dict[str, str], after: dict[str, str], warned: str
+) -> None:
     props, warnings = upgrade.entries(A, "g", group(**last), wanted(**new), group(**now), group(**now))
     assert props == group(**after).props
     assert warnings == ([f"Conflict upgrading {A} {warned}."] if warned else [])
@@ -210,10 +225,14 @@ def test_enabled_is_set_at_the_first_import_and_never_upgraded() -> None:
     assert the(repository).groups["general"].props["enabled"].values == ("false",)
 
 
-TIE = (DOCTYPE + "<service_bundle type='manifest' name='t'><service name='site/{}' type='service' version='1'>{}"
-       "</service></service_bundle>")
-DEPENDENT = ("<dependent name='tie' grouping='require_all' restart_on='none'>"
-             "<service_fmri value='svc:/site/target'/></dependent>")
+TIE = (
+    DOCTYPE + "<service_bundle type='manifest' name='t'><service name='site/{}' type='service' version='1'>{}"
+    "</service></service_bundle>"
+)
+DEPENDENT = (
+    "<dependent name='tie' grouping='require_all' restart_on='none'>"
+    "<service_fmri value='svc:/site/target'/></dependent>"
+)
 
 
 def test_a_dependent_that_the_manifest_has_no_more_is_taken_out_of_its_target() -> None:
@@ -235,28 +254,41 @@ def test_two_services_cannot_put_dependencies_of_one_name_into_a_target() -> Non
 def test_of_a_service_made_by_hand_an_import_changes_nothing_but_what_it_is_compared_with() -> None:
     repository = Repository()
     repository.add_instance("site/a", "default").groups["general"] = Group(
-        "framework", {"enabled": Prop("boolean", ("false",))})
+        "framework", {"enabled": Prop("boolean", ("false",))}
+    )
     imported(repository, text())
     assert "sundog" not in repository.services["site/a"].groups and "last-import" in the(repository).snapshots
 
 
-BUNDLE = ("<service_bundle type='manifest' name='t'><service name='a' type='service' version='1'>{}</service>"
-          "</service_bundle>")
+BUNDLE = (
+    "<service_bundle type='manifest' name='t'><service name='a' type='service' version='1'>{}</service>"
+    "</service_bundle>"
+)
 
 
-@pytest.mark.parametrize(("source", "why"), [
-    ("<service_bundle", "couldn't parse document"), (BUNDLE.format(""), "document has no DTD"),
-    ("<!DOCTYPE a SYSTEM 'b'><a/>", "document DTD unknown; not service bundle?"),
-    (DOCTYPE + "<x/>", "not a service bundle"),
-    (DOCTYPE + "<service_bundle type='profile' name='p'/>", "document is not a manifest."),
-    (DOCTYPE + BUNDLE.format("<bogus/>"), "Document is not valid."),
-    (DOCTYPE + BUNDLE.format("<stability value='Unstable'/><single_instance/>"), "Document is not valid."),
-    (DOCTYPE + BUNDLE.format("<create_default_instance enabled='yes'/>"), "Document is not valid."),
-    (DOCTYPE + BUNDLE.format("<single_instance name='x'/>"), "Document is not valid."),
-    (DOCTYPE + BUNDLE.format("words"), "Document is not valid."),
-    (DOCTYPE + BUNDLE.format("<instance name='x'/>"), "Document is not valid."),
-    (DOCTYPE + BUNDLE.format("<property_group name='p' type='t'><propval name='n' type='count' value='x'/>"
-                             "</property_group>"), 'Invalid "count" value "x"')])
+@pytest.mark.parametrize(
+    ("source", "why"),
+    [
+        ("<service_bundle", "couldn't parse document"),
+        (BUNDLE.format(""), "document has no DTD"),
+        ("<!DOCTYPE a SYSTEM 'b'><a/>", "document DTD unknown; not service bundle?"),
+        (DOCTYPE + "<x/>", "not a service bundle"),
+        (DOCTYPE + "<service_bundle type='profile' name='p'/>", "document is not a manifest."),
+        (DOCTYPE + BUNDLE.format("<bogus/>"), "Document is not valid."),
+        (DOCTYPE + BUNDLE.format("<stability value='Unstable'/><single_instance/>"), "Document is not valid."),
+        (DOCTYPE + BUNDLE.format("<create_default_instance enabled='yes'/>"), "Document is not valid."),
+        (DOCTYPE + BUNDLE.format("<single_instance name='x'/>"), "Document is not valid."),
+        (DOCTYPE + BUNDLE.format("words"), "Document is not valid."),
+        (DOCTYPE + BUNDLE.format("<instance name='x'/>"), "Document is not valid."),
+        (
+            DOCTYPE
+            + BUNDLE.format(
+                "<property_group name='p' type='t'><propval name='n' type='count' value='x'/></property_group>"
+            ),
+            'Invalid "count" value "x"',
+        ),
+    ],
+)
 def test_a_broken_manifest_is_refused_with_its_reason(source: str, why: str) -> None:
     with pytest.raises(manifest.ManifestInvalid, match=re.escape(why)):
         manifest.read(source, "x.xml")

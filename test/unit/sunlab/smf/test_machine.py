@@ -1,4 +1,5 @@
 """Starting, contracts, throttle: svc.startd's rules (svc.startd(8), smf(7))."""
+
 import pytest
 
 from sunlab.smf.restarter.orders import (
@@ -63,8 +64,10 @@ def test_optional_all_does_not_wait_for_one_that_cannot_come(why: str) -> None:
 
 def test_require_any_is_satisfied_by_one_and_by_an_empty_group() -> None:
     world = World().load(enabled=False, a=Spec()).load(b=Spec())
-    world.load(c=Spec(dependencies=(needs("a", "b", grouping="require_any"),)),
-               d=Spec(dependencies=(needs(grouping="require_any"),)))
+    world.load(
+        c=Spec(dependencies=(needs("a", "b", grouping="require_any"),)),
+        d=Spec(dependencies=(needs(grouping="require_any"),)),
+    )
     assert world.state("c") == world.state("d") == "online"
 
 

@@ -1,4 +1,5 @@
 """What the end of a method means: svc.startd's rules (smf_method(7), svc.startd(8))."""
+
 from typing import Optional
 
 import pytest
@@ -46,8 +47,10 @@ def test_these_exit_codes_are_maintenance_without_a_retry(code: int) -> None:
     assert (world.state("a"), world.aux("a"), world.ran) == ("maintenance", "method_failed", ["start a"])
 
 
-@pytest.mark.parametrize(("system", "code"), [(platform.ILLUMOS, 98), (platform.ILLUMOS, 102), (platform.SOLARIS, 94),
-                                              (platform.SOLARIS, 98)])
+@pytest.mark.parametrize(
+    ("system", "code"),
+    [(platform.ILLUMOS, 98), (platform.ILLUMOS, 102), (platform.SOLARIS, 94), (platform.SOLARIS, 98)],
+)
 def test_statuses_that_the_platform_does_not_know_are_plain_failures(system: platform.Platform, code: int) -> None:
     world = World(auto=False, exits=system.exits).load(a=Spec())
     world.done(code=code)
@@ -144,9 +147,22 @@ def test_a_token_that_is_not_there_is_maintenance() -> None:
 # --- words
 
 
-@pytest.mark.parametrize(("command", "number"), [
-    (":kill", 15), (":kill -9", 9), (":kill -HUP", 1), (":kill  -KILL ", 9), (":kill -THAW", 18), (":kill -99", None),
-    (":kill -_DFL", None), (":kill -SIGHUP", None), (":kill HUP", None), (":killer", None), (":kill -0", None)])
+@pytest.mark.parametrize(
+    ("command", "number"),
+    [
+        (":kill", 15),
+        (":kill -9", 9),
+        (":kill -HUP", 1),
+        (":kill  -KILL ", 9),
+        (":kill -THAW", 18),
+        (":kill -99", None),
+        (":kill -_DFL", None),
+        (":kill -SIGHUP", None),
+        (":kill HUP", None),
+        (":killer", None),
+        (":kill -0", None),
+    ],
+)
 def test_kill_takes_a_signal_as_str2sig_knows_it(command: str, number: Optional[int]) -> None:
     assert signal_of(command) == number
 

@@ -21,15 +21,21 @@ def order_of(world: World) -> list[str]:
 
 def test_who_is_depended_on_is_disabled_last_whatever_its_dependents_do_when_it_restarts() -> None:
     world = World().load(
-        coordinator=Spec(), data=Spec(dependencies=(needs("coordinator"),)),
-        group=Spec(dependencies=(needs("data", restart_on="restart"),)), alone=Spec())
+        coordinator=Spec(),
+        data=Spec(dependencies=(needs("coordinator"),)),
+        group=Spec(dependencies=(needs("data", restart_on="restart"),)),
+        alone=Spec(),
+    )
     assert order_of(world) == ["alone group", "data", "coordinator"]
 
 
 def test_one_that_waits_is_disabled_before_what_it_waits_for_and_one_that_is_excluded_waits_for_nobody() -> None:
     world = World().load(
-        first=Spec(), waits=Spec(dependencies=(needs("first", "absent"),)),
-        other=Spec(dependencies=(needs("never", grouping="exclude_all"),)), never=Spec())
+        first=Spec(),
+        waits=Spec(dependencies=(needs("first", "absent"),)),
+        other=Spec(dependencies=(needs("never", grouping="exclude_all"),)),
+        never=Spec(),
+    )
     assert world.state("waits") == "offline"
     assert order_of(world) == ["never other waits", "first"]
 

@@ -1,4 +1,5 @@
 """FMRIs and patterns, tokens, values: the small pure parts of the lab's SMF."""
+
 from typing import Optional
 
 import pytest
@@ -10,24 +11,46 @@ from sunlab.smf.restarter.tokens import TokenInvalid, expand
 SENDMAIL = ("network/smtp", "sendmail")
 
 
-@pytest.mark.parametrize("pattern", ["sendmail", ":sendmail", "smtp", "smtp:sendmail", "network/smtp",
-                                     "svc:/network/smtp", "svc:/network/smtp:sendmail",
-                                     "svc://localhost/network/smtp:sendmail", "*smtp*",
-                                     "svc:/network/*:sendmail", "network/smtp:s[e]ndmail"])
+@pytest.mark.parametrize(
+    "pattern",
+    [
+        "sendmail",
+        ":sendmail",
+        "smtp",
+        "smtp:sendmail",
+        "network/smtp",
+        "svc:/network/smtp",
+        "svc:/network/smtp:sendmail",
+        "svc://localhost/network/smtp:sendmail",
+        "*smtp*",
+        "svc:/network/*:sendmail",
+        "network/smtp:s[e]ndmail",
+    ],
+)
 def test_these_mean_the_instance(pattern: str) -> None:
     assert matches(pattern, *SENDMAIL)
 
 
-@pytest.mark.parametrize("pattern", ["mail", "network", "network/smt", "smtp:", "svc:/smtp", "svc:/network/smtp:x",
-                                     "*mail:x"])
+@pytest.mark.parametrize(
+    "pattern", ["mail", "network", "network/smt", "smtp:", "svc:/smtp", "svc:/network/smtp:x", "*mail:x"]
+)
 def test_these_do_not(pattern: str) -> None:
     assert not matches(pattern, *SENDMAIL)
 
 
-@pytest.mark.parametrize(("text", "found"), [
-    ("svc:/a/b:c", Fmri("a/b", "c")), ("svc:/a/b", Fmri("a/b", None)), ("svc://localhost/a:b", Fmri("a", "b")),
-    ("svc:/a:b/:properties/x/y", Fmri("a", "b")), ("a/b", None), ("svc:/", None),
-    ("svc:/a:", None), ("lrc:/etc/rc2", None)])
+@pytest.mark.parametrize(
+    ("text", "found"),
+    [
+        ("svc:/a/b:c", Fmri("a/b", "c")),
+        ("svc:/a/b", Fmri("a/b", None)),
+        ("svc://localhost/a:b", Fmri("a", "b")),
+        ("svc:/a:b/:properties/x/y", Fmri("a", "b")),
+        ("a/b", None),
+        ("svc:/", None),
+        ("svc:/a:", None),
+        ("lrc:/etc/rc2", None),
+    ],
+)
 def test_a_full_fmri_is_taken_apart(text: str, found: Optional[Fmri]) -> None:
     assert parse(text) == found
 
@@ -37,15 +60,28 @@ def test_a_log_is_named_with_dashes() -> None:
 
 
 def look(fmri: Optional[str], group: str, name: str) -> Optional[list[str]]:
-    return {(None, "sundog", "address"): ["10.0.0.1/24"], (None, "sundog", "many"): ["a b", "c;d"],
-            (None, "sundog", "empty"): [""], (None, "application", "x"): ["y"],
-            ("svc:/o:i", "g", "p"): ["other"]}.get((fmri, group, name))
+    return {
+        (None, "sundog", "address"): ["10.0.0.1/24"],
+        (None, "sundog", "many"): ["a b", "c;d"],
+        (None, "sundog", "empty"): [""],
+        (None, "application", "x"): ["y"],
+        ("svc:/o:i", "g", "p"): ["other"],
+    }.get((fmri, group, name))
 
 
-@pytest.mark.parametrize(("text", "expanded"), [
-    ("%% %r %m %s %i %f", "% svc.startd start a/b c svc:/a/b:c"), ("address=%{sundog/address}", "address=10.0.0.1/24"),
-    ("%{sundog/many}", r"a\ b c\;d"), ("%{sundog/many,}", r"a\ b,c\;d"), ("%{sundog/many:}", r"a\ b:c\;d"),
-    ("%{x}", "y"), ("%{svc:/o:i/:properties/g/p}", "other"), ("e=%{sundog/empty}.", "e=.")])
+@pytest.mark.parametrize(
+    ("text", "expanded"),
+    [
+        ("%% %r %m %s %i %f", "% svc.startd start a/b c svc:/a/b:c"),
+        ("address=%{sundog/address}", "address=10.0.0.1/24"),
+        ("%{sundog/many}", r"a\ b c\;d"),
+        ("%{sundog/many,}", r"a\ b,c\;d"),
+        ("%{sundog/many:}", r"a\ b:c\;d"),
+        ("%{x}", "y"),
+        ("%{svc:/o:i/:properties/g/p}", "other"),
+        ("e=%{sundog/empty}.", "e=."),
+    ],
+)
 def test_tokens_are_expanded(text: str, expanded: str) -> None:
     assert expand(text, method="start", service="a/b", instance="c", look=look) == expanded
 

@@ -1,4 +1,5 @@
 """What zonecfg keeps, reads back, shows and exports, and how zoneadm lists it."""
+
 from pathlib import Path
 
 import pytest
@@ -36,7 +37,8 @@ def test_a_configuration_is_read_as_it_was_written(path: str, found: list[Resour
     again = config.read(config.written("web1", ZoneConfig(scalars, found)).encode())
     assert again.scalars == scalars
     assert [(one.kind, one.pairs, one.values) for one in again.resources] == [
-        (one.kind, one.pairs, one.values) for one in found]
+        (one.kind, one.pairs, one.values) for one in found
+    ]
 
 
 @pytest.fixture
@@ -75,8 +77,7 @@ add dedicated-cpu; set ncpus=1-2; set importance=3; end
 """
 
 
-def test_what_export_prints_makes_the_same_zone_on_another_host(
-        node: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_what_export_prints_makes_the_same_zone_on_another_host(node: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (node / "first").write_text(FULL)
     assert zonecfg.main(["-z", "web1", "-f", str(node / "first")]) == 0
     assert zonecfg.main(["-z", "web1", "export", "-f", str(node / "second")]) == 0
@@ -94,18 +95,21 @@ def test_info_shows_a_zone_as_zonecfg_does(node: Path, capsys: pytest.CaptureFix
     zonecfg.main(["-z", "web1", "-f", str(node / "first")])
     zonecfg.main(["-z", "web1", "info"])
     shown = capsys.readouterr().out
-    assert shown.startswith("zonename: web1\nzonepath: /tank/web1\nbrand: ipkg\nautoboot: false\nbootargs: \npool: \n"
-                            "limitpriv: \nscheduling-class: \nip-type: shared\nhostid: 1845715f\nfs-allowed: \n"
-                            "[max-lwps: 200]\nfs:\n\tdir: /data\n\tspecial: /tank/data\n\traw not specified\n"
-                            "\ttype: lofs\n\toptions: [ro,nodevices]\nnet:\n\taddress: 10.0.0.5/24\n"
-                            "\tallowed-address not specified\n\tphysical: net0\n\tdefrouter not specified\n")
+    assert shown.startswith(
+        "zonename: web1\nzonepath: /tank/web1\nbrand: ipkg\nautoboot: false\nbootargs: \npool: \n"
+        "limitpriv: \nscheduling-class: \nip-type: shared\nhostid: 1845715f\nfs-allowed: \n"
+        "[max-lwps: 200]\nfs:\n\tdir: /data\n\tspecial: /tank/data\n\traw not specified\n"
+        "\ttype: lofs\n\toptions: [ro,nodevices]\nnet:\n\taddress: 10.0.0.5/24\n"
+        "\tallowed-address not specified\n\tphysical: net0\n\tdefrouter not specified\n"
+    )
     assert "dedicated-cpu:\n\tncpus: 1-2\n\timportance: 3\n" in shown
     assert "capped-memory:\n\tphysical: 512M\n\t[swap: 100]\n" in shown
     assert "rctl:\n\tname: zone.max-swap\n\tvalue: (priv=privileged,limit=100,action=deny)\n" in shown
 
 
 def test_a_zone_of_the_system_default_has_an_automatic_interface_on_solaris(
-        solaris: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    solaris: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert zonecfg.main(["-z", "s1", "create"]) == 0
     assert capsys.readouterr().out == "create: Using system default template 'SYSdefault'\n"
     zonecfg.main(["-z", "s1", "info"])
@@ -116,7 +120,8 @@ def test_a_zone_of_the_system_default_has_an_automatic_interface_on_solaris(
         "zonepath: /system/zones/s1\n"
         "create -b\nset brand=solaris\nset zonepath=/system/zones/%{zonename}\nset autoboot=false\n"
         "set autoshutdown=shutdown\nset ip-type=exclusive\nadd anet\nset linkname=net0\nset lower-link=auto\n"
-        "set configure-allowed-address=true\nset link-protection=mac-nospoof\nset mac-address=auto\nend\n")
+        "set configure-allowed-address=true\nset link-protection=mac-nospoof\nset mac-address=auto\nend\n"
+    )
     assert registry.index()["s1"].path == "/system/zones/s1"
 
 
@@ -130,7 +135,8 @@ def test_what_stood_before_a_mistake_in_a_file_is_kept(node: Path, capsys: pytes
 
 
 def test_a_resource_left_open_by_a_mistake_keeps_all_of_a_file_out(
-        node: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    node: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     (node / "zone").write_text("create -b\nset zonepath=/tank/web1\nadd net\nset speed=3\nend\n")
     assert zonecfg.main(["-z", "web1", "-f", str(node / "zone")]) == 1
     assert capsys.readouterr().err.startswith("syntax error on line 4 at '='\nCommands:\n")
@@ -138,7 +144,8 @@ def test_a_resource_left_open_by_a_mistake_keeps_all_of_a_file_out(
 
 
 def test_on_the_command_line_a_mistake_does_not_keep_the_rest_from_being_done(
-        node: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    node: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert zonecfg.main(["-z", "web1", "create; set zonepath=x; set zonepath=/tank/web1; set autoboot=true"]) == 1
     assert capsys.readouterr().err == "x is not an absolute path.\n"
     kept = config.load("web1")
@@ -146,30 +153,52 @@ def test_on_the_command_line_a_mistake_does_not_keep_the_rest_from_being_done(
     assert kept.get("autoboot") == "true"
 
 
-@pytest.mark.parametrize("text, said, kept", [
-    ("create; set zonepath=/", "/ is not allowed as a zonepath.", False),
-    ("create; set zonepath=/a; add net; set physical=net0; end", "net: address not specified", False),
-    ("create; set zonepath=/a; add net; end", "physical not specified", False),
-    ("create; set zonepath=/a; add net; set physical=net0", "Resource incomplete.", False),
-    ("create; set zonepath=/a; add net; set physical=net0; set address=::1", "::1: IPv6 addresses require "
-     "/prefix-length suffix.", False),
-    ("create; set zonepath=/a; set ip-type=exclusive; add net; set physical=v0; set address=10.0.0.1; end",
-     "net: address cannot be specified for an exclusive IP type", False),
-    ("create; commit", "zonepath cannot be empty.\nZone web1 failed to verify\nweb1: Required resource missing", False),
-    ("create; set zonepath=/a; end", "The end command only makes sense in the resource scope.", True),
-    ("create; set zonepath=/a; set brand=nobrand", "web1: unknown brand.", False),
-    ("create; set zonepath=/a; remove fs dir=/x", "remove fs: No such resource with that id", True),
-    ("create; set zonepath=/a; clear zonepath", "zonepath: Clearing this property is not allowed", True),
-    ("create; set zonepath=/a; set dir=/x", "Cannot set a resource-specific property from the global scope.", True),
-    ("create; set zonepath=/a; add attr; set name=a; set type=int; set value=x; end",
-     "invalid attr value for type=int", False),
-    ("info", "web1: No such zone configured", False),
-    ("create; set zonepath=/a; add capped-memory; set physical=1k; end", "physical value is too small.  It must be at "
-     "least 1M.", False),
-    ("create; set zonepath=/a; add capped-memory; end", "No property was specified.  One of physical, swap or locked "
-     "is required.", False),
-    ('create; set zonepath="/a', "syntax error at '\\n'", False),
-])
+@pytest.mark.parametrize(
+    "text, said, kept",
+    [
+        ("create; set zonepath=/", "/ is not allowed as a zonepath.", False),
+        ("create; set zonepath=/a; add net; set physical=net0; end", "net: address not specified", False),
+        ("create; set zonepath=/a; add net; end", "physical not specified", False),
+        ("create; set zonepath=/a; add net; set physical=net0", "Resource incomplete.", False),
+        (
+            "create; set zonepath=/a; add net; set physical=net0; set address=::1",
+            "::1: IPv6 addresses require /prefix-length suffix.",
+            False,
+        ),
+        (
+            "create; set zonepath=/a; set ip-type=exclusive; add net; set physical=v0; set address=10.0.0.1; end",
+            "net: address cannot be specified for an exclusive IP type",
+            False,
+        ),
+        (
+            "create; commit",
+            "zonepath cannot be empty.\nZone web1 failed to verify\nweb1: Required resource missing",
+            False,
+        ),
+        ("create; set zonepath=/a; end", "The end command only makes sense in the resource scope.", True),
+        ("create; set zonepath=/a; set brand=nobrand", "web1: unknown brand.", False),
+        ("create; set zonepath=/a; remove fs dir=/x", "remove fs: No such resource with that id", True),
+        ("create; set zonepath=/a; clear zonepath", "zonepath: Clearing this property is not allowed", True),
+        ("create; set zonepath=/a; set dir=/x", "Cannot set a resource-specific property from the global scope.", True),
+        (
+            "create; set zonepath=/a; add attr; set name=a; set type=int; set value=x; end",
+            "invalid attr value for type=int",
+            False,
+        ),
+        ("info", "web1: No such zone configured", False),
+        (
+            "create; set zonepath=/a; add capped-memory; set physical=1k; end",
+            "physical value is too small.  It must be at least 1M.",
+            False,
+        ),
+        (
+            "create; set zonepath=/a; add capped-memory; end",
+            "No property was specified.  One of physical, swap or locked is required.",
+            False,
+        ),
+        ('create; set zonepath="/a', "syntax error at '\\n'", False),
+    ],
+)
 def test_a_mistake_is_named(node: Path, capsys: pytest.CaptureFixture[str], text: str, said: str, kept: bool) -> None:
     assert zonecfg.main(["-z", "web1", text]) == 1
     assert said in capsys.readouterr().err
@@ -177,8 +206,10 @@ def test_a_mistake_is_named(node: Path, capsys: pytest.CaptureFixture[str], text
 
 
 def test_a_resource_is_selected_changed_and_removed(node: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    two = ("create; set zonepath=/a; add fs; set dir=/x; set special=/x; set type=lofs; end; "
-           "add fs; set dir=/y; set special=/y; set type=lofs; end")
+    two = (
+        "create; set zonepath=/a; add fs; set dir=/x; set special=/x; set type=lofs; end; "
+        "add fs; set dir=/y; set special=/y; set type=lofs; end"
+    )
     assert zonecfg.main(["-z", "web1", two]) == 0
     assert zonecfg.main(["-z", "web1", "select fs dir=/x; set special=/z; add options ro; end"]) == 0
     assert zonecfg.main(["-z", "web1", "add fs; set dir=/x; set special=/q; set type=lofs; end"]) == 1
@@ -187,20 +218,23 @@ def test_a_resource_is_selected_changed_and_removed(node: Path, capsys: pytest.C
     assert capsys.readouterr().err.startswith("There are multiple instances of this resource.")
     assert zonecfg.main(["-z", "web1", "remove fs dir=/y"]) == 0
     zonecfg.main(["-z", "web1", "info fs"])
-    assert capsys.readouterr().out == ("fs:\n\tdir: /x\n\tspecial: /z\n\traw not specified\n\ttype: lofs\n"
-                                       "\toptions: [ro]\n")
+    assert capsys.readouterr().out == (
+        "fs:\n\tdir: /x\n\tspecial: /z\n\traw not specified\n\ttype: lofs\n\toptions: [ro]\n"
+    )
     assert zonecfg.main(["-z", "web1", "remove -F fs"]) == 0
     assert zonecfg.main(["-z", "web1", "info", "fs", "dir=/x"]) == 0
     assert capsys.readouterr().out == "No such fs resource.\n"
 
 
 def test_without_a_terminal_nothing_is_deleted_or_overwritten_unless_forced(
-        node: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    node: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(zonecfg.os, "isatty", lambda _: False)
     zonecfg.main(["-z", "web1", "create; set zonepath=/a"])
     assert zonecfg.main(["-z", "web1", "delete"]) == 1
-    assert capsys.readouterr().err == ("Input not from terminal and -F not specified:\n"
-                                       "delete command ignored, exiting.\n")
+    assert capsys.readouterr().err == (
+        "Input not from terminal and -F not specified:\ndelete command ignored, exiting.\n"
+    )
     assert zonecfg.main(["-z", "web1", "create"]) == 1
     assert zonecfg.main(["-z", "web1", "create -F; set zonepath=/b"]) == 0
     assert capsys.readouterr().out == "Zone web1 already exists; overwriting.\n"
@@ -217,8 +251,7 @@ def test_a_zone_is_made_after_another_and_reverted(node: Path) -> None:
     assert (kept.get("zonepath"), kept.get("autoboot")) == ("/b", "true")
 
 
-def test_a_configuration_is_made_from_what_a_detached_zone_left(
-        node: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_configuration_is_made_from_what_a_detached_zone_left(node: Path, capsys: pytest.CaptureFixture[str]) -> None:
     zonecfg.main(["-z", "web1", "create; set zonepath=/a; set bootargs=-v"])
     (node / "moved").mkdir()
     (node / "moved/SUNWdetached.xml").write_text((node / "web1.xml").read_text())
@@ -265,11 +298,16 @@ def test_the_index_gives_a_uuid_at_the_installation_and_takes_it_at_the_end(node
     assert registry.index()["web1"].uuid == ""
 
 
-@pytest.mark.parametrize("system, count, table", [
-    (platform.ILLUMOS, 7, "   - web1             installed  /tank/a:b                      ipkg     shared\n"),
-    (platform.SOLARIS, 10, "   - web1             installed   /tank/a:b                    ipkg       shared\n")])
-def test_list_has_the_platforms_fields_and_columns(monkeypatch: pytest.MonkeyPatch, system: platform.Platform,
-                                                   count: int, table: str) -> None:
+@pytest.mark.parametrize(
+    "system, count, table",
+    [
+        (platform.ILLUMOS, 7, "   - web1             installed  /tank/a:b                      ipkg     shared\n"),
+        (platform.SOLARIS, 10, "   - web1             installed   /tank/a:b                    ipkg       shared\n"),
+    ],
+)
+def test_list_has_the_platforms_fields_and_columns(
+    monkeypatch: pytest.MonkeyPatch, system: platform.Platform, count: int, table: str
+) -> None:
     monkeypatch.setattr(listing, "here", lambda: system)
     row = listing.Row("-", Zone("web1", "installed", "/tank/a:b", "1234"), "ipkg", "shared")
     assert len(fields(row.colons().rstrip("\n"))) == count
@@ -279,7 +317,7 @@ def test_list_has_the_platforms_fields_and_columns(monkeypatch: pytest.MonkeyPat
 
 def test_a_run_file_of_a_dead_zone_does_not_make_it_running(node: Path) -> None:
     (node / "run").mkdir()
-    (node / "run/web1").write_text("1 4194300 4194301 running\n")       # beyond what this kernel gives by default
+    (node / "run/web1").write_text("1 4194300 4194301 running\n")  # beyond what this kernel gives by default
     assert registry.running("web1") is None
 
 
@@ -291,11 +329,20 @@ def test_a_zone_whose_init_is_dead_is_down_until_its_daemon_has_tidied_up(node: 
     assert at.state == "down"
 
 
-@pytest.mark.parametrize("typed, passed, over", [
-    (b"ls\r", b"ls\r", False), (b"~.", b"", True), (b"ls\r~.", b"ls\r", True), (b"a~.", b"a~.", False),
-    (b"~~.", b"~.", False), (b"~x", b"x", False)])
+@pytest.mark.parametrize(
+    "typed, passed, over",
+    [
+        (b"ls\r", b"ls\r", False),
+        (b"~.", b"", True),
+        (b"ls\r~.", b"ls\r", True),
+        (b"a~.", b"a~.", False),
+        (b"~~.", b"~.", False),
+        (b"~x", b"x", False),
+    ],
+)
 def test_a_tilde_and_a_full_stop_at_the_beginning_of_a_line_leave_the_zone(
-        typed: bytes, passed: bytes, over: bool) -> None:
+    typed: bytes, passed: bytes, over: bool
+) -> None:
     assert Keys(b"~").typed(typed) == (passed, over)
 
 

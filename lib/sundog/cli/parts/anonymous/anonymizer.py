@@ -1,4 +1,5 @@
 """Puts stand-ins into the texts of a support bundle. The same name gets the same stand-in in all of them."""
+
 import json
 import re
 from typing import Match, Optional
@@ -13,8 +14,10 @@ _OWN_ACCOUNTS = ("sundog", "sundogui")
 #: In JSON a name may follow an escaped line break.
 _START = r"(?:(?<=\\[nt])|(?<![\w.+\\-]))"
 _MAIL = rf"{_START}[\w.+-]+@(?:[A-Za-z0-9-]+\.)+[A-Za-z]{{2,}}\b"
-_DOMAIN = (rf"{_START}(?:[A-Za-z0-9-]+\.)+"
-           r"(?:com|net|org|edu|gov|io|biz|local|internal|lan|corp|example|jp|de|uk|fr|ch|eu|us)(?![\w-]|\.\w)")
+_DOMAIN = (
+    rf"{_START}(?:[A-Za-z0-9-]+\.)+"
+    r"(?:com|net|org|edu|gov|io|biz|local|internal|lan|corp|example|jp|de|uk|fr|ch|eu|us)(?![\w-]|\.\w)"
+)
 _PEM = r"(?s)-----BEGIN ([A-Z ]+)-----.*?(?:-----END \1-----|\Z)"
 _FINGERPRINT = r"\b[0-9A-Fa-f]{2}(?::[0-9A-Fa-f]{2}){15,}\b"
 #: A part of a certificate's subject, or of a name in a directory.
@@ -28,9 +31,9 @@ class Anonymizer:
     def __init__(self) -> None:
         self._standins = StandIns()
         self._mail_addresses: set[str] = set()
-        self._learned: dict[str, str] = {}                      # text -> kind
-        self._phrases: Optional[dict[str, str]] = None          # the same, as the text looks after _replace_shapes
-        self._lengths: dict[str, list[int]] = {}                # first word -> lengths of phrases, the longest first
+        self._learned: dict[str, str] = {}  # text -> kind
+        self._phrases: Optional[dict[str, str]] = None  # the same, as the text looks after _replace_shapes
+        self._lengths: dict[str, list[int]] = {}  # first word -> lengths of phrases, the longest first
 
     def learn(self, kind: str, text: str) -> None:
         """Replace `text` wherever it stands. Learn everything before the first `anonymize`."""
@@ -63,7 +66,7 @@ class Anonymizer:
                 end = token.end(1)
                 kind = "word"
             if kind:
-                pieces += text[done:token.start()], self._standins.of(kind, text[token.start():end])
+                pieces += text[done : token.start()], self._standins.of(kind, text[token.start() : end])
                 done = end
         return "".join(pieces) + text[done:]
 
@@ -71,8 +74,8 @@ class Anonymizer:
         """Return the end and the kind of the longest learned text that begins at `token`; the kind may be empty."""
         for length in self._lengths.get(token[1], ()):
             end = token.start() + length
-            kind = phrases.get(text[token.start():end])
-            is_whole = not text[end:end + 1].isalnum()
+            kind = phrases.get(text[token.start() : end])
+            is_whole = not text[end : end + 1].isalnum()
             if kind and is_whole and (end >= token.end() or token[0] not in self._standins.names.values()):
                 return end, kind
         return 0, ""
@@ -86,7 +89,7 @@ class Anonymizer:
                     shaped = self._replace_shapes(spelling)
                     tokens = [token for token in _TOKEN.finditer(shaped) if token[1]]
                     if tokens and shaped not in self._standins.names.values():
-                        phrase = shaped[tokens[0].start():tokens[-1].end()]
+                        phrase = shaped[tokens[0].start() : tokens[-1].end()]
                         self._phrases[phrase] = kind
                         lengths.setdefault(tokens[0][1], set()).add(len(phrase))
             self._lengths = {word: sorted(found, reverse=True) for word, found in lengths.items()}
@@ -114,6 +117,7 @@ def _unescape_letters(escapes: Match[str]) -> str:
 def without_comments(source: str) -> str:
     """Return YAML without its comments. Raises yaml.YAMLError."""
     import yaml
+
     pieces: list[str] = []
     done = 0
     for token in yaml.scan(source):

@@ -1,4 +1,5 @@
 """Finds names and free text in the configuration, the status and the journals. Each is yielded as (kind, text)."""
+
 import json
 import re
 from dataclasses import fields, is_dataclass
@@ -16,15 +17,25 @@ _CONFIGURATION_KEYS = {
     **dict.fromkeys(("user", "proxy_user", "username", "login"), "user"),
     **dict.fromkeys(("helo", "servers", "ip", "ipaddr", "plug"), "host"),
     **dict.fromkeys(("database", "service", "share", "table", "application", "entry"), "name"),
-    **dict.fromkeys(("expect", "say"), "text"), "zone": "zone"}
+    **dict.fromkeys(("expect", "say"), "text"),
+    "zone": "zone",
+}
 #: Journal entries name people, and quote what they typed, only within their text. These patterns find both, in the
 #: wording that the stored entries have. `by` may have parentheses of its own.
-_IN_ANY_TEXT = (r"^(?P<by>.{1,400}?) (?:asks: |may not |has forced quorum|has written a backup|accepts the loss)",
-                r" asks: (?:give|take from) (?P<by>\S+)", r"sundog allow (?P<by>[^\s-]\S*)",
-                r"^'[\w-]+' of (?P<by>.{1,400}?) has failed", r"an operator drained \S+: (?P<text>.+)")
+_IN_ANY_TEXT = (
+    r"^(?P<by>.{1,400}?) (?:asks: |may not |has forced quorum|has written a backup|accepts the loss)",
+    r" asks: (?:give|take from) (?P<by>\S+)",
+    r"sundog allow (?P<by>[^\s-]\S*)",
+    r"^'[\w-]+' of (?P<by>.{1,400}?) has failed",
+    r"an operator drained \S+: (?P<text>.+)",
+)
 _REASON = r"^[^:]*: (?P<text>.*) \((?P<by>[^()]*(?:\([^()]*\)[^()]*)?)\)$"
-_BY_CODE = {"NOTE": r"^(?P<text>(?P<by>.*?)(?:: .*)?)$", "MAINTENANCE": _REASON, "MAINTENANCE-OVER": _REASON,
-            "STRETCHED": _REASON}
+_BY_CODE = {
+    "NOTE": r"^(?P<text>(?P<by>.*?)(?:: .*)?)$",
+    "MAINTENANCE": _REASON,
+    "MAINTENANCE-OVER": _REASON,
+    "STRETCHED": _REASON,
+}
 _LONGEST_ENTRY = 8192
 #: An entry that is no JSON: in the log of a service, or in a line of a journal that was cut off.
 _OTHER_ENTRIES = (r'"code": ?"([A-Z-]+)".{0,400}"text": ?"(.*)', rf"\b({'|'.join(_BY_CODE)}|ASKED|DENIED):? +(.*)")

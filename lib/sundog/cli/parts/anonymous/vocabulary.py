@@ -1,4 +1,5 @@
 """The words that say nothing about a site: those in Sundog's own source, and those that the system prints."""
+
 import builtins
 import errno
 import os
@@ -26,8 +27,14 @@ intervention manually possibly resulting unaffected
 @lru_cache(maxsize=None)
 def common_words() -> frozenset[str]:
     """Return the words in lower case. A word is a run of ASCII letters."""
-    texts = [_SYSTEM, *dir(builtins), *errno.errorcode.values(), *map(os.strerror, errno.errorcode),
-             *(one.name for one in signal.Signals), *"abcdefghijklmnopqrstuvwxyz"]
+    texts = [
+        _SYSTEM,
+        *dir(builtins),
+        *errno.errorcode.values(),
+        *map(os.strerror, errno.errorcode),
+        *(one.name for one in signal.Signals),
+        *"abcdefghijklmnopqrstuvwxyz",
+    ]
     texts += [path.read_text(encoding="utf-8") for path in Path(sundog.__file__).parent.rglob("*.py")]
     return frozenset(re.findall("[a-z]+", " ".join(texts).lower()))
 

@@ -1,4 +1,5 @@
 """A database whose pure Python driver speaks through a Talk, and so keeps its limits of time and bytes."""
+
 from abc import abstractmethod
 from contextlib import contextmanager, suppress
 from typing import Any, Iterator

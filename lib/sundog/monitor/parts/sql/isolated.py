@@ -2,6 +2,7 @@
 
 Requests and replies are lines of JSON on a socket pair, so no password stands in argv or the environment.
 """
+
 import os
 import socket
 import sys
@@ -52,8 +53,9 @@ class Isolated(Database):
         ours, theirs = socket.socketpair()
         with theirs, open(os.devnull, "wb") as nowhere:
             try:
-                self._pid = spawn(WORKER, theirs.fileno(), nowhere.fileno(), nowhere.fileno(),
-                                  {**ENVIRONMENT, **self.environment()})
+                self._pid = spawn(
+                    WORKER, theirs.fileno(), nowhere.fileno(), nowhere.fileno(), {**ENVIRONMENT, **self.environment()}
+                )
             except OSError as error:
                 ours.close()
                 raise NotTold(f"the driver's process cannot be started: {error.strerror}") from None
@@ -63,6 +65,7 @@ class Isolated(Database):
 
     def _ask(self, call: Call, who: str, request: dict[str, Any], heard: bool = True) -> Any:
         import json
+
         assert self._line is not None
         self._line.settimeout(call.left_s(who, True))
         try:
@@ -74,8 +77,9 @@ class Isolated(Database):
             raise (call.unanswered if "statement" in request else call.late)(who, heard) from None
         except (OSError, ValueError):
             self.close()
-            raise NotTold("the driver's process has ended without an answer", "check the driver's installation",
-                          tells=True) from None
+            raise NotTold(
+                "the driver's process has ended without an answer", "check the driver's installation", tells=True
+            ) from None
         call.progress()
         if "refused" in reply:
             cause, code, message = reply["refused"]

@@ -3,6 +3,7 @@
 Every look logs in anew, as an open connection still answers when the listener hangs. The new connection replaces the
 reserved one, which is queried only while the server has no free connection.
 """
+
 from abc import ABC, abstractmethod
 from enum import Enum, auto
 from typing import Any, Iterator, NamedTuple, Optional, Sequence
@@ -20,13 +21,13 @@ _HIDDEN_TABLE = "ORA-00942"
 
 
 class Cause(Enum):
-    FULL = auto()           # no free connection
-    PASSING = auto()        # starting up, shutting down, locked, out of time
+    FULL = auto()  # no free connection
+    PASSING = auto()  # starting up, shutting down, locked, out of time
     NO_RIGHT = auto()
     READ_ONLY = auto()
     NO_TABLE = auto()
     NO_DATABASE = auto()
-    SETUP = auto()          # for an operator to correct
+    SETUP = auto()  # for an operator to correct
     FAILURE = auto()
 
 
@@ -50,12 +51,14 @@ class Refused(SundogError):
 
 class Replica(NamedTuple):
     """`name` is empty for the server that was asked. `lag_s` None: it is not connected."""
+
     name: str
     lag_s: Optional[float]
 
 
 class Database(ABC):
     """At most one open connection. Methods raise Refused, NotTold or NotServed."""
+
     #: Creates the table `sundog_monitor`.
     CREATE: str
 
@@ -104,7 +107,7 @@ def ask_database(kind: type[Database], p: Any, call: Call) -> str:
         try:
             full = _login(database, call, password)
         except NotTold:
-            usable = database.is_open   # a server with slow logins may soon have no free connection
+            usable = database.is_open  # a server with slow logins may soon have no free connection
             raise
         try:
             said = _by_reserve(database, call, full) if full else _query(database, call)
@@ -170,8 +173,10 @@ def _writes(database: Database, call: Call) -> bool:
         if error.cause is Cause.READ_ONLY:
             call.warn(f"it is read-only, so the monitor falls back to level read: {error.what}")
         elif error.cause is Cause.NO_RIGHT:
-            call.warn(f"{database.p.user or 'its user'} may not write, so the monitor falls back to level read: run "
-                      f"'{database.CREATE}' and grant select, insert, update, delete on it")
+            call.warn(
+                f"{database.p.user or 'its user'} may not write, so the monitor falls back to level read: run "
+                f"'{database.CREATE}' and grant select, insert, update, delete on it"
+            )
         else:
             raise
         return False

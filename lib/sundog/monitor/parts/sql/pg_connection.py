@@ -1,4 +1,5 @@
 """A pg8000 connection over a Talk, which keeps the errors that pg8000 would lose or misname."""
+
 from typing import Any, Optional
 
 from pg8000.native import Connection
@@ -26,8 +27,15 @@ def start_tls(talk: Talk, certificate: str) -> None:
 
 def log_in(talk: Talk, user: str, password: str, database: Optional[str]) -> Any:
     # The server converts from the database's encoding, some of which Python lacks.
-    return _Connection(user, sock=_Socket(talk), ssl_context=False, database=database, application_name="sundog",
-                       password=password or None, startup_params={"client_encoding": "UTF8"})
+    return _Connection(
+        user,
+        sock=_Socket(talk),
+        ssl_context=False,
+        database=database,
+        application_name="sundog",
+        password=password or None,
+        startup_params={"client_encoding": "UTF8"},
+    )
 
 
 def _check_first_answer(talk: Talk) -> None:
@@ -77,5 +85,8 @@ class _Connection(Connection):  # type: ignore[misc]
             # The driver has no fallback for a password that SASLprep refuses, as libpq has.
             if request not in SCRAM_STEPS or self.password.isascii():
                 raise
-            raise NotTold("the password has a character that the driver cannot use for SCRAM, such as an emoji",
-                          "give the monitor's user another password", tells=True) from None
+            raise NotTold(
+                "the password has a character that the driver cannot use for SCRAM, such as an emoji",
+                "give the monitor's user another password",
+                tells=True,
+            ) from None

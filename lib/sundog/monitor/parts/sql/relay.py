@@ -1,4 +1,5 @@
 """A loopback port for drivers that open their own sockets: it leads into a zone, and checks a server's first bytes."""
+
 import os
 import select
 import socket
@@ -19,21 +20,24 @@ def relay(call: Call, host: str, port: int, check: Check) -> Iterator[tuple[str,
     troubles: list[SundogError] = []
     stop, stopped = socket.socketpair()
     with socket.create_server(("127.0.0.1", 0)) as listener, stopped:
+
         def accept() -> None:
             while stopped not in select.select([listener, stopped], [], [])[0]:
                 client = listener.accept()[0]
                 try:
-                    threading.Thread(target=_copy, args=(client, call.to(host, port), check, troubles),
-                                     daemon=True).start()
+                    threading.Thread(
+                        target=_copy, args=(client, call.to(host, port), check, troubles), daemon=True
+                    ).start()
                 except SundogError as error:
                     troubles.append(error)
                     client.close()
+
         acceptor = threading.Thread(target=accept, daemon=True)
         acceptor.start()
         try:
             yield listener.getsockname()
         except Exception:
-            if troubles:                # the driver only saw its connection close
+            if troubles:  # the driver only saw its connection close
                 raise troubles[0] from None
             raise
         finally:

@@ -1,4 +1,5 @@
 """The keys that database monitors share."""
+
 import re
 from typing import Annotated, Optional
 
@@ -8,6 +9,7 @@ from sundog.monitor.parts.words import Count, Level
 
 class Table(Field):
     """A name that needs no quoting, so it cannot change the statement that it stands in."""
+
     kind = "the name of a table"
     example = "orders or shop.orders"
 
@@ -19,6 +21,7 @@ class Table(Field):
 
 class Keeping(Word):
     """What becomes of a connection after a look."""
+
     allowed = ("keep", "close")
 
 

@@ -3,6 +3,7 @@
 A type's `Driver(p)` has `connect(host, port, password)`, `product(connection)`, `execute(connection, statement,
 within_s)` and `explain(error)`, which gives cause, code and message. It may have `check(first_bytes)`.
 """
+
 import json
 import os
 import queue
@@ -97,9 +98,9 @@ def _listen(line: socket.socket, requests: "queue.SimpleQueue[Optional[bytes]]")
 
 
 def main() -> None:
-    with suppress(ValueError):          # the limit is lower already
+    with suppress(ValueError):  # the limit is lower already
         resource.setrlimit(resource.RLIMIT_DATA, (MOST_MEMORY, MOST_MEMORY))
-    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))            # a core file would hold the password
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # a core file would hold the password
     line = socket.socket(fileno=0)
     worker = Worker()
     requests: "queue.SimpleQueue[Optional[bytes]]" = queue.SimpleQueue()

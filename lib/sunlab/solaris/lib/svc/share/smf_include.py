@@ -2,6 +2,7 @@
 
 A method file ends with `smf_include.smf_main()`: it calls the function start, stop or refresh of that file.
 """
+
 import os
 import subprocess
 import sys
@@ -29,5 +30,5 @@ def smf_main() -> None:
 
 def smf_method_exit(code: int, short_reason: str, reason: str) -> None:
     """Say why in the instance's comment and exit with `code`."""
-    include = ". /lib/svc/share/smf_include.sh; smf_method_exit \"$0\" \"$1\" \"$2\""
+    include = '. /lib/svc/share/smf_include.sh; smf_method_exit "$0" "$1" "$2"'
     sys.exit(subprocess.run(["/sbin/sh", "-c", include, str(code), short_reason, reason], check=False).returncode)
