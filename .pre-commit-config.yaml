@@ -9,6 +9,11 @@ repos:
         entry: .venv/bin/python -m ruff check lib test
         files: ^(lib/|test/|pyproject\.toml$)
         pass_filenames: false
+      - id: ruff-format
+        name: ruff format
+        language: system
+        entry: .venv/bin/python -m ruff format
+        types: [python]
       - id: mypy
         name: mypy
         language: system

@@ -51,8 +51,9 @@ def test_a_group_that_somebody_uses_is_named_and_the_others_stop(coordinator: Co
 
 
 def test_start_brings_back_what_was_stopped_and_names_the_hosts_that_are_away(
-    coordinator: Coordinator, sundog: Sundog  # noqa: F811
-) -> None:  # noqa: F811
+    coordinator: Coordinator,
+    sundog: Sundog,  # noqa: F811
+) -> None:
     coordinator.status = status(**{**TWO, "web": group(state="offline", wanted="stopped")})
     becomes(coordinator, web={"state": "online", "wanted": "online", "epoch": 5})
     code, out, _ = sundog("cluster", "start")
@@ -64,7 +65,7 @@ def test_start_brings_back_what_was_stopped_and_names_the_hosts_that_are_away(
 def test_at_a_terminal_it_asks(
     coordinator: Coordinator,  # noqa: F811
     sundog: Sundog,  # noqa: F811
-    monkeypatch: pytest.MonkeyPatch,  # noqa: F811
+    monkeypatch: pytest.MonkeyPatch,
     answer: str,
     done: bool,
 ) -> None:

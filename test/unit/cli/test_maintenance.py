@@ -58,8 +58,10 @@ def test_draining_waits_until_the_node_is_empty(coordinator: Coordinator, sundog
 
 
 def test_draining_tells_what_stays_and_why(
-    coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch  # noqa: F811
-) -> None:  # noqa: F811
+    coordinator: Coordinator,
+    sundog: Sundog,
+    monkeypatch: pytest.MonkeyPatch,  # noqa: F811
+) -> None:
     monkeypatch.setattr("sundog.cli.parts.maintenance.QUIET_S", 0.1)
     coordinator.explained["candidates"] += [{"node": "n2", "verdict": "no pool tank"}]
     code, _, err = sundog("node", "drain", "n1", "--reason", "patching")
@@ -70,7 +72,7 @@ def test_draining_tells_what_stays_and_why(
 def test_draining_does_not_wait_for_a_group_that_fits_elsewhere_but_may_not_go(
     coordinator: Coordinator,  # noqa: F811
     sundog: Sundog,  # noqa: F811
-    monkeypatch: pytest.MonkeyPatch,  # noqa: F811
+    monkeypatch: pytest.MonkeyPatch,
     what: str,
     said: str,
 ) -> None:
