@@ -1,6 +1,7 @@
 """The layers of the source tree: which package may import which."""
 
 import ast
+import re
 from functools import lru_cache
 from pathlib import Path
 from typing import Iterator, NamedTuple
@@ -27,7 +28,26 @@ FLOORS = {
     "witness": {"config", "core", "solaris", "link"},
     "monitor": {"config", "solaris", "link"},
     "monitord": {"control", "config", "core", "solaris", "resource", "monitor", "incident"},
+    "journal": {"incident"},
+    "terminal": {"core", "health", "language", "solaris"},
+    "support": {
+        "alert",
+        "config",
+        "control",
+        "core",
+        "fence",
+        "incident",
+        "joining",
+        "link",
+        "monitor",
+        "peers",
+        "resource",
+        "solaris",
+        "terminal",
+        "trial",
+    },
     "daemon": {
+        "journal",
         "health",
         "secret",
         "peers",
@@ -46,9 +66,11 @@ FLOORS = {
         "witness",
         "incident",
     },
-    "backup": {"control", "config", "core", "solaris", "secret", "link", "resource", "peers", "daemon"},
+    "backup": {"control", "config", "core", "solaris", "secret", "link", "resource", "peers", "journal", "daemon"},
     "joining": {"secret", "control", "config", "solaris", "link", "resource"},
     "cli": {
+        "support",
+        "terminal",
         "health",
         "backup",
         "secret",
@@ -81,7 +103,7 @@ FLOORS = {
         "monitor",
         "alert",
         "codes",
-        "daemon",
+        "journal",
         "language",
     },
     "rehearsal": {"config", "core", "resource", "incident"},
@@ -182,6 +204,17 @@ def test_a_floor_imports_only_floors_below_it(floor: str) -> None:
             if parts[0] == "sundog" and len(parts) > 1:
                 assert parts[1] in allowed, f"{path.relative_to(TOP)}:{line}: {floor} imports {name}"
             assert parts[0] != "sunlab", f"{path.relative_to(TOP)}:{line}: the product imports the lab"
+
+
+def test_daemon_names_no_cli_module_in_a_string() -> None:
+    """The daemon runs functions in child processes by name, which the check of imports cannot see."""
+    found = [
+        f"{path.relative_to(TOP)}:{number}"
+        for path in sources(SUNDOG / "daemon")
+        for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), 1)
+        if re.search(r"sundog[./]cli\b|[\"']\.?cli[.\"']", line)
+    ]
+    assert found == []
 
 
 def test_the_core_has_no_input_output_clock_or_chance() -> None:

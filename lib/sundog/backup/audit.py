@@ -3,8 +3,8 @@
 import os
 import syslog
 
-from sundog.daemon.audited import AuditedJournal
 from sundog.folders import make_folder
+from sundog.journal.audited import AuditedJournal
 from sundog.secret.store import VAR
 from sundog.solaris.log import harmless, log
 

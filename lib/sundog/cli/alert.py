@@ -6,10 +6,11 @@ from typing import Any, Optional
 import click
 
 from sundog.alertd import report
-from sundog.cli.parts import names, show
+from sundog.cli.parts import names
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.client import TEST_S, Control, NoDaemon
 from sundog.incident.read import DIRECTORY
+from sundog.terminal import show
 
 IN_FORCE = "/etc/sundog/cluster.yaml"
 HEAD = ("ALERT", "TYPE", "TELLS OF", "WAITING", "TROUBLE")

@@ -160,7 +160,7 @@ def without_key(path: str) -> str:
 def without_secrets(cluster: Cluster) -> list[str]:
     """The passwords, keys and packages that monitors, alerts and cluster links do not find on this host."""
     from sundog import monitor
-    from sundog.cli.here.lacks import message_objections
+    from sundog.support.host.lacks import message_objections
 
     host = os.uname().nodename.split(".")[0]
     groups = [group for group in cluster.groups.values() if cluster.single or host in group.nodes]

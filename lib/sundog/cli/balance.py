@@ -7,13 +7,13 @@ from typing import Any, Mapping
 import click
 
 from sundog.cli.group import goes_on, wait_for
-from sundog.cli.parts import show
 from sundog.cli.parts.durations import seconds
 from sundog.cli.parts.loads import load
-from sundog.cli.parts.overview import set_aside
 from sundog.cli.parts.previews import warn
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.wait import Aim
+from sundog.terminal import show
+from sundog.terminal.overview import set_aside
 
 _AGAIN = "no further move was begun; 'sundog balance' shows what is left"
 

@@ -7,11 +7,11 @@ from typing import Any, Mapping
 import click
 
 from sundog.cli.group import anyway, goes_on, wait_for, waiting
-from sundog.cli.parts import show
 from sundog.cli.parts.causes import has_older_leader
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut
 from sundog.cli.parts.wait import Aim, Entry, is_restarting
 from sundog.control.client import START, Refused
+from sundog.terminal import show
 
 OUTLASTS = "nothing starts until 'sundog cluster start', also after a reboot"
 _ANYWAY = "have them let go of it, or: sundog cluster stop --anyway"

@@ -4,11 +4,11 @@ import time
 
 import click
 
-from sundog.cli.parts import show
-from sundog.cli.parts.overview import when
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.control.asker import asker
+from sundog.terminal import show
+from sundog.terminal.overview import when
 
 HEAD = ("WHEN", "CLUSTER", "EVENT", "STATE", "RESULT")
 GOES_ON = "it is sent again for a day; 'sundog event list' follows it"

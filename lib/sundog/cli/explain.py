@@ -2,8 +2,9 @@
 
 import click
 
-from sundog.cli.parts import names, show
+from sundog.cli.parts import names
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
+from sundog.terminal import show
 
 
 @click.command(epilog=EXITS)

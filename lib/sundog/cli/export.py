@@ -6,7 +6,7 @@ from typing import Mapping, Optional
 
 import click
 
-from sundog.cli.parts import changes, names, show, stamp
+from sundog.cli.parts import changes, names, stamp
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue
 from sundog.config.install import FILE, PRIVATE, place, write_whole
@@ -14,6 +14,7 @@ from sundog.config.load import parse, text_of
 from sundog.config.overlay import Overlay
 from sundog.errors import ConfigProblem
 from sundog.resource import parameters
+from sundog.terminal import show
 
 
 @click.command(epilog=EXITS)

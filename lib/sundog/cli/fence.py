@@ -4,8 +4,9 @@ from typing import Any, Mapping, Optional
 
 import click
 
-from sundog.cli.parts import names, show
+from sundog.cli.parts import names
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
+from sundog.terminal import show
 
 HEAD = ("NODE", "LEVEL", "DEVICE", "POWER", "TESTED", "TROUBLE")
 

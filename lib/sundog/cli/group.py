@@ -6,17 +6,18 @@ from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 import click
 
-from sundog.cli.parts import causes, losses, maintenance, names, show
+from sundog.cli.parts import causes, losses, maintenance, names
 from sundog.cli.parts.causes import code_of, has_older_leader
 from sundog.cli.parts.durations import extension_s, seconds
 from sundog.cli.parts.patterns import is_pattern, matching
 from sundog.cli.parts.previews import show_previews, warn
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.cli.parts.show import under_way
 from sundog.cli.parts.wait import Aim, End, Entry, has_lost_owner, hopeless, is_change, judge, unmoved, with_owner
 from sundog.control.asker import asker
 from sundog.control.client import Lines, Refused
+from sundog.terminal import show
+from sundog.terminal.show import under_way
 
 QUIET_S = 1.0  # how long nothing must happen before it is asked whether there is hope
 KNOWN_AFTER_S = 3.0  # an accepted request is to be seen on every node that hears the leader

@@ -5,13 +5,13 @@ from typing import Any, Mapping
 
 import click
 
-from sundog.cli.parts import problems
 from sundog.cli.parts.durations import seconds
 from sundog.cli.parts.session import Session, json_option, pass_session
-from sundog.cli.parts.show import printable
 from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.health.catalogue import CRITICAL, DEGRADED, OK, SEVERITIES, STOPPED
+from sundog.terminal import problems
+from sundog.terminal.show import printable
 
 Status = Mapping[str, Any]
 

@@ -6,14 +6,14 @@ from typing import Any
 
 import click
 
-from sundog.cli.parts import show
-from sundog.cli.parts.journals import report_skipped
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.control.client import Control
 from sundog.errors import ConfigProblem, SundogError
 from sundog.incident import queries, words
 from sundog.incident.read import DIRECTORY
 from sundog.language import local
+from sundog.support.journals import report_skipped
+from sundog.terminal import show
 
 #: The files are read as they are if the coordinator has not brought them up to date by then.
 _FETCH_S = 6.0

@@ -70,7 +70,7 @@ def command(session: Session, host: str, port: int, code_file: Optional[TextIO],
     finally:
         line.close()
     session.record_change()
-    from sundog.cli.here.lacks import objections
+    from sundog.support.host.lacks import objections
 
     lacks = objections(cluster)
     addresses = list(cluster.nodes[guest.name].addresses)

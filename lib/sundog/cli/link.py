@@ -4,8 +4,8 @@ from typing import Any
 
 import click
 
-from sundog.cli.parts import show
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
+from sundog.terminal import show
 
 HEAD = ("TO", "FROM", "LINK", "STATE", "FOR")
 

@@ -8,13 +8,15 @@ from typing import Collection, Iterator, Optional, Sequence
 
 import click
 
-from sundog.cli.parts import journals, names, show
+from sundog.cli.parts import names
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session, until_interrupted
 from sundog.config.fields import BadValue
 from sundog.errors import SundogError
 from sundog.incident import entries
 from sundog.incident.entries import SEVERITIES, Choice
 from sundog.language import local as local_words
+from sundog.support import journals
+from sundog.terminal import show
 
 _MOST_NAMES = 10000
 
@@ -136,8 +138,8 @@ def command(
 
 def mistyped(session: Session, choice: Choice, files: Sequence[str]) -> Iterator[str]:
     """A line for each word of the choice that names nothing."""
-    from sundog.cli.parts.overview import named
     from sundog.codes import CODES
+    from sundog.terminal.overview import named
 
     yield from (f"there is no code {code!r}{meant(code, CODES)}" for code in choice.codes if code not in CODES)
     asked = dict.fromkeys(

@@ -7,11 +7,12 @@ from typing import Any, Optional
 
 import click
 
-from sundog.cli.parts import freezing, names, show
+from sundog.cli.parts import freezing, names
 from sundog.cli.parts.durations import seconds
 from sundog.cli.parts.maintenance import lasting
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.errors import SundogError
+from sundog.terminal import show
 
 HEAD = ("GROUP", "MONITOR", "TYPE", "RESOURCE", "NODE", "STATE", "FOR", "TOOK", "ANSWER")
 IN_FORCE = "/etc/sundog/cluster.yaml"

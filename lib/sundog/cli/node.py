@@ -5,11 +5,12 @@ from typing import Any, Callable, Optional
 import click
 
 from sundog.cli.group import goes_on, waiting
-from sundog.cli.parts import maintenance, names, previews, show
+from sundog.cli.parts import maintenance, names, previews
 from sundog.cli.parts.comment import comment_option
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.control.asker import asker
 from sundog.control.client import END, START
+from sundog.terminal import show
 
 _REPLACES_WITHIN_S = 60.0
 

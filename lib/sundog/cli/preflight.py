@@ -4,12 +4,13 @@ from typing import Sequence
 
 import click
 
-from sundog.cli.parts import names, show
-from sundog.cli.parts.overview import set_aside
+from sundog.cli.parts import names
 from sundog.cli.parts.patterns import matching
 from sundog.cli.parts.previews import warn
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.client import TEST_S
+from sundog.terminal import show
+from sundog.terminal.overview import set_aside
 
 
 @click.command(epilog=EXITS)

@@ -5,9 +5,10 @@ from typing import Any, Callable, Optional
 
 import click
 
-from sundog.cli.parts import forcing, show
+from sundog.cli.parts import forcing
 from sundog.cli.parts.comment import comment_option
 from sundog.cli.parts.session import EXITS, Session, TimedOut, json_option, pass_session
+from sundog.terminal import show
 
 _LOOK_S = 0.2
 _WITHIN_S = 30.0

@@ -5,8 +5,7 @@ from typing import Any, Mapping, Optional, Sequence
 
 import click
 
-from sundog.cli.check import IN_FORCE
-from sundog.cli.parts import changes, names, show
+from sundog.cli.parts import changes, names
 from sundog.cli.parts.durations import seconds
 from sundog.cli.parts.previews import about
 from sundog.cli.parts.progress import Progress
@@ -14,6 +13,8 @@ from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_s
 from sundog.errors import ConfigProblem
 from sundog.incident import read
 from sundog.incident.experience import experience
+from sundog.support.host_check import IN_FORCE
+from sundog.terminal import show
 
 _MOST_PAIRS = 10
 _SEED = 1

@@ -147,7 +147,7 @@ def _confirm(session: Session, plan: "Plan") -> None:
 
 
 def _lacks(plan: "Plan") -> list[str]:
-    from sundog.cli.here.lacks import objections
+    from sundog.support.host.lacks import objections
 
     return [f"this host is not ready yet: {text}" for text in objections(plan.cluster)]
 

@@ -6,9 +6,10 @@ from typing import Optional
 
 import click
 
-from sundog.cli.parts import changes, show
+from sundog.cli.parts import changes
 from sundog.cli.parts.comment import comment_option
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
+from sundog.terminal import show
 
 _CHANGE_COLUMNS = 32
 

@@ -5,12 +5,12 @@ from typing import Any, Optional
 
 import click
 
-from sundog.cli.parts import show
 from sundog.cli.parts.prompts import read_hidden
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.asker import asker
 from sundog.control.client import CONTROL, NoDaemon
 from sundog.secret.values import parse_name
+from sundog.terminal import show
 
 _WITHIN_S = 180.0
 _dry_run = click.option("--dry-run", is_flag=True, help="Check the request and the nodes; change nothing.")

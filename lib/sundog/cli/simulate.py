@@ -4,8 +4,7 @@ from typing import Any, Mapping
 
 import click
 
-from sundog.cli.check import read
-from sundog.cli.parts import names, show
+from sundog.cli.parts import names
 from sundog.cli.parts.loads import load
 from sundog.cli.parts.session import FAILED, Session, json_option, pass_session
 from sundog.config.load import required
@@ -13,6 +12,8 @@ from sundog.control.client import Refused
 from sundog.core.group.objections import Nodes
 from sundog.core.place import forecast, outage, whatif
 from sundog.errors import ConfigProblem
+from sundog.support.host_check import read
+from sundog.terminal import show
 
 _EXITS = """\b
 Exit status: 0 every group would run; 1 a group would be without a home;

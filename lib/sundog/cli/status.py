@@ -5,13 +5,15 @@ from typing import Any, Mapping, Sequence
 
 import click
 
-from sundog.cli.parts import elsewhere, names, resources, show
-from sundog.cli.parts.overview import overview
+from sundog.cli.parts import names, resources
 from sundog.cli.parts.patterns import matching
 from sundog.cli.parts.session import EXITS, NO_DAEMON, Failed, Session, json_option, pass_session, until_interrupted
 from sundog.control.client import Control, NoDaemon
 from sundog.errors import SundogError
 from sundog.solaris.log import harmless
+from sundog.support import elsewhere
+from sundog.terminal import show
+from sundog.terminal.overview import overview
 
 CLEAR = "\x1b[H\x1b[2J"
 #: The leader's word on standbys is left out when it takes longer.

@@ -5,14 +5,15 @@ from typing import Any, Optional, Sequence, Union
 
 import click
 
-from sundog.cli.parts import names, show
+from sundog.cli.parts import names
 from sundog.cli.parts.causes import is_older
-from sundog.cli.parts.journals import report_skipped
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.control.client import NoDaemon, Refused
 from sundog.incident import queries
 from sundog.incident.moves import KINDS, Move, Phase, Step, from_plain
 from sundog.incident.read import DIRECTORY
+from sundog.support.journals import report_skipped
+from sundog.terminal import show
 
 HEAD = ("WHEN", "FROM", "TO", *(kind.upper() for kind in KINDS), "AWAY", "WHY")
 #: Of a pipe, which has no width.

@@ -4,9 +4,9 @@ import click
 
 from sundog.cli.parts import names
 from sundog.cli.parts.maintenance import lasting
-from sundog.cli.parts.overview import maintenance
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.stretch import FACTOR, find_stretch, stretched, timeouts_of
+from sundog.terminal.overview import maintenance
 
 
 @click.group(epilog=EXITS)

@@ -9,9 +9,9 @@ from typing import Any, Iterator, Sequence, TextIO, Union
 
 import click
 
-from sundog.cli.parts import show
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue, Cidr
+from sundog.terminal import show
 from sundog.trial import report, zone
 from sundog.trial.alone import Wanted, alone
 from sundog.trial.course import FAILED, PASSED, Log, Outcome, carry_out
@@ -219,9 +219,9 @@ def reporting(path: str) -> Iterator[TextIO]:
 
 def assumed() -> list[str]:
     """What 'sundog check --here' finds on this host, for the report."""
-    from sundog.cli.here import table
     from sundog.resource import names
     from sundog.solaris.host import Host
+    from sundog.support.host import table
 
     found = table.looked_at(Host(), names())
     others = [f"  {one}" for one in found if one.state != table.AS_ASSUMED]

@@ -17,9 +17,9 @@ from sundog.config.problems import ERROR, ConfigError, Mark, Problem
 from sundog.console import settings, tls, validity
 from sundog.console.login.checker import Checker
 from sundog.control.rights import CONSOLE_USER
-from sundog.daemon.audited import AuditedJournal
 from sundog.errors import ConfigProblem, SundogError
 from sundog.folders import make_folder, make_run_folder
+from sundog.journal.audited import AuditedJournal
 from sundog.link.tcp.connections import raise_limit
 from sundog.solaris.log import log
 from sundog.solaris.output import printing

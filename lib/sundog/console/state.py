@@ -16,8 +16,8 @@ from sundog.console.login.oidc import Client
 from sundog.console.login.sessions import Sessions
 from sundog.console.settings import Settings
 from sundog.control.rights import Rights
-from sundog.daemon.journal import Journal
 from sundog.errors import SundogError
+from sundog.journal.writer import Journal
 from sundog.text import clean
 
 #: (user, password, address) -> why they are refused, or "".

@@ -4,7 +4,7 @@ import asyncio
 from collections import deque
 from datetime import datetime, timezone
 
-from sundog.daemon.journal import Entry
+from sundog.journal.writer import Entry
 
 MOST_WAITING = 1000
 

@@ -15,11 +15,11 @@ from sundog.core.lead import told, whole
 from sundog.core.ledger import upkeep
 from sundog.core.ledger.effects import Journal as Line
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STOPPING, GroupEntry, Ledger
-from sundog.daemon.journal import Entry, Journal, stamped
 from sundog.incident import facts
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.read import FILE
 from sundog.incident.times import instant
+from sundog.journal.writer import Entry, Journal, stamped
 
 LARGEST = 1 << 20
 #: A cluster that has had no leader for so long is worth a line.

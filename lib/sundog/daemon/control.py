@@ -18,13 +18,13 @@ from sundog.config.limits import MAX_MESSAGE_BYTES
 from sundog.control.operations import MANAGE, OPERATIONS, READ, BadRequest, required_right, understood
 from sundog.control.rights import CONSOLE_USER, Denied, check, check_bounds, check_others, confined
 from sundog.daemon.allowance import Allowances, RateLimited
-from sundog.daemon.answers.desk import Desk
 from sundog.daemon.callers import Callers, is_root
-from sundog.daemon.journal import Journal
+from sundog.daemon.loop import Daemon
 from sundog.daemon.operations import Answer, Call, handlers, one_line
 from sundog.daemon.reports.defects import InternalError
 from sundog.daemon.tasks import Tasks
 from sundog.errors import SundogError
+from sundog.journal.writer import Journal
 from sundog.resource.parts.instances import zones_of
 from sundog.solaris.rbac import peer_uid
 
@@ -43,10 +43,10 @@ _PACE_S = 0.003
 class Control:
     """Serves the socket at `path`."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, path: str, desk: Desk, journal: Journal) -> None:
+    def __init__(self, loop: asyncio.AbstractEventLoop, path: str, daemon: Daemon, journal: Journal) -> None:
         self.loop = loop
         self.path = path
-        self.desk = desk
+        self.daemon = daemon
         self.journal = journal
         self.callers = Callers(loop, self._zones)
         self.applied_again = ""  # a configuration that is to be applied again: nodes leave yet
@@ -67,7 +67,7 @@ class Control:
         self._handlers = handlers()
 
     def _zones(self) -> dict[str, list[str]]:
-        return {name: zones_of(group) for name, group in self.desk.cluster.groups.items()}
+        return {name: zones_of(group) for name, group in self.daemon.cluster.groups.items()}
 
     async def open(self) -> None:
         if os.path.exists(self.path):
@@ -264,7 +264,7 @@ class Control:
             said = one_line(f"'{call.name}' of {call.caller.by or call.caller.user} has failed: {error!r}")
             if self._may_tell(call):
                 self.journal.say(traceback.format_exc())
-                self.desk.tell("REQUEST-FAILED", "error", said)
+                self.daemon.tell("REQUEST-FAILED", "error", said)
             await call.say(refusal(InternalError(said, "this is a defect of Sundog: please report it")))
 
     async def admit(self, call: Call) -> None:
@@ -273,7 +273,7 @@ class Control:
         try:
             check(call.caller.user, call.caller.rights, call.name, call.words)
             if call.name == "request" and not call.caller.rights.manage:
-                check_others(call.caller.user, call.caller.rights, call.words, self.desk.cluster.groups)
+                check_others(call.caller.user, call.caller.rights, call.words, self.daemon.cluster.groups)
         except Denied as error:
             if required_right(call.name, call.words) != READ:
                 self._tell_refusal(call, error)
@@ -290,7 +290,7 @@ class Control:
     def _tell_refusal(self, call: Call, error: SundogError) -> None:
         if self._may_tell(call):
             text = one_line(error.what.replace(call.caller.user, call.caller.by, 1))
-            self.desk.tell(
+            self.daemon.tell(
                 "DENIED", "notice", text, fields={"user": call.caller.user, "op": call.name, "error": error.code}
             )
 

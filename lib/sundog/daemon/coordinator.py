@@ -26,6 +26,18 @@ from sundog.errors import SundogError
 from sundog.link.lan import Lan
 
 
+class Socket(Protocol):
+    """The control socket (daemon/control.py) as the daemon uses it."""
+
+    path: str
+
+    async def open(self) -> None: ...
+
+    async def close(self) -> None: ...
+
+    def changed(self, mark: object = None) -> None: ...
+
+
 class Coordinator(Protocol):
     loop: asyncio.AbstractEventLoop
     name: str

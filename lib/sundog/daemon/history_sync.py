@@ -15,11 +15,11 @@ from sundog.control.operations import UNKNOWN_OP
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.chronicle import Chronicle
 from sundog.daemon.history_store import HistoryStore, bucket_of, total
-from sundog.daemon.journal import Entry
 from sundog.daemon.reports.defects import HISTORY, Defects
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.incident.times import Reading
+from sundog.journal.writer import Entry
 from sundog.peers import Older, Peers
 
 Answer = dict[str, Any]

@@ -20,15 +20,14 @@ from sundog.core.node import Node
 from sundog.daemon.ages.presence import Presence
 from sundog.daemon.ages.since import Since
 from sundog.daemon.answers.child import Children
-from sundog.daemon.answers.desk import Answer, Desk, Socket
 from sundog.daemon.answers.links import matrix
 from sundog.daemon.answers.pulses import Pulses
 from sundog.daemon.answers.queries import Queries
 from sundog.daemon.answers.quorum import missed, quorum
 from sundog.daemon.answers.requests import Requests
 from sundog.daemon.answers.status import explain, status
-from sundog.daemon.audited import AuditedJournal
 from sundog.daemon.chronicle import Chronicle
+from sundog.daemon.coordinator import Socket
 from sundog.daemon.effects import Effects
 from sundog.daemon.ends import Ends
 from sundog.daemon.fencing import Fencer
@@ -44,7 +43,6 @@ from sundog.daemon.guard.pinger import Pinger
 from sundog.daemon.history_sync import HistorySync
 from sundog.daemon.holders.reservations import Reservations
 from sundog.daemon.holders.workers import Holders
-from sundog.daemon.journal import Entry
 from sundog.daemon.leaving import farewell
 from sundog.daemon.leaving.detached import Attaching, runs_on
 from sundog.daemon.leaving.handover import hand_over
@@ -68,8 +66,12 @@ from sundog.daemon.tasks import Tasks
 from sundog.daemon.windows import Windows
 from sundog.errors import SundogError
 from sundog.incident import cluster_clock
+from sundog.journal.audited import AuditedJournal
+from sundog.journal.writer import Entry
 from sundog.link.lan import Lan
 from sundog.peers import Peers
+
+Answer = dict[str, Any]
 
 _FAILFAST_WITHIN_S = 1.0
 _SHORTEST_TICK_S = 0.001
@@ -77,7 +79,7 @@ _LATE = 0.25  # of L: a tick that much behind its time is told
 _LATE_AGAIN_S = 60.0
 
 
-class Daemon(Desk):
+class Daemon:
     """One node's daemon. The parts are made by main.py and put in with `attach` before `start`."""
 
     board: Board
@@ -95,6 +97,7 @@ class Daemon(Desk):
     strays: StrayScanner
     survey: StraySurvey
     confirmer: StopConfirmer
+    network_changed: Callable[[], None]
 
     def __init__(
         self,
@@ -378,6 +381,7 @@ class Daemon(Desk):
         return [name for name, member in self.node.ledger.members.items() if member.joined]
 
     def outcome(self, fmri: str, group: str, method: str, ok: bool, error: str, refused: bool) -> bool:
+        """Record the result of an SMF method. Return False if a failed method must not be retried."""
         if not ok:
             self.tell("METHOD-FAILED", "warning", f"{fmri}: {method} method: {error}", group=group)
         if method == "start":
@@ -388,9 +392,11 @@ class Daemon(Desk):
         return again
 
     def identified(self, group: str, known: dict[str, str]) -> None:
+        """Record the identities of resources of the group, such as the GUID of a pool."""
         self.happen(events.Identified(group, known))
 
     async def record_devices(self, group: str, fmri: str) -> None:
+        """If the instance is a pool with redundancy, update the ledger's record of its current devices."""
         await self.pools.record_now(group, fmri)
 
     def status(self) -> Answer:
@@ -408,9 +414,11 @@ class Daemon(Desk):
         return await matrix(self)
 
     async def standbys(self) -> Answer:
+        """Return the groups that no other node could take over, each with the reason."""
         return dict((await self.request("standbys", ""))["verdicts"])
 
     async def check_strays_before(self, request: str, group: str) -> str:
+        """Have all nodes check for strays if the request lets groups start. Return a note for the operator, or ""."""
         return await self.survey.before(request, group)
 
     async def request(

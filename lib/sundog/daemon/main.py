@@ -27,7 +27,6 @@ from sundog.core.node import Node
 from sundog.daemon.answers.child import Children
 from sundog.daemon.answers.queries import Queries
 from sundog.daemon.answers.relay import Relay
-from sundog.daemon.audited import AuditedJournal
 from sundog.daemon.boot import boot_id, recall, set_copy_aside
 from sundog.daemon.changes import preflight
 from sundog.daemon.control import Control
@@ -75,6 +74,7 @@ from sundog.daemon.tasks import is_abandoned_error
 from sundog.errors import ConfigProblem, SundogError
 from sundog.failfast.ending import reset
 from sundog.folders import PRIVATE, make_files_private, make_folder, make_run_folder
+from sundog.journal.audited import AuditedJournal
 from sundog.link.lan import Lan
 from sundog.link.tcp.connections import could_not_accept, raise_limit
 from sundog.monitord import questions

@@ -10,11 +10,11 @@ from sundog.cli.main import run
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.daemon import chronicle
 from sundog.daemon.chronicle import Chronicle
-from sundog.daemon.journal import Journal
 from sundog.errors import ConfigProblem
 from sundog.incident import words
 from sundog.incident.read import FILE, entries
 from sundog.incident.story import Incident, incidents, instant, seconds
+from sundog.journal.writer import Journal
 
 DATA = Path(__file__).parents[2] / "data/chronicles"
 BEGAN = seconds("2026-12-21T12:00:00.000Z")

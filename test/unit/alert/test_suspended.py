@@ -9,10 +9,10 @@ import pytest
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.upkeep import CLUSTER, Upkeep, key
 from sundog.daemon.chronicle import Chronicle
-from sundog.daemon.journal import stamped
 from sundog.incident import words
 from sundog.incident.read import entries
 from sundog.incident.story import incidents
+from sundog.journal.writer import stamped
 
 
 class Owner:

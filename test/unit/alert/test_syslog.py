@@ -13,7 +13,7 @@ from typing import Any, Iterator
 import pytest
 
 from sundog.alert.syslog import Syslog
-from sundog.daemon.journal import Journal
+from sundog.journal.writer import Journal
 
 
 class Syslogd:

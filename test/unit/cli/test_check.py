@@ -10,7 +10,6 @@ from typing import Iterator, Mapping, NamedTuple, Optional
 import pytest
 
 from sundog.cli import apply, check
-from sundog.cli.here import table
 from sundog.cli.main import run
 from sundog.cli.parts import changes
 from sundog.config.fields import Cidr, FileName, ZoneName
@@ -20,6 +19,8 @@ from sundog.control.asker import asker
 from sundog.errors import SundogError
 from sundog.resource import names
 from sundog.resource.floating_ip import InZone
+from sundog.support import host_check
+from sundog.support.host import table
 from unit.coordinator import Coordinator
 
 
@@ -53,7 +54,7 @@ groups:
 @pytest.fixture(autouse=True)
 def few_types(monkeypatch: pytest.MonkeyPatch) -> None:
     """The command reads with the resource types of this test."""
-    for module in (check, changes):
+    for module in (host_check, changes):
         monkeypatch.setattr(module, "examine_file", lambda file, _: examine_file(file, TYPES))
     monkeypatch.setattr(table, "looked_at", lambda host, types: [])  # the host that tests run on is no Solaris
 
@@ -175,7 +176,7 @@ def test_check_here_names_the_links_that_this_host_cannot_use(
     top = file.parent
     (top / "key").write_text("AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n")
     (top / "key").chmod(0o600)
-    monkeypatch.setattr("sundog.cli.here.lacks.os.uname", lambda: SimpleNamespace(nodename="n1.example.org"))
+    monkeypatch.setattr("sundog.support.host.lacks.os.uname", lambda: SimpleNamespace(nodename="n1.example.org"))
     file.write_text(LINKED.format(top=top))
     assert sundog(file, "check", str(file), "--here", "--json") == 2
     absent = json.loads(said(capsys)[0])["host"]

@@ -51,7 +51,7 @@ def test_a_group_that_somebody_uses_is_named_and_the_others_stop(coordinator: Co
 
 
 def test_start_brings_back_what_was_stopped_and_names_the_hosts_that_are_away(
-    coordinator: Coordinator,
+    coordinator: Coordinator,  # noqa: F811
     sundog: Sundog,  # noqa: F811
 ) -> None:
     coordinator.status = status(**{**TWO, "web": group(state="offline", wanted="stopped")})

@@ -6,15 +6,15 @@ from typing import Any
 
 import pytest
 
-from sundog.cli.here import system, table
-from sundog.cli.here.groups import refused
-from sundog.cli.here.lacks import type_objections
 from sundog.config.fields import FileName
 from sundog.config.model import Cluster, Group, Resource
 from sundog.resource import zone
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandMissing, Done
 from sundog.solaris.smf import RESTARTER
+from sundog.support.host import system, table
+from sundog.support.host.groups import refused
+from sundog.support.host.lacks import type_objections
 from unit.scripted import Script, contract
 
 SOLARIS = {

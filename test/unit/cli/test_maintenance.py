@@ -58,8 +58,8 @@ def test_draining_waits_until_the_node_is_empty(coordinator: Coordinator, sundog
 
 
 def test_draining_tells_what_stays_and_why(
-    coordinator: Coordinator,
-    sundog: Sundog,
+    coordinator: Coordinator,  # noqa: F811
+    sundog: Sundog,  # noqa: F811
     monkeypatch: pytest.MonkeyPatch,  # noqa: F811
 ) -> None:
     monkeypatch.setattr("sundog.cli.parts.maintenance.QUIET_S", 0.1)

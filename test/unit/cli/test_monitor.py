@@ -6,11 +6,11 @@ from unittest.mock import Mock
 
 import pytest
 
-from sundog.cli.here.lacks import type_objections
 from sundog.cli.main import run
-from sundog.cli.parts import show
 from sundog.config.load import examine
 from sundog.resource import parameters
+from sundog.support.host.lacks import type_objections
+from sundog.terminal import show
 from unit.talkers import answers, page, server
 from unit.two_nodes import TWO
 

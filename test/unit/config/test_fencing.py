@@ -2,7 +2,6 @@
 
 import pytest
 
-from sundog.cli.here.lacks import controller_objections
 from sundog.config.diff import diff
 from sundog.config.load import Reading, examine
 from sundog.config.model import FenceLevel
@@ -12,6 +11,7 @@ from sundog.config.sections.scsi import Scsi, all_disks, disks_of, unnamed
 from sundog.fence.ipmi import Params as Ipmi
 from sundog.fence.manual import Params as Manual
 from sundog.fence.redfish import Params as Redfish
+from sundog.support.host.lacks import controller_objections
 
 TEXT = """cluster: shop
 nodes:

@@ -14,13 +14,13 @@ from typing import Any
 import pytest
 
 from sundog.cli.check import votes
-from sundog.cli.here.lacks import holder_objections
 from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.witness import Settings
 from sundog.config.witness import examine as examine_witness
 from sundog.daemon import start
 from sundog.daemon.holders.workers import maker
 from sundog.errors import ConfigProblem
+from sundog.support.host.lacks import holder_objections
 from unit.two_nodes import TWO, WITNESS, cluster, read
 
 ENSEMBLE = TWO + (

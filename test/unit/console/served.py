@@ -16,7 +16,7 @@ from sundog.console.endpoints import Endpoint, Local
 from sundog.console.main import listen
 from sundog.console.settings import Settings
 from sundog.console.state import Console
-from sundog.daemon.journal import Journal
+from sundog.journal.writer import Journal
 
 #: Every user has this password; a coordinator gives root all rights.
 USER = "root"

@@ -7,10 +7,9 @@ from types import SimpleNamespace
 
 from sundog.config.model import Rules
 from sundog.daemon import callers
-from sundog.daemon.answers.desk import Desk
-from sundog.daemon.audited import AuditedJournal
 from sundog.daemon.control import Control
 from sundog.errors import NotPermitted
+from sundog.journal.audited import AuditedJournal
 from unit.coordinator import group, status
 
 HELD = {
@@ -33,7 +32,7 @@ def users(monkeypatch):
     return held
 
 
-class Shop(Desk):
+class Shop:
     def __init__(self, folder, name):
         (folder / f"{name}.var").mkdir(exist_ok=True)
         self.path = str(folder / name)
@@ -56,6 +55,13 @@ class Shop(Desk):
             raise NotPermitted(f"there is no group {group}", "sundog status lists the groups")
         self.requests.append((op, group))
         return {"ok": True, "text": "accepted"}
+
+    async def check_strays_before(self, request, group):
+        return ""
+
+    async def links(self):
+        """Stands for a defect in a handler."""
+        raise NotImplementedError
 
     def becomes(self, **changes):
         self.now = {**self.now, **changes}

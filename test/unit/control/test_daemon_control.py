@@ -9,14 +9,14 @@ from types import SimpleNamespace
 from typing import Any, Callable
 
 from sundog.daemon.backlog import MOST_WAITING, Backlog
-from sundog.daemon.control import Control, Desk
+from sundog.daemon.control import Control
 from sundog.daemon.guard.deadline import DeadlineKeeper
-from sundog.daemon.journal import Journal
 from sundog.errors import NotPermitted
 from sundog.failfast.server import Keeper
+from sundog.journal.writer import Journal
 
 
-class Counter(Desk):
+class Counter:
     """A desk that says what it was asked."""
 
     def __init__(self) -> None:
@@ -39,6 +39,12 @@ class Counter(Desk):
 
     def identified(self, group: str, known: dict[str, str]) -> None:
         self.known.append((group, known))
+
+    async def check_strays_before(self, request, group):
+        return ""
+
+    async def record_devices(self, group, fmri):
+        pass
 
     def status(self) -> dict[str, Any]:
         self.looks += 1

@@ -11,14 +11,14 @@ import pytest
 
 from sundog import peers
 from sundog.cli.main import run
-from sundog.cli.parts import elsewhere, journals
 from sundog.cli.parts.session import Session
 from sundog.core.ledger import formats
-from sundog.daemon import journal
 from sundog.daemon.operations import history
 from sundog.incident import entries
 from sundog.incident.moves import STARTED, Move, Phase, with_steps
 from sundog.incident.story import instant
+from sundog.journal import writer as journal
+from sundog.support import elsewhere, journals
 from unit.daemon.test_three import play
 
 pytestmark = pytest.mark.slow

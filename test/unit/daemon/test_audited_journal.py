@@ -8,9 +8,9 @@ import pytest
 from sundog.cli.main import run
 from sundog.control.rights import EVERYTHING, Rights
 from sundog.daemon.allowance import Allowances, RateLimited
-from sundog.daemon.audited import AuditedJournal
 from sundog.incident import clocks, entries
 from sundog.incident.entries import Choice
+from sundog.journal.audited import AuditedJournal
 
 START = 1_800_000_000.0
 HOURS_3 = 3 * 3600

@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from sundog.daemon import journal
-from sundog.daemon.journal import Journal
 from sundog.failfast import server
 from sundog.failfast.server import Deadline, now
+from sundog.journal import writer as journal
+from sundog.journal.writer import Journal
 
 LIBRARY = str(Path(server.__file__).parents[2])
 SAYING = [

@@ -16,9 +16,9 @@ from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import STARTING
 from sundog.daemon.boot import recall
 from sundog.daemon.holders.known import Racks
-from sundog.daemon.journal import Journal
 from sundog.daemon.settings.bundle import Shelf
 from sundog.daemon.store import Store
+from sundog.journal.writer import Journal
 from sundog.link.key import load_key
 from sundog.link.partition.disk import SlotDisk
 from sundog.resource import parameters

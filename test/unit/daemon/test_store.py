@@ -12,9 +12,9 @@ from sundog.core.ledger.effects import Stored
 from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.boot import boot_id, recall, set_copy_aside
-from sundog.daemon.journal import Journal
 from sundog.daemon.store import _HEAD, _MAGIC, PLACE, Store, StoreFailed, _digest
 from sundog.errors import ConfigProblem, SundogError
+from sundog.journal.writer import Journal
 from sundog.link.codec import pack
 
 

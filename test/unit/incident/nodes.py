@@ -7,10 +7,10 @@ from sundog.core.cause.codes import Cause
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
 from sundog.daemon.chronicle import Chronicle
 from sundog.daemon.history_store import HistoryStore
-from sundog.daemon.journal import stamped
 from sundog.incident import queries
 from sundog.incident.cluster_clock import ClusterClock
 from sundog.incident.facts import finding_fields
+from sundog.journal.writer import stamped
 
 NAMES = ("n1", "n2", "n3")
 BEGAN = 1_700_000_000.0

@@ -7,8 +7,8 @@ from types import SimpleNamespace
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.history_store import HistoryStore
 from sundog.daemon.history_sync import HistorySync
-from sundog.daemon.journal import stamped
 from sundog.daemon.reports.defects import Defects
+from sundog.journal.writer import stamped
 from sundog.peers import Peers
 
 

@@ -8,8 +8,8 @@ import pytest
 
 import sundog
 from sundog.cli.main import run
-from sundog.cli.parts import show
 from sundog.language import catalogue, chosen, translated
+from sundog.terminal import show
 
 JAPANESE = catalogue("ja")
 

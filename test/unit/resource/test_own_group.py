@@ -5,7 +5,6 @@ from typing import Any
 
 import pytest
 
-from sundog.cli.here import system
 from sundog.config.fields import Command, PoolName
 from sundog.config.load import examine
 from sundog.daemon.groups.host import ThisHost
@@ -15,6 +14,7 @@ from sundog.resource.parts import zoneneeds
 from sundog.resource.parts.preflight import problems_of
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import units
+from sundog.support.host import system
 from unit.scripted import host
 
 NOTHING = (0, "", "")

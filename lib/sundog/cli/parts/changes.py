@@ -7,8 +7,7 @@ from typing import Any, Callable, Mapping, Optional
 
 import click
 
-from sundog.cli.parts import show, stamp
-from sundog.cli.parts.overview import layout_failures
+from sundog.cli.parts import stamp
 from sundog.cli.parts.previews import about
 from sundog.cli.parts.session import FAILED, Failed, Session, TimedOut
 from sundog.config.install import DIRECTORY
@@ -18,6 +17,8 @@ from sundog.config.model import Cluster
 from sundog.config.problems import ConfigError
 from sundog.control.asker import asker
 from sundog.solaris.log import harmless
+from sundog.terminal import show
+from sundog.terminal.overview import layout_failures
 
 _LOOK_S = 0.2
 _MOST_REASONS = 3

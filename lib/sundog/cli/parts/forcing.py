@@ -6,9 +6,9 @@ from typing import Any, Optional
 
 import click
 
-from sundog.cli.parts import show
 from sundog.cli.parts.session import Failed, Session, TimedOut
 from sundog.control.asker import asker
+from sundog.terminal import show
 
 Plan = dict[str, Any]
 

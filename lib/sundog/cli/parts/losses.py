@@ -3,10 +3,10 @@
 from datetime import datetime, timezone
 from typing import Any, Mapping, NamedTuple
 
-from sundog.cli.parts import show
 from sundog.cli.parts.session import Session
 from sundog.control.asker import asker
 from sundog.control.client import Control
+from sundog.terminal import show
 
 #: Every node reads the labels of all its disks.
 ANSWER_S = 180.0

@@ -10,9 +10,9 @@ from sundog.cli.parts.durations import extension_s, seconds
 from sundog.cli.parts.previews import warn
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import Failed, Session, TimedOut, json_option, pass_session
-from sundog.cli.parts.show import age, under_way
 from sundog.cli.parts.wait import is_in_use, is_online, with_owner
 from sundog.control.client import Refused
+from sundog.terminal.show import age, under_way
 
 QUIET_S = 3.0  # nothing has moved for so long: is there anything yet to come?
 _LONGEST_S = 366 * 86400

@@ -5,12 +5,12 @@ from typing import Any, Collection, Iterator, Mapping, Optional, Sequence
 
 import click
 
-from sundog.cli.parts import show
 from sundog.cli.parts.session import FAILED, Session
 from sundog.cli.parts.wait import Aim
 from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.language import local
+from sundog.terminal import show
 
 _WITHIN_S = 120.0
 #: A warning is left out when it takes longer.

@@ -4,7 +4,7 @@ import sys
 import time
 from typing import Any
 
-from sundog.cli.parts.show import printable, shortened
+from sundog.terminal.show import printable, shortened
 
 AFTER_S = 1.0
 CLEAR = "\r\x1b[K"

@@ -2,10 +2,10 @@
 
 from typing import Any, Mapping, Sequence
 
-from sundog.cli.parts import show
 from sundog.cli.parts.causes import is_older
 from sundog.cli.parts.session import Failed, Session
 from sundog.control.client import ANSWER_S, Refused
+from sundog.terminal import show
 
 HEAD = ("RESOURCE", "TYPE", "STATE", "NODE", "HEALTH")
 

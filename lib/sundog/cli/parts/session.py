@@ -6,10 +6,10 @@ from typing import Any, Callable, ClassVar, Iterator, TypeVar
 import click
 
 from sundog.cli.parts.progress import Progress
-from sundog.cli.parts.show import fit
 from sundog.control.client import CONTROL, Control
 from sundog.errors import SundogError
 from sundog.language import local
+from sundog.terminal.show import fit
 
 FAILED = 1
 BAD = 2

@@ -4,7 +4,7 @@ from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.cli.parts import causes
 from sundog.cli.parts.causes import cause_of
-from sundog.cli.parts.show import is_unconfirmed
+from sundog.terminal.show import is_unconfirmed
 
 Entry = Mapping[str, Any]  # a group in the status; see docs/reference/control.md
 

@@ -9,9 +9,9 @@ import os
 import zlib
 from typing import Any, Callable, Optional
 
-from sundog.daemon.audited import AuditedJournal
-from sundog.daemon.journal import Entry, Journal, stamped
 from sundog.incident.entries import LAST_WORDS, LONGEST_LAST_WORDS
+from sundog.journal.audited import AuditedJournal
+from sundog.journal.writer import Entry, Journal, stamped
 from sundog.link.codec import ROOM
 from sundog.link.lan import Lan
 from sundog.text import shorten_message

@@ -14,8 +14,8 @@ from sundog.control.operations import BadRequest
 from sundog.control.rights import Rights, visible
 from sundog.daemon.callers import Caller, Callers
 from sundog.daemon.changes.versions import Origin
-from sundog.daemon.journal import Journal
 from sundog.daemon.loop import Daemon
+from sundog.journal.writer import Journal
 from sundog.text import clean
 
 LONGEST_NOTE = 1000
@@ -29,7 +29,7 @@ class Server(Protocol):
 
     loop: asyncio.AbstractEventLoop
     path: str
-    desk: Any
+    daemon: Daemon
     journal: Journal
     callers: Callers
     applied_again: str
@@ -53,7 +53,7 @@ class Call:
         self.reader = reader
         self.writer = writer
         self.uid = uid
-        self.daemon: Daemon = control.desk
+        self.daemon = control.daemon
         self.caller = Caller(str(uid), Rights())
         self.request: Any = None  # the present one, as it came; `name` and `words` are as they were understood
         self.name = ""

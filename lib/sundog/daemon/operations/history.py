@@ -8,11 +8,11 @@ from datetime import datetime
 from typing import Mapping
 
 from sundog.control.operations import BadRequest
-from sundog.daemon.journal import Entry
 from sundog.daemon.operations import Answer, Call
 from sundog.errors import SundogError
 from sundog.incident import clocks, entries
 from sundog.incident.entries import MOST_LINES, Choice
+from sundog.journal.writer import Entry
 
 #: Entries of all hosts together that the coordinator merges for one answer.
 MOST_MERGED = 30000

@@ -9,7 +9,7 @@ _TRANSFER_S = 30.0
 async def check_host(call: Call, node: str) -> Answer:
     if node not in ("", call.daemon.name):
         return await _passed_on(call, node)
-    return {"ok": True, **await call.daemon.children.call("sundog.cli.check:of_this_host", WITHIN_S)}
+    return {"ok": True, **await call.daemon.children.call("sundog.support.host_check:of_this_host", WITHIN_S)}
 
 
 async def collect(call: Call, node: str, anonymous: bool, by: str) -> Answer:
@@ -19,7 +19,7 @@ async def collect(call: Call, node: str, anonymous: bool, by: str) -> Answer:
     return {
         "ok": True,
         **await call.daemon.children.call(
-            "sundog.cli.collect:for_download", WITHIN_S, control=call.control.path, anonymous=anonymous
+            "sundog.support.bundle:for_download", WITHIN_S, control=call.control.path, anonymous=anonymous
         ),
     }
 

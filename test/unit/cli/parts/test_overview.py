@@ -2,8 +2,8 @@
 
 import re
 
-from sundog.cli.parts.overview import overview
-from sundog.cli.parts.show import Page
+from sundog.terminal.overview import overview
+from sundog.terminal.show import Page
 from unit.coordinator import group, status
 
 TERMINAL = Page(80, 24)

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from sundog.cli.parts import show
+from sundog.terminal import show
 
 HEAD = ("NODE", "STATE")
 ROWS = [("n1", "up"), ("node-22", "down")]

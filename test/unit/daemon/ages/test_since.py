@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from sundog.cli.parts.show import group_rows
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.daemon.ages import since
 from sundog.daemon.ages.since import Since
+from sundog.terminal.show import group_rows
 
 ONLINE = GroupEntry("online", "n1", 4, why="chosen")
 

@@ -9,12 +9,12 @@ import pytest
 
 import sundog.daemon.guard.health as health_module
 import sundog.solaris.watchdog as watchdog_module
-from sundog.cli.parts.overview import sick
 from sundog.config.model import Probe, Protection, Watchdog
 from sundog.daemon.guard.health import Health, Trouble
 from sundog.daemon.guard.orders import Orders
 from sundog.daemon.guard.probes import Prober, can_have, can_start, can_write
 from sundog.solaris.watchdog import missing
+from sundog.terminal.overview import sick
 
 LIBRARY = str(Path(health_module.__file__).parents[3])
 

@@ -6,10 +6,10 @@ The coordinator says what is wrong. Only for one of an earlier version, which ha
 from datetime import datetime, timezone
 from typing import Any, Collection, Iterable, Mapping, Sequence
 
-from sundog.cli.parts import problems, show
-from sundog.cli.parts.colour import coloured
-from sundog.cli.parts.show import Page, printable
 from sundog.language import local
+from sundog.terminal import problems, show
+from sundog.terminal.colour import coloured
+from sundog.terminal.show import Page, printable
 
 Status = Mapping[str, Any]
 #: Group -> what speaks against every other host.

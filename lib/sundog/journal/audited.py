@@ -5,10 +5,10 @@ from collections import Counter
 from contextlib import suppress
 from typing import Callable
 
-from sundog.daemon.journal import LARGEST, RECENT, Entry, Journal, last_entries
 from sundog.incident import copies, reader
 from sundog.incident.clocks import seq_of
 from sundog.incident.copies import Copy
+from sundog.journal.writer import LARGEST, RECENT, Entry, Journal, last_entries
 
 
 class AuditedJournal(Journal):

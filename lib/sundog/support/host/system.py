@@ -9,7 +9,6 @@ import os
 import time
 from typing import Mapping
 
-from sundog.cli.here.outputs import LOOK_S, global_zone
 from sundog.resource import zpool
 from sundog.resource.parts import holding, instances, netprofile
 from sundog.resource.parts.zoneattach import has_files
@@ -22,6 +21,7 @@ from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage import zpool as zpools
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.brands import brand
+from sundog.support.host.outputs import LOOK_S, global_zone
 
 ZONENAME = "/usr/bin/zonename"
 DUMPADM = "/usr/sbin/dumpadm"

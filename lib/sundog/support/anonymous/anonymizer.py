@@ -4,8 +4,8 @@ import json
 import re
 from typing import Match, Optional
 
-from sundog.cli.parts.anonymous.vocabulary import is_common
-from sundog.cli.parts.hidden import REMOVED
+from sundog.support.anonymous.vocabulary import is_common
+from sundog.support.hidden import REMOVED
 from sundog.trial.standins import KNOWN, PUBLIC, StandIns
 
 #: StandIns replaces names of these kinds by itself.

@@ -7,24 +7,27 @@ from typing import Any, Iterator, Mapping, Sequence
 
 import click
 
-from sundog.cli.parts import elsewhere, show
-from sundog.cli.parts.causes import is_older
-from sundog.cli.parts.session import Session
 from sundog.control.client import NoDaemon, Refused
+from sundog.control.operations import UNKNOWN_OP
 from sundog.incident import entries
 from sundog.incident.entries import MOST_LINES, RECENT, Choice, Entry, NoJournal
 from sundog.incident.reader import Damage
+from sundog.support import elsewhere
+from sundog.support.client import DiagnosticClient
+from sundog.terminal import show
 
 POLL_S = 1.0
 
 
-def of_cluster(session: Session, lines: int, follow: bool, choice: Choice) -> Iterator[Entry]:
+def of_cluster(session: DiagnosticClient, lines: int, follow: bool, choice: Choice) -> Iterator[Entry]:
     """Raises NoDaemon, Refused."""
     try:
         # Following needs to know where each host's journal ends.
         answer = session.control.ask(**choice.request(min(max(lines, RECENT * follow), MOST_LINES)))
     except Refused as error:
-        if not is_older(error):
+        from sundog.core.cause import legacy
+
+        if legacy.refusal_code(error.code, error.what) != UNKNOWN_OP:
             raise
         yield from of_this_host(session, lines, follow, choice)
         return
@@ -51,7 +54,7 @@ def report_skipped(skipped: list[str]) -> None:
         _warn(text)
 
 
-def _following(session: Session, choice: Choice, answer: Mapping[str, Any]) -> Iterator[Entry]:
+def _following(session: DiagnosticClient, choice: Choice, answer: Mapping[str, Any]) -> Iterator[Entry]:
     """Each host is followed by its cursor, or by time if it runs an earlier version or has not answered yet."""
     oldest = answer["entries"][0]["time"] if answer["entries"] else ""
     after: dict[str, str] = dict.fromkeys(answer["hosts"], oldest)
@@ -84,7 +87,7 @@ def of_files(paths: Sequence[str], lines: int, choice: Choice) -> list[Entry]:
     return found
 
 
-def _without_coordinator(session: Session, lines: int, choice: Choice, error: NoDaemon) -> dict[str, Any]:
+def _without_coordinator(session: DiagnosticClient, lines: int, choice: Choice, error: NoDaemon) -> dict[str, Any]:
     answers = elsewhere.all_hosts(session.path, {**choice.request(lines), "here": True})
     name = os.uname().nodename.split(".")[0]
     try:
@@ -102,7 +105,7 @@ def _without_coordinator(session: Session, lines: int, choice: Choice, error: No
     return entries.of_cluster({name: here, **answers}, lines, lines)
 
 
-def of_this_host(session: Session, lines: int, follow: bool, choice: Choice) -> Iterator[Entry]:
+def of_this_host(session: DiagnosticClient, lines: int, follow: bool, choice: Choice) -> Iterator[Entry]:
     """Raises NoDaemon."""
     if not follow and (choice or lines > RECENT):
         try:

@@ -6,11 +6,11 @@ be seen by doing it is not here.
 
 from typing import Any, Callable, Collection, NamedTuple
 
-from sundog.cli.here import outputs, system
 from sundog.errors import SundogError
 from sundog.resource import RESOURCES
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed, CommandMissing
+from sundog.support.host import outputs, system
 
 AS_ASSUMED = "as assumed"
 DIFFERS = "differs"

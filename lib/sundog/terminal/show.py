@@ -6,9 +6,9 @@ from datetime import date, datetime
 from functools import lru_cache
 from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
-from sundog.cli.parts.colour import coloured
 from sundog.language import local
 from sundog.solaris.log import harmless
+from sundog.terminal.colour import coloured
 from sundog.text import printable as printable
 from sundog.text import shorten
 

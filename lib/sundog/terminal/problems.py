@@ -3,9 +3,9 @@
 from itertools import groupby
 from typing import Any, Callable, Iterable, Mapping
 
-from sundog.cli.parts import show
 from sundog.health.problem import listed
 from sundog.language import local
+from sundog.terminal import show
 
 Problem = Mapping[str, Any]
 

@@ -1,0 +1,1 @@
+"""Writes the journal of a coordinator or a console. incident/ reads journals."""
