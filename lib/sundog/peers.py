@@ -15,6 +15,7 @@ from sundog.config.model import Cluster
 from sundog.config.sections import paths
 from sundog.control.client import CLUSTER, Refused
 from sundog.errors import SundogError
+from sundog.json_types import Answer
 from sundog.link.key import load_key
 from sundog.link.tcp import sealed
 
@@ -28,7 +29,6 @@ _NEXT_LINK_S = 0.25
 #: A dead host does not cost the whole limit of a long operation.
 _CONNECTS_WITHIN_S = 10.0
 
-Answer = dict[str, Any]
 T = TypeVar("T")
 Opened = tuple[sealed.Ciphered, asyncio.StreamWriter]
 #: What a connection raises when it breaks or brings no JSON object.

@@ -14,6 +14,7 @@ from sundog.config.install import DIRECTORY, install, places
 from sundog.config.model import Cluster
 from sundog.control.client import START, NoDaemon, Refused
 from sundog.errors import ConfigProblem
+from sundog.json_types import Plain
 from sundog.link.key import load_key
 from sundog.solaris.log import harmless
 
@@ -123,7 +124,7 @@ def is_installed(cluster: Cluster, directory: str) -> bool:
         return False
 
 
-def foretold(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> changes.Plain:
+def foretold(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> Plain:
     """In an upgrade the coordinator may be older than this command: then its status must do."""
     try:
         return changes.foretold(session, **changes.texts(cluster), base_version=base, check=check)

@@ -12,6 +12,7 @@ from sundog.cli.parts.durations import seconds
 from sundog.cli.parts.maintenance import lasting
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.errors import SundogError
+from sundog.json_types import Plain
 from sundog.terminal import show
 
 HEAD = ("GROUP", "MONITOR", "TYPE", "RESOURCE", "NODE", "STATE", "FOR", "TOOK", "ANSWER")
@@ -19,8 +20,6 @@ IN_FORCE = "/etc/sundog/cluster.yaml"
 #: The coordinator bounds the wait itself, by the monitor's `within` of at most ten minutes.
 ANSWER_S = 700.0
 SHOWN_FAILURES = 20
-
-Plain = dict[str, Any]
 
 
 @click.group(epilog=EXITS)

@@ -4,11 +4,12 @@ It refuses nothing that `sundog check` takes; what values mean to each other onl
 """
 
 import re
-from typing import Any, Mapping
+from typing import Mapping
 
 from sundog.config.fields import BadValue, Field, Word
 from sundog.config.sections.single import OF_CLUSTERS, SINGLE
 from sundog.config.shape import Integer, Key, ListOf, ListOrWord, Named, OnOff, Scalar, Section, Shape, Switch, Typed
+from sundog.json_types import Plain
 from sundog.kinds import usable
 
 DRAFT = "http://json-schema.org/draft-07/schema#"
@@ -16,8 +17,6 @@ DRAFT = "http://json-schema.org/draft-07/schema#"
 SWITCHES = ["on", "off", True, False, "yes", "no", "true", "false"]
 #: A kind that takes one of these texts takes numbers: counts, ports, HTTP statuses, modes, fractions.
 _NUMBERS = ("0", "1", "7", "64", "200", "644", "0644", "4096", "100000", "0.5", "1.2")
-
-Plain = dict[str, Any]
 
 
 def document(top: Section, title: str) -> Plain:

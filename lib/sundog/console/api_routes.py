@@ -14,11 +14,12 @@ from starlette.routing import Route
 from sundog.config.install import FILE
 from sundog.config.limits import earlier_refusal, texts
 from sundog.console.builder.drafts import tolerated_error
-from sundog.console.endpoints import Answer, Local, NotSent, Unreachable, within
+from sundog.console.endpoints import Local, NotSent, Unreachable, within
 from sundog.console.login.sessions import Session
 from sundog.console.openapi import description, offered
 from sundog.console.state import Console, Refusal, address_of, answered, body, console_of
 from sundog.control.operations import OPERATIONS, READ, BadRequest, understood
+from sundog.json_types import Answer
 from sundog.text import clean
 from sundog.version import VERSION
 

@@ -3,11 +3,8 @@
 The texts of released versions never change. No health is derived here: such a cluster's health is unknown.
 """
 
-from typing import Any
-
 from sundog.core.cause.legacy import causes_of
-
-Answer = dict[str, Any]
+from sundog.json_types import Answer
 
 
 def complete(answer: Answer) -> Answer:

@@ -11,13 +11,13 @@ from urllib.parse import urlsplit
 
 from sundog.config.limits import MAX_MESSAGE_BYTES
 from sundog.errors import SundogError
+from sundog.json_types import Answer
 
 PORT = 3123
 LONGEST_LINE = MAX_MESSAGE_BYTES
 CONNECT_S = 3.0
 
 T = TypeVar("T")
-Answer = dict[str, Any]
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 

@@ -6,8 +6,9 @@ import time
 from typing import Any, Callable, Mapping, Optional
 
 from sundog.console.earlier import complete
-from sundog.console.endpoints import Answer, Endpoint, NotSent, Unreachable, drop
+from sundog.console.endpoints import Endpoint, NotSent, Unreachable, drop
 from sundog.control.rights import Rights, visible_status
+from sundog.json_types import Answer
 
 PROBE_EACH_S = 0.4
 PROBE_WITHIN_S = 5.0

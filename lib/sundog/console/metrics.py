@@ -12,9 +12,10 @@ from starlette.responses import Response
 from starlette.routing import Route
 
 from sundog.console import earlier
-from sundog.console.endpoints import Answer, Unreachable, within
+from sundog.console.endpoints import Unreachable, within
 from sundog.console.feed import UNKNOWN, Feed
 from sundog.console.state import Refusal, console_of
+from sundog.json_types import Answer
 
 #: Prometheus gives a scrape 10 s unless it is told otherwise.
 WITHIN_S = 8.0

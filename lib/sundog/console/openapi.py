@@ -8,9 +8,9 @@ from sundog.console.login.sessions import COOKIE
 from sundog.console.summaries import SUMMARIES
 from sundog.control.operations import COMMAND, NEEDED, OPERATIONS, ROOT, Operation, Word
 from sundog.control.rights import AUTHORISATIONS
+from sundog.json_types import Plain
 from sundog.version import VERSION
 
-Plain = dict[str, Any]
 _TEXT = {"type": "string"}
 _FLAG = {"type": "boolean"}
 _KINDS: dict[str, Plain] = {

@@ -17,9 +17,8 @@ from sundog.control.operations import (
     required_right,
 )
 from sundog.errors import SundogError
+from sundog.json_types import Answer
 from sundog.text import clean
-
-Answer = dict[str, Any]
 
 AUTHORISATIONS = {
     READ: "solaris.sundog.read",

@@ -19,6 +19,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.fence.parts.device import OFF, Device, FenceFailed, NoAnswer
 from sundog.fence.parts.sequence import Off, device_of, reading, switch_off, switch_on
+from sundog.json_types import Plain
 from sundog.kinds import FENCES
 
 TEST_EACH_S = 3600.0
@@ -28,7 +29,6 @@ FIRST_TEST_S = (2.0, 20.0)
 _GRACE_S = 2.0
 
 Tell = Callable[..., None]
-Plain = dict[str, Any]
 Open = Callable[[FenceLevel, str], Device]
 
 

@@ -20,9 +20,8 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.incident.times import Reading
 from sundog.journal.writer import Entry
+from sundog.json_types import Answer
 from sundog.peers import Older, Peers
-
-Answer = dict[str, Any]
 
 #: The versions of one failover follow each other quickly, and are fetched together.
 _GATHER_S = 0.3

@@ -68,10 +68,9 @@ from sundog.errors import SundogError
 from sundog.incident import cluster_clock
 from sundog.journal.audited import AuditedJournal
 from sundog.journal.writer import Entry
+from sundog.json_types import Answer
 from sundog.link.lan import Lan
 from sundog.peers import Peers
-
-Answer = dict[str, Any]
 
 _FAILFAST_WITHIN_S = 1.0
 _SHORTEST_TICK_S = 0.001

@@ -2,12 +2,12 @@
 
 import time
 from collections import Counter
-from typing import Any, Iterable
+from typing import Iterable
 
 from sundog.incident import read
 from sundog.incident.story import OFF, SERVES, Incident, incidents, seconds
+from sundog.json_types import Answer
 
-Answer = dict[str, Any]
 WINDOWS_S = {"1d": 86400, "30d": 30 * 86400}
 
 

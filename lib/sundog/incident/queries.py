@@ -12,8 +12,8 @@ from sundog.incident.entries import Choice, Entry
 from sundog.incident.model import Incident
 from sundog.incident.moves import DONE, moves, with_answers, with_handover, with_steps
 from sundog.incident.reader import NoJournal
+from sundog.json_types import Answer
 
-Answer = dict[str, Any]
 #: Of one journal file, a timeline uses the last so many entries about its group.
 _MOST_ENTRIES = 100_000
 

@@ -6,9 +6,9 @@ Weeks of answers take seconds to read, and the coordinator has heartbeats to sen
 import time
 from typing import Any, Mapping
 
+from sundog.json_types import Plain
 from sundog.monitord import history, replay
 
-Plain = dict[str, Any]
 #: A host reports its latest failures only.
 MOST_FAILURES = 1000
 

@@ -4,12 +4,12 @@ import time
 from typing import Any, Mapping
 
 from sundog.config.model import Monitor
+from sundog.json_types import Plain
 from sundog.kinds import Condition
 from sundog.monitor import ask
 from sundog.monitor.parts.combined import combined
 from sundog.monitord.judge import cleaned
 
-Plain = dict[str, Any]
 STATES = {Condition.ONLINE: "good", Condition.FAILED: "bad", Condition.UNKNOWN: "unknown"}
 
 

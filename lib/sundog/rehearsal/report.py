@@ -2,17 +2,17 @@
 
 import time
 from random import Random
-from typing import Any, Callable, Mapping, Optional, Sequence
+from typing import Callable, Mapping, Optional, Sequence
 
 from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.incident.experience import Times
+from sundog.json_types import Plain
 from sundog.rehearsal.faults import Fault, schedule, singles
 from sundog.rehearsal.site import ASSUMED_S
 from sundog.rehearsal.trial import Trial
 from sundog.resource import parameters
 
-Plain = dict[str, Any]
 Texts = tuple[str, ...]
 
 

@@ -5,10 +5,9 @@ from typing import Any, Mapping, Optional
 
 from sundog.control.client import CLUSTER, CONTROL
 from sundog.errors import SundogError
+from sundog.json_types import Answer
 
 WITHIN_S = 3.0
-
-Answer = dict[str, Any]
 
 
 def possible(control: str) -> bool:

@@ -16,6 +16,7 @@ from sundog.config.load import examine_file
 from sundog.config.model import Cluster
 from sundog.config.problems import ConfigError
 from sundog.control.asker import asker
+from sundog.json_types import Plain
 from sundog.solaris.log import harmless
 from sundog.terminal import show
 from sundog.terminal.overview import layout_failures
@@ -27,8 +28,6 @@ _LEAVE_WITHIN_S = 120.0
 _CHECKED_WITHIN_S = 120.0
 #: The coordinator limits each step of a change itself, by the timeouts of the resources, which may be many hours.
 _APPLIED_WITHIN_S = 7 * 86400.0
-
-Plain = dict[str, Any]
 
 
 def checking(handler: Callable[..., Any]) -> Callable[..., Any]:

@@ -15,10 +15,10 @@ from sundog.console.builder import archive, drafts, edit, members
 from sundog.console.state import body
 from sundog.control.operations import TEXT, TEXTS, BadRequest, Word, value_of
 from sundog.errors import SundogError
+from sundog.json_types import Answer
 from sundog.resource import parameters
 
 Words = Mapping[str, Any]
-Answer = dict[str, Any]
 
 
 def routes() -> list[BaseRoute]:

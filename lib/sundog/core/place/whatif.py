@@ -1,7 +1,7 @@
 """The answers of `sundog simulate` and `sundog balance`, as plain values for JSON. Pure."""
 
 from dataclasses import replace
-from typing import Any, Iterable, Optional
+from typing import Iterable, Optional
 
 from sundog.config.model import Cluster, DiskHolder
 from sundog.core.cause import codes
@@ -11,8 +11,8 @@ from sundog.core.group.load import Load
 from sundog.core.group.objections import Nodes
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.place import balance, forecast, outage, stranded
+from sundog.json_types import Plain
 
-Plain = dict[str, Any]
 _LOST = {
     outage.FAILED: "it has failed",
     outage.DOWN: "it is not in the cluster now",

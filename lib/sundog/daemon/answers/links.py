@@ -1,14 +1,14 @@
 """What `sundog link list` is told: who hears whom on which link, the whole cluster; plain values for JSON."""
 
-from typing import Any, Optional
+from typing import Optional
 
 from sundog.config.sections import paths
 from sundog.core.lead import links
 from sundog.daemon.answers import pulses
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
+from sundog.json_types import Plain
 
-Plain = dict[str, Any]
 UNKNOWN = "unknown"
 
 

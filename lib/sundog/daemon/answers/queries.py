@@ -5,8 +5,9 @@ from typing import Any, Awaitable, Callable, Mapping, Sequence
 
 from sundog.config.model import Monitor
 from sundog.daemon.answers.child import Children
-from sundog.daemon.monitors.verdicts import Plain, spec
+from sundog.daemon.monitors.verdicts import spec
 from sundog.errors import SundogError
+from sundog.json_types import Plain
 
 #: A process has this long beyond a monitor's own time.
 SPARE_S = 30.0

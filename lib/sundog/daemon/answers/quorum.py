@@ -1,7 +1,7 @@
 """What `sundog quorum status` is told: who votes, who answers, which change is under way; plain values for JSON."""
 
 import time
-from typing import Any, Optional
+from typing import Optional
 
 from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.witness import DIRECTORY
@@ -9,8 +9,8 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.vote import voters
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
+from sundog.json_types import Plain
 
-Plain = dict[str, Any]
 _OLDER = "never votes again: what it kept is older than what it acknowledged"
 
 

@@ -7,8 +7,8 @@ import json
 from sundog import peers
 from sundog.control.operations import METHOD, MONITOR, OPERATIONS
 from sundog.errors import SundogError
+from sundog.json_types import Answer
 from sundog.link.tcp.sealed import Ciphered
-from sundog.peers import Answer
 
 MOST_AT_ONCE = 32
 _TRANSFER_S = 30.0

@@ -1,7 +1,7 @@
 """What `sundog status` and `sundog explain` are told, as plain values for JSON."""
 
 import time
-from typing import Any, Callable, Mapping
+from typing import Callable, Mapping
 
 from sundog.config import time_limits
 from sundog.config.model import Group
@@ -20,8 +20,7 @@ from sundog.errors import NotPermitted, SundogError
 from sundog.health import groups
 from sundog.health.evidence import Evidence, NodeReport
 from sundog.health.model import Assessment
-
-Plain = dict[str, Any]
+from sundog.json_types import Plain
 
 
 class UnknownGroup(SundogError):

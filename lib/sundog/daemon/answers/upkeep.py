@@ -1,13 +1,10 @@
 """What status tells of time-outs, stopped coordinators and versions, as plain values for JSON."""
 
-from typing import Any
-
 from sundog.config.model import Timing
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.timeouts import subject
+from sundog.json_types import Plain
 from sundog.version import VERSION
-
-Plain = dict[str, Any]
 
 
 def timeouts(ledger: Ledger, timing: Timing) -> Plain:

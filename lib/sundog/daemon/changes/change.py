@@ -2,7 +2,7 @@
 
 import asyncio
 from functools import partial
-from typing import Any, Collection, Mapping, Optional
+from typing import Collection, Mapping, Optional
 
 from sundog.config.diff import Diff, affected, diff
 from sundog.config.model import Cluster
@@ -19,12 +19,11 @@ from sundog.daemon.loop import Daemon
 from sundog.daemon.settings import layouts
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
+from sundog.json_types import Answer
 
 _POLL_S = 0.05
 #: The leader needs a heartbeat or two to learn that an owner has given something up.
 _RELEASED_WITHIN = 3  # timeouts
-
-Answer = dict[str, Any]
 
 
 def must_be_alone(daemon: Daemon, own: Collection[str] = ()) -> None:

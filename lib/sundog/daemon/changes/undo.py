@@ -3,9 +3,10 @@
 The coordinator does this, so it also happens when the operator's terminal is lost.
 """
 
-from sundog.daemon.changes.change import Answer, Change
+from sundog.daemon.changes.change import Change
 from sundog.daemon.changes.versions import Origin
 from sundog.errors import ConfigProblem, SundogError
+from sundog.json_types import Answer
 
 #: A group may change its state between the plan of the rollback and the leader's answer.
 _ATTEMPTS = 3

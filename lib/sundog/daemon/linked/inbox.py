@@ -19,7 +19,8 @@ from sundog.daemon.linked.records import Record, Records
 from sundog.daemon.linked.wire import ACTS_WITHIN_S, DONE, FAILED, WAITING, Event, Result
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.peers import Answer, Peers
+from sundog.json_types import Answer
+from sundog.peers import Peers
 from sundog.solaris.run import Done, run
 from sundog.text import clean, shorten_message
 

@@ -7,7 +7,8 @@ import asyncio
 from typing import Awaitable, Callable, Mapping, Sequence
 
 from sundog.config.model import Monitor
-from sundog.daemon.monitors.verdicts import BAD, GOOD, UNKNOWN, Found, Plain
+from sundog.daemon.monitors.verdicts import BAD, GOOD, UNKNOWN, Found
+from sundog.json_types import Plain
 
 #: Tries a monitor once on these hosts: group, monitor, nodes -> the answers of those that gave one.
 Try = Callable[[str, Monitor, Sequence[str]], Awaitable[Mapping[str, Plain]]]

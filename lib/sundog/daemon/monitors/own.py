@@ -11,8 +11,9 @@ from sundog.core.cause import legacy
 from sundog.core.ledger import upkeep
 from sundog.daemon.groups import steps
 from sundog.daemon.monitors import verdicts
-from sundog.daemon.monitors.verdicts import BAD, GOOD, WAITING, Found, Plain
+from sundog.daemon.monitors.verdicts import BAD, GOOD, WAITING, Found
 from sundog.incident.facts import finding_fields
+from sundog.json_types import Plain
 
 #: They travel as the monitors of a group of this name.
 HOST = ""

@@ -1,10 +1,11 @@
 """A monitor as sundog-monitord is told of it, its verdict, and which verdicts count. Pure."""
 
-from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence
+from typing import Callable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.model import Monitor
 from sundog.core.ledger import upkeep
 from sundog.core.ledger.events import RESTART
+from sundog.json_types import Plain
 from sundog.monitor.parts.combined import combined
 from sundog.words import encoded, text_of
 
@@ -13,8 +14,6 @@ BAD = "bad"
 UNKNOWN = "unknown"
 OFF = "off"
 WAITING = "waiting"
-
-Plain = dict[str, Any]
 
 
 class Found(NamedTuple):

@@ -37,6 +37,7 @@ from sundog.daemon.monitors.verified import VerifiedQuestions
 from sundog.daemon.tasks import Tasks, in_thread
 from sundog.errors import SundogError
 from sundog.incident.facts import finding_fields
+from sundog.json_types import Plain
 from sundog.monitord.questions import question_key
 from sundog.peers import Peers
 from sundog.resource.parts.instances import properties
@@ -51,8 +52,6 @@ METHOD_GRACE_S = 300.0
 _RECONSIDER_S = 1.0
 #: A failed health check waits at most this long for svcs to tell whether a method runs.
 SVCS_GRACE_S = 2.0
-
-Plain = dict[str, Any]
 
 
 class Online(NamedTuple):

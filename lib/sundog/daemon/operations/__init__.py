@@ -16,11 +16,11 @@ from sundog.daemon.callers import Caller, Callers
 from sundog.daemon.changes.versions import Origin
 from sundog.daemon.loop import Daemon
 from sundog.journal.writer import Journal
+from sundog.json_types import Answer as Answer
 from sundog.text import clean
 
 LONGEST_NOTE = 1000
 
-Answer = dict[str, Any]
 Handler = Callable[..., Awaitable[Optional[Answer]]]
 
 

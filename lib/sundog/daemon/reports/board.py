@@ -22,14 +22,13 @@ from sundog.health.evidence import ClusterView, Evidence, NodeReport
 from sundog.health.model import Assessment
 from sundog.health.onsets import Onset, Onsets
 from sundog.health.problem import Problem, verdict, worst_first
+from sundog.json_types import Plain
 
 #: A report is repeated this often though it has not changed, and counts as missing after three were lost.
 REFRESH_S = 10.0
 EXPIRES_S = 3.5 * REFRESH_S
 #: The leader's view takes the longest to make, so statuses in quick succession share it.
 _VIEW_LASTS_S = 0.2
-
-Plain = dict[str, Any]
 
 
 class Received(NamedTuple):

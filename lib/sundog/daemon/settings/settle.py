@@ -36,6 +36,7 @@ from sundog.daemon.settings.history import History
 from sundog.daemon.settings.resource_keys import must_be_readable_by_all
 from sundog.daemon.tasks import Tasks, in_thread
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
+from sundog.json_types import Answer
 from sundog.resource.parts.layout import LayoutFailed
 from sundog.text import shorten_message
 
@@ -49,7 +50,6 @@ _LOOK_S = 0.05
 MAX_REASON = 300  # characters of a cause that go into a heartbeat
 LAID_OUT_WITHIN_S = 330.0  # more than svccfg is given
 
-Answer = dict[str, Any]
 Result = TypeVar("Result")
 Taken = tuple[Bundle, Cluster, Diff, Mapping[str, str]]
 Ask = Callable[..., Coroutine[Any, Any, Answer]]  # the fields of events.Requested, from `op` on
