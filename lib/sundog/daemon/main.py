@@ -17,7 +17,6 @@ from typing import Any, Mapping, Optional
 
 from sundog import resource
 from sundog.alert.syslog import Syslog
-from sundog.config.diff import diff
 from sundog.config.install import keep_private, write_whole
 from sundog.config.model import Cluster
 from sundog.core.ledger import formats, incarnation
@@ -285,7 +284,8 @@ class Run:
         Until a running group has the instances of its new resources, the previous configuration stays on record:
         a coordinator that restarts goes on with that one (edited.py), and does not stop the group as incomplete.
         """
-        extended = set(diff(self.daemon.settlement.cluster, cluster).changed) & set(self.daemon.execution.active())
+        settlement = self.daemon.settlement
+        extended = set(settlement.difference(settlement.cluster, cluster).changed) & set(self.daemon.execution.active())
         for path in (self._fingerprint,) if extended else (self._fingerprint, self._laid_out):
             if os.path.exists(path):
                 os.unlink(path)

@@ -159,7 +159,10 @@ def _interruption(impact: Mapping[str, Any]) -> str:
 
 
 def carry_out(session: Session, **request: Any) -> Plain:
-    """Apply or roll back. Under an earlier version the request is repeated until the nodes that leave are empty.
+    """Apply or roll back.
+
+    A coordinator of this version finishes the removal of a node by itself, and replies with `leaving` only when its
+    time is up. An earlier one replies at once, and needs the request repeated until the node is empty.
 
     Raises SundogError; TimedOut where a group or a vote stays for long.
     """

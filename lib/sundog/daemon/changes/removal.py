@@ -44,6 +44,22 @@ def must_be_fenced(going: Sequence[str], ledger: Ledger) -> None:
         raise NotPermitted(f"nothing was applied: {refused.text}", refused.remedy)
 
 
+class RemovalDeadline:
+    """How long the coordinator waits for the nodes in `going` to give up their groups and votes."""
+
+    def __init__(self, daemon: Daemon, going: Sequence[str]) -> None:
+        self._daemon = daemon
+        self._groups = [name for name, entry in daemon.node.ledger.groups.items() if entry.owner in going]
+        self._began_at = daemon.loop.time()
+
+    def has_passed(self) -> bool:
+        daemon = self._daemon
+        within_s = WITHIN_S
+        if any(daemon.node.ledger.groups[name].state in (STOPPING, STARTING) for name in self._groups):
+            within_s = MOVES_WITHIN_S + time_limits.in_turn_s(daemon.settlement.cluster, self._groups)
+        return daemon.loop.time() > self._began_at + within_s
+
+
 class Removal:
     """While this context is open, the nodes take no groups, and get no vote back. Raises NotPermitted."""
 
@@ -51,7 +67,7 @@ class Removal:
         self._daemon = daemon
         self._new = new
         self._going = change.going
-        #: A leader of an earlier version needs an intermediate configuration, which Settlement.apply makes.
+        #: A leader of an earlier version needs an intermediate configuration, which plan.submit proposes.
         self.in_steps = False
         self._renewing: "Optional[asyncio.Future[None]]" = None
         self._stopped = ""
@@ -68,7 +84,7 @@ class Removal:
         if self._asked and self._daemon.node.ledger.config_digest != self._new.digest:
             self._daemon.begin(self._call_off())
 
-    async def empty(self, stopped: Sequence[str], may_stop: bool) -> dict[str, str]:
+    async def empty(self, stopped: Sequence[str], may_stop: bool, deadline: RemovalDeadline) -> dict[str, str]:
         """Wait until the nodes have no groups, except those `stopped` for the change, and no vote.
 
         Return what they still have when the time is up, by node; an empty mapping lets them go.
@@ -81,8 +97,6 @@ class Removal:
         if refusal is not None:
             raise ConfigProblem(refusal.text, refusal.remedy)
         self._stopped = ",".join(name for name in stopped if entries[name].owner in self._going)
-        groups = [name for name, entry in entries.items() if entry.owner in self._going]
-        began_at = daemon.loop.time()
         self._asked = True
         while True:
             try:
@@ -92,9 +106,7 @@ class Removal:
             if not left:
                 self._renewing = asyncio.ensure_future(self._renew())
                 return {}
-            moves = any(daemon.node.ledger.groups[name].state in (STOPPING, STARTING) for name in groups)
-            within_s = MOVES_WITHIN_S + time_limits.in_turn_s(daemon.settlement.cluster, groups) if moves else WITHIN_S
-            if daemon.loop.time() > began_at + within_s:
+            if deadline.has_passed():
                 return {self._going[0]: left}
             await asyncio.sleep(_ASK_S)
 

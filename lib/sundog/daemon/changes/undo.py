@@ -4,6 +4,7 @@ The coordinator does this, so it also happens when the operator's terminal is lo
 """
 
 from sundog.daemon.changes.change import Change
+from sundog.daemon.changes.plan import make_plan
 from sundog.daemon.changes.versions import Origin
 from sundog.errors import ConfigProblem, SundogError
 from sundog.json_types import Answer
@@ -31,7 +32,7 @@ async def undo(change: Change, version: int, author: str) -> Answer:
         "text": text,
         "version": answer["version"],
         "layout_failures": answer["layout_failures"],
-        "rolled_back": {"version": version, "restored": change.base, "failed": answer["failed"]},
+        "rolled_back": {"version": version, "restored": change.plan.base, "failed": answer["failed"]},
     }
 
 
@@ -39,12 +40,16 @@ async def _roll_back(change: Change, version: int, origin: Origin) -> Answer:
     """Raises SundogError."""
     daemon = change.daemon
     attempts = 0
-    if change.diff.coming or change.diff.going:
+    failed = change.plan
+    if failed.diff.coming or failed.diff.going:
         raise SundogError("the change adds or removes nodes")
+    previous = await daemon.settlement.read(failed.old.source, failed.old.files)
+    own_groups = {*change.restart.homes, *change.verification.ignored}
     while True:
         if daemon.node.ledger.config_version > version:
             raise SundogError(f"configuration {daemon.node.ledger.config_version} was applied meanwhile")
-        back = Change(daemon, change.new, change.old, version, stop=True, undone=change)
+        plan = make_plan(daemon.settlement, failed.new, previous, version, own_groups)
+        back = Change(daemon, plan, stop=True, undone=change)
         try:
             answer = await back.put_in_force(origin)
             break

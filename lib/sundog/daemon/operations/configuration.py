@@ -1,18 +1,21 @@
 """Operations on the cluster's configuration: export, diff, apply, rollback."""
 
+import asyncio
 from functools import partial
 from typing import Optional
 
-from sundog.config.diff import diff
 from sundog.daemon.changes import checks, impact, past
-from sundog.daemon.changes.change import Change, must_be_alone, to_stop
-from sundog.daemon.changes.removal import Removal
+from sundog.daemon.changes.change import Change
+from sundog.daemon.changes.plan import ChangePlan, make_plan
+from sundog.daemon.changes.removal import Removal, RemovalDeadline
 from sundog.daemon.changes.undo import undo
 from sundog.daemon.changes.versions import Origin
 from sundog.daemon.loop import Daemon
 from sundog.daemon.operations import Answer, Call
 from sundog.daemon.tasks import in_thread
 from sundog.errors import ConfigProblem, SundogError
+
+_REMOVAL_POLL_S = 0.2
 
 
 async def export(call: Call, version: int, here: bool) -> Answer:
@@ -48,20 +51,15 @@ async def foretell(
     new = await settlement.read(source, files)
     if settlement.version is None and daemon.node.ledger.config_digest and new.digest != settlement.cluster.digest:
         await settlement.agreed(daemon.node.ledger.config_digest)
-    old = settlement.cluster
-    ledger = daemon.node.ledger
-    refusal = ""
-    change = diff(old, new)
+    plan = make_plan(settlement, settlement.cluster, new, base_version)
+    old = plan.old
+    ledger = plan.ledger
+    change = plan.diff
     same = new.digest == ledger.config_digest
-    extended = settlement.extensible(change, new)
-    try:
-        must_be_alone(daemon)
-        to_stop(daemon, old, new, change, base_version)
-    except SundogError as error:
-        refusal = str(error)
+    refusal = "" if plan.refusal is None else str(plan.refusal)
     hosts = await checks.on_every_host(daemon, new) if check and not same and not refusal else {}
     times = await past.times(daemon, old.groups)
-    groups = await in_thread(daemon.loop, partial(impact.impacts, old, new, change, ledger, extended, times))
+    groups = await in_thread(daemon.loop, partial(plan.impacts, times))
     return {
         "ok": True,
         "diff": {
@@ -140,14 +138,33 @@ async def _apply(
     refusal = checks.refusal(await checks.on_every_host(daemon, new)) if check else ""
     if refusal:
         raise ConfigProblem(f"nothing was applied: {refusal}")
-    must_be_alone(daemon)
-    old = settlement.cluster
-    difference = diff(old, new)
-    async with Removal(daemon, new, difference) as removal:
-        leaving = await removal.empty(to_stop(daemon, old, new, difference, base) if difference.going else (), stop)
-        if leaving:
-            return {"ok": True, "text": "nothing was applied", "version": base, "leaving": leaving}
-        change = Change(daemon, old, new, base, stop, removal.in_steps)
+    plan = make_plan(settlement, settlement.cluster, new, base)
+    deadline = RemovalDeadline(daemon, plan.diff.going)
+    while True:
+        answer = await _carry_out(daemon, plan, stop, origin, undoes, deadline)
+        if not answer.get("leaving") or deadline.has_passed():
+            return answer
+        # Under a leader of an earlier version, an intermediate configuration is in force now and empties the nodes.
+        await asyncio.sleep(_REMOVAL_POLL_S)
+        plan = make_plan(settlement, settlement.cluster, new, answer["version"])
+
+
+async def _carry_out(
+    daemon: Daemon, plan: ChangePlan, stop: bool, origin: Origin, undoes: bool, deadline: RemovalDeadline
+) -> Answer:
+    """Carry out the plan. A reply with `leaving` means that nodes to be removed are not empty yet."""
+    if plan.conflict is not None:
+        raise plan.conflict
+    async with Removal(daemon, plan.new, plan.diff) as removal:
+        if plan.diff.going:
+            plan = plan.updated(daemon.settlement)
+            if plan.refusal is not None:
+                raise plan.refusal
+            leaving = await removal.empty(plan.groups_to_stop, stop, deadline)
+            if leaving:
+                return {"ok": True, "text": "nothing was applied", "version": plan.base, "leaving": leaving}
+            plan = plan.updated(daemon.settlement)
+        change = Change(daemon, plan, stop, removal.in_steps)
         if undoes:
             await change.protect_healthy_groups()
         answer = await change.put_in_force(origin)

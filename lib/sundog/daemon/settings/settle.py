@@ -7,7 +7,7 @@ from concurrent.futures import Executor
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, TypeVar
+from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, Sequence, TypeVar
 
 from sundog.config import limits
 from sundog.config.diff import Diff, affected, diff
@@ -98,6 +98,7 @@ class Settlement:
         self._replaced = ledger().config_version if named not in ("", cluster.digest) and shelf.get(named) else 0
         self.history = History(os.path.join(os.path.dirname(shelf.kept), "configurations"), self._superseded_by)
         self._read = cluster  # the last one that was parsed: checked, then applied
+        self._compared: Optional[tuple[Cluster, Cluster, Diff]] = None
         self._tasks = Tasks(loop, "a new configuration")
         self._asked: set[str] = set()  # what this run has put to the leader, who may still take it
         self._order: Optional[FetchConfig] = None
@@ -225,6 +226,17 @@ class Settlement:
             self._read = parsed.with_separator(self.cluster.separator)
         return self._read
 
+    def difference(self, old: Cluster, new: Cluster) -> Diff:
+        """Compare two configurations.
+
+        The last result is kept, because the preview, the apply and this node's own update all need the same one.
+        """
+        compared = self._compared  # read once: the thread that updates SMF calls this too
+        if compared is None or compared[0] is not old or compared[1] is not new:
+            compared = (old, new, diff(old, new))
+            self._compared = compared
+        return compared[2]
+
     @property
     def version(self) -> Optional[int]:
         """That of `cluster`; None while the ledger names another configuration."""
@@ -257,50 +269,33 @@ class Settlement:
                 f"'sundog export', or overwrite the others with --base {ledger.config_version}",
             )
 
-    async def apply(
-        self,
-        source: str,
-        files: Mapping[str, str],
-        base_version: Optional[int] = None,
-        stops_later: bool = False,
-        in_steps: bool = True,
-        old: Optional[Cluster] = None,
-    ) -> Answer:
-        """Check, keep and put to the leader. Raises ConfigProblem with everything that is wrong.
-
-        `in_steps`, for a leader of an earlier version: nodes that go give up their groups and votes first, by a
-        configuration of their own. The answer names them as `leaving`: then the same is to be applied again.
-        `stops_later`: the groups that change will be stopped by then.
-        `old`: the configuration in force, which this host may not have taken.
-        """
-        new = await self.read(source, files)
+    async def prepare(self, new: Cluster) -> Bundle:
+        """Pack `new` for `propose`, and save the configuration in force. Raises NotKept."""
         bundle = Bundle(new.source, new.files)
         if bundle.is_large:
             await in_thread(self.loop, bundle.packed)  # on the loop it would hold up the heartbeats
         await self.remember()
-        self.must_be_based_on(base_version, new)
-        change = diff(old or self.cluster, new)
-        self.must_be_possible(change, new)
-        extends = self.extensible(change, new)
-        refused = requests.still_active(
-            [name for name in change.removed + change.changed if name not in extends], self.ledger()
-        )
-        if refused is not None and not stops_later:
-            raise ConfigProblem(refused.text, refused.remedy)
-        leaving = {name: why for name, why in ((one, requests.ties(one, self.ledger())) for one in change.going) if why}
-        if not leaving or not in_steps:
-            return await self._put(new, change, bundle)
+        return bundle
+
+    async def propose_removal_step(self, leaving: Sequence[str]) -> Answer:
+        """Propose the configuration in force, with these nodes stripped of their groups and votes."""
         text = self.cluster.source
         for name in leaving:
             text = without_work(text, name)
         between = parse(text, name="cluster.yaml", types=self.types, files=self.cluster.files)
         _must_keep_size_limits(between, self.cluster, self.ledger())
-        answer = await self._put(between, diff(self.cluster, between), Bundle(between.source, between.files))
+        change = diff(self.cluster, between)
+        answer = await self.propose(
+            between, change, Bundle(between.source, between.files), self.extensible(change, between)
+        )
         with suppress(NotPermitted):  # a leader of the first release moves them without being asked
             await self.ask(requests.VACATE, "", ",".join(leaving), "", ())
-        return {**answer, "leaving": leaving}
+        return answer
 
-    async def _put(self, new: Cluster, change: Diff, bundle: Bundle) -> Answer:
+    async def propose(
+        self, new: Cluster, change: Diff, bundle: Bundle, extends: Mapping[str, tuple[str, ...]]
+    ) -> Answer:
+        """Store a validated configuration and ask the leader to put it in force. `extends` is from `extensible`."""
         ledger = self.ledger()
         if bundle.digest == ledger.config_digest:
             return {"ok": True, "text": "this configuration is in force already", "version": ledger.config_version}
@@ -308,7 +303,6 @@ class Settlement:
         self.shelf.put(bundle)
         names = voters.wanted(new)
         groups = ",".join(change.removed + change.changed)
-        extends = self.extensible(change, new)
         if change.coming or change.going:
             said = await self._ask_for_nodes(groups, ",".join(new.nodes), bundle.digest, names, extends)
         else:
@@ -321,7 +315,7 @@ class Settlement:
         return {"ok": True, "text": f"{said['text']}; {change}", "version": agreed}
 
     async def _ask_for_nodes(
-        self, groups: str, nodes: str, digest: str, names: tuple[str, ...], extends: dict[str, tuple[str, ...]]
+        self, groups: str, nodes: str, digest: str, names: tuple[str, ...], extends: Mapping[str, tuple[str, ...]]
     ) -> Answer:
         try:
             return await self.ask(requests.MEMBERS, groups, nodes, digest, names, extends)
@@ -510,7 +504,7 @@ class Settlement:
             )
             self.outside = f"configuration {order.version}: {outside}"
             raise outside
-        change = diff(self.cluster, new)
+        change = self.difference(self.cluster, new)
         spreads = self.ledger().timeouts is not None and order.version != self._replaced
         fixed = change.fixed if spreads else change.fixed + change.heartbeats
         if fixed:

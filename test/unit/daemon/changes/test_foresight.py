@@ -12,8 +12,8 @@ from sundog.config.diff import diff
 from sundog.core.ledger.upkeep import Upkeep
 from sundog.core.place.forecast import settled
 from sundog.daemon.changes import preflight, preview
-from sundog.daemon.changes.change import to_stop
 from sundog.daemon.changes.impact import impacts
+from sundog.daemon.changes.plan import make_plan
 from sundog.errors import ConfigProblem
 from unit.daemon.changes.test_impact import OLD, cluster
 
@@ -77,12 +77,11 @@ def test_a_diff_says_where_a_restart_ends_and_what_goes_along(old, new, drained,
 def test_no_change_stops_a_suspended_group_that_runs_after_the_changed_one():
     before = cluster(OLD)
     after = cluster(OLD.replace("tank", "other"))
-    daemon = Mock()
-    daemon.settlement.cluster = before
-    daemon.node.ledger = in_maintenance(before, "group web")
-    daemon.settlement.extensible.return_value = {}
-    with pytest.raises(ConfigProblem, match="group web is suspended"):
-        to_stop(daemon, before, after, diff(before, after), None)
+    settlement = Mock(cluster=before, difference=diff)
+    settlement.ledger.return_value = in_maintenance(before, "group web")
+    settlement.extensible.return_value = {}
+    refusal = make_plan(settlement, before, after, None).refusal
+    assert isinstance(refusal, ConfigProblem) and "group web is suspended" in refusal.what
 
 
 @pytest.mark.parametrize(

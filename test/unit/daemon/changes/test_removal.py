@@ -60,10 +60,40 @@ def test_a_removal_that_cannot_finish_is_refused_before_anything_moves(play):  #
     play(209, scene)
 
 
-def test_under_an_earlier_leader_a_rollback_skips_the_step_of_a_removal(play, monkeypatch):  # noqa: F811
+@pytest.fixture
+def earlier_leader(monkeypatch):
     monkeypatch.setattr(formats, "NEWEST", formats.SECOND)
     monkeypatch.setattr(removal.departure, "OPS", ())
 
+
+def test_under_an_earlier_leader_one_request_removes_a_node_although_its_client_has_gone(play, earlier_leader):  # noqa: F811
+    async def scene(cluster, ann):
+        await cluster.until(lambda: len(ledger(cluster).voters) == 3 and all(ledger(cluster).voters.values()), 30)
+        request = asyncio.ensure_future(cluster["n3"].ask(op="apply", source=without_node(cluster.text(), "n1")))
+        await cluster.until(lambda: ledger(cluster).config_version > 1, 30)
+        request.cancel()
+        await cluster.until(lambda: cluster["n3"].run.daemon.settlement.version == 3, 60)
+        assert set(ledger(cluster).members) == set(ledger(cluster).voters) == {"n2", "n3"}
+
+    play(218, scene)
+
+
+def test_a_client_that_repeats_its_request_while_a_node_is_leaving_removes_it(play, earlier_leader, monkeypatch):  # noqa: F811
+    monkeypatch.setattr(removal.RemovalDeadline, "has_passed", lambda self: True)
+
+    async def scene(cluster, ann):
+        request = {"op": "apply", "source": without_node(cluster.text(), "n1")}
+        answer = await cluster["n3"].ask(**request, base_version=1)
+        assert list(answer["leaving"]) == ["n1"] and answer["version"] == 2
+        while answer.get("leaving"):
+            await asyncio.sleep(0.2)
+            answer = await cluster["n3"].ask(**request, base_version=answer["version"])
+        assert answer["ok"] and answer["version"] == 3 and set(ledger(cluster).members) == {"n2", "n3"}
+
+    play(220, lambda cluster, ann: asyncio.wait_for(scene(cluster, ann), 90))
+
+
+def test_under_an_earlier_leader_a_rollback_skips_the_step_of_a_removal(play, earlier_leader):  # noqa: F811
     async def scene(cluster, ann):
         status, text = await ann.types("apply", ann.file(without_node(cluster.text(), "n1")), "--yes")
         assert status == 0 and "2 votes: if n2 or n3 fails" in text and ledger(cluster).config_version == 3

@@ -13,6 +13,7 @@ from sundog.config.edit import without_node
 from sundog.config.load import parse
 from sundog.core.ledger.effects import FetchConfig
 from sundog.core.ledger.ledger import Ledger, Member
+from sundog.daemon.changes.plan import make_plan, submit
 from sundog.daemon.settings import settle
 from sundog.daemon.settings.bundle import Bundle, Shelf
 from sundog.daemon.settings.settle import Settlement
@@ -93,6 +94,11 @@ class Scene:
         self.asked.append(words[3])
         return {"ok": True, "text": ""}
 
+    async def apply(self, source: str) -> dict[str, Any]:
+        settlement = self.settlement
+        plan = make_plan(settlement, settlement.cluster, await settlement.read(source, {}), None)
+        return await submit(settlement, plan, in_steps=True)
+
     async def until(self, claim: Callable[[], Any]) -> None:
         while not claim():
             await asyncio.sleep(0.005)
@@ -170,7 +176,7 @@ def test_what_an_operator_applies_and_cannot_be_kept_is_refused_with_the_place(t
         one.shelf.kept = str(tmp_path / "etc/bundles")
         (tmp_path / "etc").write_text("in the way")
         with pytest.raises(SundogError, match="etc/bundles.*df -h"):
-            await one.settlement.apply(NEW, {})
+            await one.apply(NEW)
 
     play(scene)
 
@@ -191,7 +197,7 @@ def test_what_is_asked_for_while_another_comes_into_force_stays(tmp_path: Path) 
         one.shelf.put(Bundle("older"))
         one.settlement.wanted(one.order)
         await began.wait()
-        applied = asyncio.ensure_future(one.settlement.apply(newer, {}))
+        applied = asyncio.ensure_future(one.apply(newer))
         await one.until(lambda: one.asked)
         goes_on.set()
         await one.until(lambda: one.happened)
@@ -257,10 +263,10 @@ def test_a_holder_that_votes_is_not_given_another_name(tmp_path: Path) -> None:
         (tmp_path / "etc").mkdir()
         one = Scene(tmp_path)
         one.settlement.cluster = parse(OLD + disk.format("disk1"), name="cluster.yaml", types={}, files={})
-        assert (await one.settlement.apply(OLD + disk.format("disk2"), {}))["ok"], "it has no vote yet"
+        assert (await one.apply(OLD + disk.format("disk2")))["ok"], "it has no vote yet"
         one.settlement.ledger = lambda: Ledger(voters={"disk1": "x"})
         with pytest.raises(SundogError, match="holder disk2: disk1, which votes, is the same place"):
-            await one.settlement.apply(OLD + disk.format("disk2"), {})
+            await one.apply(OLD + disk.format("disk2"))
 
     play(scene)
 
@@ -445,7 +451,7 @@ def test_a_value_that_svccfg_cannot_read_is_refused_on_the_control_socket_too(tm
         (tmp_path / "etc").mkdir()
         here = Scene(tmp_path)
         with pytest.raises(SundogError, match="groups.web.resources.app.start is too long for SMF"):
-            await here.settlement.apply(NEW.replace("a.sh", "a" * 1023), {})
+            await here.apply(NEW.replace("a.sh", "a" * 1023))
         assert not here.asked
 
     play(scene)
@@ -458,11 +464,11 @@ def test_monitors_wait_until_every_node_can_read_them(tmp_path: Path) -> None:
         (tmp_path / "etc").mkdir()
         one = Scene(tmp_path)
         with pytest.raises(SundogError, match="monitors, and not every node is known to run a version that has them"):
-            await one.settlement.apply(watched, {})
+            await one.apply(watched)
         with pytest.raises(SundogError, match="there are alerts, and not every node.*after a start it takes a few"):
-            await one.settlement.apply(NEW + "alerts: {ops: {type: syslog}}\n", {})
+            await one.apply(NEW + "alerts: {ops: {type: syslog}}\n")
         one.settlement.ledger = lambda: Ledger(format=2)
-        assert (await one.settlement.apply(watched, {}))["ok"]
+        assert (await one.apply(watched))["ok"]
 
     play(scene)
 
@@ -476,7 +482,7 @@ def test_a_host_that_the_configuration_in_force_does_not_have_waits_and_says_wha
         await one.until(lambda: one.told)
         assert "sundog node add n1" in one.told[0][1] and not one.happened
         with pytest.raises(ConfigProblem, match="n1, this host, is not among its nodes"):
-            await one.settlement.apply(without.source, {})
+            await one.apply(without.source)
 
     play(scene)
 
@@ -488,11 +494,11 @@ def test_a_node_that_is_taken_out_gives_up_its_vote_first(tmp_path: Path, monkey
         one = Scene(tmp_path)
         without = without_node(OLD, "n2")
         one.settlement.ledger = lambda: Ledger(voters={"n1": "a", "n2": "b"})
-        answer = await one.settlement.apply(without, {})
+        answer = await one.apply(without)
         kept = one.shelf.get(one.asked[0])
         assert answer["leaving"] == {"n2": "n2 votes"} and kept is not None and "votes: 0" in kept.source
         one.settlement.ledger = lambda: Ledger(voters={"n1": "a"})
-        answer = await one.settlement.apply(without, {})
+        answer = await one.apply(without)
         assert "leaving" not in answer and one.asked[-1] == Bundle(without).digest
 
     play(scene)
@@ -508,9 +514,9 @@ def test_a_host_that_has_missed_who_came_does_not_throw_that_out(
         one = Scene(tmp_path)
         one.settlement.ledger = lambda: Ledger(5, 2, "newer", {"n3": Member("b", 1, "h")})
         with pytest.raises(ConfigProblem, match="n3 is in the cluster and not among its nodes"):
-            await one.settlement.apply(OLD, {})
+            await one.apply(OLD)
         one.settlement.ledger = lambda: Ledger(5, 2, "newer", {"n3": Member("b", 1, "h", False)})
-        assert (await one.settlement.apply(OLD, {}))["ok"] and one.asked
+        assert (await one.apply(OLD))["ok"] and one.asked
 
     play(scene)
 

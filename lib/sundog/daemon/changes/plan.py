@@ -1,0 +1,192 @@
+"""The plan of one configuration change: the difference, the groups to stop, and the reasons to refuse it.
+
+`diff`, `apply`, `rollback` and the automatic rollback all start with `make_plan` and hand the result on.
+
+The difference depends only on the two configurations, so a coordinator computes it once (Settlement.difference). The
+rest of a plan also depends on the state of the cluster, which can change across any await: while nodes are emptied or
+groups stop, for example. After such a wait, `ChangePlan.updated` evaluates that part again if the state has changed.
+
+Other nodes never get the plan. The leader judges the request by its own ledger (core/lead/requests.py), and each node
+compares the new configuration with the one that it has, which may be an older one (settings/settle.py).
+"""
+
+from dataclasses import dataclass
+from typing import Any, Collection, Mapping, Optional, Sequence
+
+from sundog.config.diff import Diff, affected
+from sundog.config.model import Cluster
+from sundog.core.lead import requests
+from sundog.core.ledger import upkeep
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.place import restarts
+from sundog.daemon.changes import impact
+from sundog.daemon.changes.removal import must_be_fenced
+from sundog.daemon.settings.settle import Settlement
+from sundog.errors import ConfigProblem, SundogError
+from sundog.incident.experience import Times
+
+LinkStatesByNode = Mapping[str, Mapping[str, str]]
+
+
+@dataclass(frozen=True)
+class ChangePlan:
+    """What it takes to get from `old`, which is in force, to `new`."""
+
+    old: Cluster
+    new: Cluster
+    #: The version on which the operator based the change; None if any version will do.
+    base: Optional[int]
+    diff: Diff
+    #: The groups that this coordinator has stopped for the change that this one rolls back.
+    own_groups: frozenset[str]
+
+    # The state by which the fields below were evaluated.
+    ledger: Ledger
+    local_config: Cluster
+    link_states: LinkStatesByNode
+
+    #: The groups that stay online while their resources change, each with all that it holds afterwards.
+    live_groups: Mapping[str, tuple[str, ...]]
+    #: The running groups that stop as a whole, including those that run `after` one of them.
+    groups_to_stop: tuple[str, ...]
+    #: For each live group that restarts in part, the resources that stop.
+    resources_to_stop: Mapping[str, Sequence[str]]
+
+    #: Another change is under way.
+    conflict: Optional[SundogError]
+    #: The change is outdated, or this cluster cannot take the new configuration.
+    invalid: Optional[SundogError]
+    #: Something that has to stop cannot: it is suspended, or its node is down and not fenced.
+    blocked: Optional[SundogError]
+
+    @property
+    def refusal(self) -> Optional[SundogError]:
+        """Why the change would be refused even if groups may stop for it."""
+        return self.conflict or self.invalid or self.blocked
+
+    def updated(self, settlement: Settlement) -> "ChangePlan":
+        """Return the plan for the present state of the cluster: this one, unless that state has changed."""
+        if (
+            settlement.ledger() is self.ledger
+            and settlement.cluster is self.local_config
+            and _link_states(settlement, self.old, self.diff) == self.link_states
+        ):
+            return self
+        return _evaluate(settlement, self.old, self.new, self.base, self.diff, self.own_groups)
+
+    def impacts(self, times: Mapping[str, Times]) -> list[impact.Impact]:
+        """Forecast the effect on each group. This is slow in a large cluster, so call it in a thread."""
+        return impact.impacts(self.old, self.new, self.diff, self.ledger, self.live_groups, times)
+
+    def busy_nodes(self) -> dict[str, str]:
+        """Return the nodes to be removed that still have a group or a vote, each with the reason."""
+        reasons = {node: requests.ties(node, self.ledger) for node in self.diff.going}
+        return {node: reason for node, reason in reasons.items() if reason}
+
+
+def make_plan(
+    settlement: Settlement, old: Cluster, new: Cluster, base: Optional[int], own_groups: Collection[str] = ()
+) -> ChangePlan:
+    """Plan a change. Refusals are recorded in the plan and not raised, so that a preview can show them."""
+    return _evaluate(settlement, old, new, base, settlement.difference(old, new), frozenset(own_groups))
+
+
+async def submit(
+    settlement: Settlement, plan: ChangePlan, in_steps: bool = False, stops_later: bool = False
+) -> dict[str, Any]:
+    """Ask the leader to put the new configuration in force. Raises SundogError.
+
+    `in_steps` is for a leader of an earlier version: nodes to be removed first give up their groups and votes, by an
+    intermediate configuration. The reply then names them under `leaving`, and the change has to be submitted again.
+    `stops_later` says that the groups that change will have been stopped by then.
+    """
+    bundle = await settlement.prepare(plan.new)
+    # No await may come between this check and the request: the leader takes this node's configuration as the base.
+    plan = plan.updated(settlement)
+    if plan.invalid is not None:
+        raise plan.invalid
+    refused = requests.still_active(impact.must_stop(plan.diff, plan.ledger, plan.live_groups), plan.ledger)
+    if refused is not None and not stops_later:
+        raise ConfigProblem(refused.text, refused.remedy)
+    leaving = plan.busy_nodes()
+    if leaving and in_steps:
+        return {**await settlement.propose_removal_step(list(leaving)), "leaving": leaving}
+    return await settlement.propose(plan.new, plan.diff, bundle, plan.live_groups)
+
+
+def _evaluate(
+    settlement: Settlement, old: Cluster, new: Cluster, base: Optional[int], diff: Diff, own_groups: frozenset[str]
+) -> ChangePlan:
+    ledger = settlement.ledger()
+    live_groups = settlement.extensible(diff, new)
+    groups = impact.must_stop(diff, ledger, live_groups)
+    groups += impact.dependents(old, ledger, groups)
+    resources = {name: affected(old, new, name) for name in diff.partial if name in live_groups}
+    return ChangePlan(
+        old=old,
+        new=new,
+        base=base,
+        diff=diff,
+        own_groups=own_groups,
+        ledger=ledger,
+        local_config=settlement.cluster,
+        link_states=_link_states(settlement, old, diff),
+        live_groups=live_groups,
+        groups_to_stop=tuple(groups),
+        resources_to_stop=resources,
+        conflict=_find_conflict(settlement, ledger, own_groups),
+        invalid=_validate(settlement, new, base, diff),
+        blocked=_find_blocker(ledger, diff, groups, resources),
+    )
+
+
+def _link_states(settlement: Settlement, old: Cluster, diff: Diff) -> LinkStatesByNode:
+    """Copy the states of the links, if the change depends on them. They are not in the ledger."""
+    if not diff.heartbeats:
+        return {}
+    return {node: dict(settlement.link_states(node)) for node in old.nodes if node not in diff.going}
+
+
+def _find_conflict(settlement: Settlement, ledger: Ledger, own_groups: Collection[str]) -> Optional[SundogError]:
+    """A change that overtook another would be judged by groups that are down only for that one."""
+    for name, entry in ledger.groups.items():
+        is_own = name in own_groups and entry.restarter == settlement.name
+        if entry.restarter not in ("", restarts.LEADER) and name in settlement.cluster.groups and not is_own:
+            return SundogError(
+                f"another change is under way on {entry.restarter}, and has stopped group {name}",
+                f"wait for its end: 'sundog status --watch'; 'sundog group online {name}' calls it off",
+            )
+    return None
+
+
+def _validate(settlement: Settlement, new: Cluster, base: Optional[int], diff: Diff) -> Optional[SundogError]:
+    try:
+        settlement.must_be_based_on(base, new)
+        settlement.must_be_possible(diff, new)
+    except SundogError as error:
+        return error
+    return None
+
+
+def _find_blocker(
+    ledger: Ledger, diff: Diff, groups: Sequence[str], resources: Mapping[str, Sequence[str]]
+) -> Optional[SundogError]:
+    try:
+        must_be_fenced(diff.going, ledger)
+    except SundogError as error:
+        return error
+    for name in (*groups, *resources):
+        if upkeep.suspended(ledger.upkeep, name) is not None:
+            return ConfigProblem(
+                f"group {name} is suspended, and the change would stop it",
+                f"resume it, or first run 'sundog group offline {name}'",
+            )
+    for name, stopping in resources.items():
+        suspended = upkeep.parts(ledger.upkeep, name).intersection(stopping)
+        if suspended:
+            resource = min(suspended)
+            return ConfigProblem(
+                f"{name}.{resource} is suspended, and the change would stop it",
+                f"first run 'sundog resource resume {name}.{resource}'",
+            )
+    return None

@@ -1,0 +1,91 @@
+"""A change is planned once, and judged again only when the state of the cluster has changed."""
+
+from dataclasses import replace
+from unittest.mock import Mock
+
+import pytest
+
+from sundog.config import diff as diff_module
+from sundog.core.ledger.ledger import Ledger, Member
+from sundog.daemon.changes.plan import make_plan, submit
+from sundog.daemon.settings import settle
+from sundog.errors import ConfigProblem
+from unit.daemon.changes.test_commands import play  # noqa: F401
+from unit.daemon.settings import test_settle
+from unit.daemon.settings.test_settle import NEW, OLD, Scene
+
+
+@pytest.fixture
+def diffs(monkeypatch):
+    """Count the differences that are computed, by whichever module."""
+    counter = Mock(wraps=diff_module.Diff)
+    monkeypatch.setattr(diff_module, "Diff", counter)
+    return counter
+
+
+async def plan_for(scene, source, ledger, base=None):
+    settlement = scene.settlement
+    settlement.ledger = lambda: ledger
+    settlement.must_be_possible = Mock(wraps=settlement.must_be_possible)
+    return make_plan(settlement, settlement.cluster, await settlement.read(source, {}), base)
+
+
+@pytest.mark.slow
+def test_each_node_computes_one_difference_for_preview_and_apply_together(play, diffs):  # noqa: F811
+    async def scene(cluster, ann):
+        diffs.reset_mock()
+        assert (await ann.types("apply", ann.file(cluster.text("/bin/other")), "--yes"))[0] == 0
+        await ann.settled(2)
+        assert diffs.call_count == len(cluster.machines)
+
+    play(216, scene)
+
+
+def test_a_plan_is_validated_once_while_nothing_changes(tmp_path, monkeypatch, diffs):
+    monkeypatch.setattr(settle, "_AGREED_WITHIN_S", 0.0)
+
+    async def scene():
+        here = Scene(tmp_path)
+        plan = await plan_for(here, NEW, Ledger())
+        assert (await submit(here.settlement, plan))["ok"]
+        assert (diffs.call_count, here.settlement.must_be_possible.call_count) == (1, 1)
+
+    test_settle.play(scene)
+
+
+@pytest.mark.parametrize(
+    "meanwhile, error",
+    [
+        ({"config_version": 2, "config_digest": "other"}, settle.Outdated),
+        ({"members": {"n3": Member("b", 1, "h")}}, ConfigProblem),
+    ],
+)
+def test_a_plan_is_judged_again_by_a_ledger_that_has_changed(tmp_path, diffs, meanwhile, error):
+    async def scene():
+        here = Scene(tmp_path)
+        ledger = Ledger(config_version=1)
+        plan = await plan_for(here, NEW, ledger, base=1)
+        assert plan.refusal is None
+        here.settlement.ledger = lambda: replace(ledger, **meanwhile)
+        with pytest.raises(error):
+            await submit(here.settlement, plan)
+        assert not here.asked and diffs.call_count == 1
+
+    test_settle.play(scene)
+
+
+def test_a_change_of_links_is_judged_again_when_the_remaining_link_fails(tmp_path):
+    async def scene():
+        here = Scene(tmp_path)
+        states = {"private": "up", "spare": "up"}
+        here.settlement.link_states = lambda peer: states
+        spare = "  spare: {type: lan, network: 127.0.1.0/24}\n"
+        two_links = OLD.replace("0.1]", "0.1, 127.0.1.1]").replace("0.2]", "0.2, 127.0.1.2]") + spare
+        here.settlement.cluster = await here.settlement.read(two_links, {})
+        plan = await plan_for(here, OLD, Ledger(format=2))
+        assert plan.refusal is None
+        states["private"] = "down"
+        with pytest.raises(ConfigProblem, match="only private would stay"):
+            await submit(here.settlement, plan)
+
+    test_settle.play(scene)
