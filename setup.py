@@ -61,6 +61,8 @@ setup(
         "Jinja2>=3.1",
         "prometheus_client>=0.20",
         "asn1crypto>=1.5",
+        "dnspython>=2.7",
+        "pyserial>=3.5,<4",
     ],
     extras_require={
         "terminal": ["rich>=13"],

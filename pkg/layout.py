@@ -17,6 +17,8 @@ LIBRARY = "usr/lib/sundog/lib"
 LEFT_OUT = {"tests", "testing", "_yaml"}
 #: These cannot be imported without their METADATA.
 READ_THEIR_VERSION = {"pg8000", "scramp"}
+#: These wheels have no licence file. The comment at the top of the named module states copyright and licence.
+LICENCE_IN_HEADER = {"pyserial": "serial/__init__.py"}
 #: This service compiles what is missing, then restarts the daemons. No group moves for that.
 RESTART = (("restart_fmri", "svc:/system/sundog/upgrade:default"),)
 PYTHON_VERSIONS = [f"3.{minor}" for minor in range(9, 15)]
@@ -116,9 +118,18 @@ def from_wheel(wheel: Path) -> Iterator[Item]:
                     licence = files.read(str(path))
             elif is_metadata or path.suffix == ".py" and not LEFT_OUT & set(path.parts):
                 yield delivered(f"{LIBRARY}/{path}"), files.read(str(path))
+        if not licence and name in LICENCE_IN_HEADER:
+            licence = licence_header(files.read(LICENCE_IN_HEADER[name]))
     if not licence:
         raise ValueError(f"{wheel.name} has no licence file, so the package cannot carry it")
     yield Action("license", f"licences/{name}", (("license", name),)), licence
+
+
+def licence_header(module: bytes) -> bytes:
+    """Return the text of a module's opening comment, or nothing if the comment names no licence."""
+    comment = module.partition(b"\n\n")[0]
+    lines = [line.lstrip(b"# ") for line in comment.splitlines() if not line.startswith(b"#!")]
+    return b"\n".join(lines).strip() + b"\n" if b"SPDX-License-Identifier" in comment else b""
 
 
 def write(items: Sequence[Item], proto: Path) -> list[Action]:

@@ -245,7 +245,8 @@ def how_to_install(package: str) -> str:
             f"on OmniOS: pkg install library/python-3/{suffix}",
         ],
     }.get(package, [])
-    pip = f"{sys.executable} -m pip install {package}"
+    distribution = "dnspython" if package == "dns" else package
+    pip = f"{sys.executable} -m pip install {distribution}"
     return "; ".join([*commands, f"elsewhere: {pip}"]) if commands else f"install it: {pip}"
 
 

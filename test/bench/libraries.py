@@ -16,7 +16,9 @@ MODULES = (
     "oracledb",
     "pyodbc",
     "ldap3",
-    "dns.query",
+    "sundog.dns_messages",
+    "asn1crypto.x509",
+    "serial",
     "pysnmp.hlapi.v3arch.asyncio",
 )
 MEASURE = """import resource, sys, time, sundog.monitor

@@ -1,36 +1,70 @@
-"""A serial port, opened raw by termio(4I): 8N1 without flow control or carrier, this process's alone."""
+"""Opens a serial port with pyserial: raw 8N1, without flow control or carrier detection, locked for this process.
+
+Only the descriptor is kept. pyserial's own read and write use select(), which blocks and fails on large descriptors.
+"""
 
 import contextlib
 import errno
 import fcntl
 import os
 import termios
+from typing import Any
 
 PORTS = ("/dev/term/", "/dev/cua/")
 
 
 def opened(device: str, speed: int) -> int:
-    """A descriptor that never blocks. `speed`: bits a second. Raises OSError, termios.error, ValueError."""
+    """Return a non-blocking descriptor. `speed` is in bits per second.
+
+    Raises OSError, termios.error, ValueError, or ImportError if pyserial is missing.
+    """
+    # On Solaris, pyserial would set the port to 38400 before it refuses an unknown speed.
     baud = getattr(termios, f"B{speed}", None)
     if baud is None:
         raise ValueError(f"this host's ports know no speed of {speed}")
-    fd = os.open(device, os.O_RDWR | os.O_NOCTTY | os.O_NONBLOCK)
+    with _open_with_pyserial(device, speed) as line:
+        fd = os.dup(line.fileno())
     try:
-        if device.startswith(PORTS):
-            _close_to_users(fd)
+        # Where flock() is emulated with fcntl(), closing pyserial's descriptor has released the lock.
         _take(fd)
-        modes = termios.tcgetattr(fd)
-        special = modes[6]
-        # With 0 a reader without data would be told what one is told whose line was hung up.
-        special[termios.VMIN] = 1
-        special[termios.VTIME] = 0
-        control = termios.CS8 | termios.CREAD | termios.CLOCAL
-        termios.tcsetattr(fd, termios.TCSANOW, [0, 0, control, 0, baud, baud, special])
+        _clear_inherited_modes(fd, baud)
         termios.tcflush(fd, termios.TCIOFLUSH)
     except BaseException:
         os.close(fd)
         raise
     return fd
+
+
+def _open_with_pyserial(device: str, speed: int) -> Any:
+    import serial
+
+    class HeartbeatPort(serial.Serial):
+        def _reconfigure_port(self, force_update: bool = False) -> None:
+            """Lock the port before its settings change. pyserial's `exclusive` refuses a driver that has no locks."""
+            if device.startswith(PORTS):
+                _close_to_users(self.fd)
+            _take(self.fd)
+            super()._reconfigure_port(force_update)
+
+        def _update_dtr_state(self) -> None:
+            """Leave DTR to the driver, which raises it on open. A USB adapter may fail the request with EIO."""
+
+        def _update_rts_state(self) -> None:
+            """Leave RTS to the driver as well."""
+
+    try:
+        # This timeout sets VMIN to 1 and VTIME to 0. With VMIN 0, a read without data would look like a hangup.
+        return HeartbeatPort(device, speed, inter_byte_timeout=0)
+    except serial.SerialException as error:
+        # The system's own error has the short text that the journal shows.
+        raise (error.__context__ or error) from None
+
+
+def _clear_inherited_modes(fd: int, baud: int) -> None:
+    """Clear the modes that pyserial leaves as it finds them, such as BRKINT, IMAXBEL, HUPCL and Solaris's CRTSXOFF."""
+    *_, special = termios.tcgetattr(fd)
+    control = termios.CS8 | termios.CREAD | termios.CLOCAL
+    termios.tcsetattr(fd, termios.TCSANOW, [0, 0, control, 0, baud, baud, special])
 
 
 def closed(fd: int) -> None:

@@ -197,7 +197,7 @@ class SerialLine:
         self._retry = None
         try:
             self._port = port.opened(self.device, self.speed)
-        except (OSError, ValueError, NotImplementedError, termios.error) as error:
+        except (OSError, ValueError, ImportError, NotImplementedError, termios.error) as error:
             # termios.error is no OSError, and has number and text.
             self._failed(str(error.args[-1] if error.args else error))
             return

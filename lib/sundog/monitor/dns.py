@@ -1,6 +1,6 @@
 """dns: does a name server know a name? Ask for one of its own: what others know can be away with the internet."""
 
-import os
+import struct
 from typing import Annotated, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Address
@@ -10,12 +10,9 @@ from sundog.monitor.parts.words import Host, Port
 
 TITLE = "name server (DNS)"
 EXAMPLE = "{type: dns, host: 10.0.0.100, name: www.example.com, expect: 10.0.0.80}"
+NEEDS = ("dns",)
 _A = 1
-_NS = 2
 _AAAA = 28
-_HEAD = 12
-_TRUNCATED = 0x02
-_AUTHORITATIVE = 0x04
 #: Response codes (RFC 1035, 4.1.1). An authoritative server refuses a question about a zone that it does not have.
 _FORMAT_ERROR = 1
 _MISSING = {3: "it has no such name", 5: "it does not have the zone, or refuses to answer this host"}
@@ -30,26 +27,30 @@ class Params(NamedTuple):
 
 
 def ask(p: Params, call: Call) -> str:
+    from sundog import dns_messages
+
     kind = _AAAA if p.expect is not None and ":" in p.expect else _A
-    name = b"".join(bytes((len(part),)) + part for part in p.name.rstrip(".").encode().split(b"."))
-    question = name + b"\0" + kind.to_bytes(2, "big") + b"\0\1"
-    query = os.urandom(2) + b"\1\0\0\1" + bytes(6) + question
+    try:
+        query = dns_messages.build_query(p.name, kind, recursive=True)
+    except dns_messages.MalformedMessage:
+        raise _format_error(p) from None
     reply = call.datagram(p.host, int(p.port), query, lambda said: answers(query, said))
-    if reply[2] & _TRUNCATED and not reply[3] & 0x0F:
+    header = dns_messages.parse_header(reply)
+    if header.is_truncated and not header.rcode:
         if p.expect is None:
             return f"it answers for {p.name}"
         reply = whole_answer(p, call, query)
-    code = reply[3] & 0x0F
+    code = dns_messages.parse_header(reply).rcode
     if code in _MISSING:
         raise Missing(f"{_MISSING[code]}: {p.name}", _REMEDY)
     if code == _FORMAT_ERROR:
-        raise NotTold(f"it does not understand the question: {p.name}", _REMEDY, tells=True)
+        raise _format_error(p)
     if code:
         raise NotServed(f"it answers error {code}" + (", server failure" if code == 2 else ""))
     try:
-        found = list(addresses(reply, len(query)))
-        refers = is_referral(reply, len(query))
-    except IndexError:
+        found = list(addresses(reply))
+        refers = dns_messages.is_referral(reply)
+    except dns_messages.MalformedMessage:
         raise NotTold("its answer breaks off", tells=True) from None
     if p.expect is not None and p.expect.identity not in found:
         raise NotServed(f"{p.name} has {', '.join(found[:5]) or 'no address'}, and not {p.expect}")
@@ -63,17 +64,25 @@ def ask(p: Params, call: Call) -> str:
     return f"{p.name} has {', '.join(found[:5]) or 'no address'}"
 
 
+def _format_error(p: Params) -> NotTold:
+    return NotTold(f"it does not understand the question: {p.name}", _REMEDY, tells=True)
+
+
 def answers(query: bytes, said: bytes) -> bool:
-    return said[:2] == query[:2] and len(said) >= _HEAD and bool(said[2] & 0x80)
+    from sundog import dns_messages
+
+    return dns_messages.is_reply_to(query, said)
 
 
 def whole_answer(p: Params, call: Call, query: bytes) -> bytes:
     """By TCP (RFC 7766). The server has just answered by UDP, so no trouble here is its failure."""
+    from sundog import dns_messages
+
     try:
         with call.to(p.host, int(p.port)) as talk:
             talk.send(len(query).to_bytes(2, "big") + query)
             reply = talk.exactly(int.from_bytes(talk.exactly(2), "big"))
-        if answers(query, reply) and not reply[2] & _TRUNCATED:
+        if answers(query, reply) and not dns_messages.parse_header(reply).is_truncated:
             return reply
         trouble = "no whole one comes"
     except (NotServed, NotTold) as error:
@@ -85,39 +94,21 @@ def whole_answer(p: Params, call: Call, query: bytes) -> bytes:
     )
 
 
-def addresses(reply: bytes, at: int) -> Iterator[str]:
-    """Those of the answer's records, which begin `at`."""
-    import ipaddress
+def addresses(reply: bytes, at: int = 0) -> Iterator[str]:
+    """Yield the addresses in the answer section. `at` is ignored. Raises MalformedMessage."""
+    from sundog import dns_messages
 
-    for _ in range(int.from_bytes(reply[6:8], "big")):
-        at = after_name(reply, at)
-        kind, length = numbers(reply, at)
-        data = reply[at + 10 : at + 10 + length]
-        if (kind, len(data)) in ((_A, 4), (_AAAA, 16)):
-            yield str(ipaddress.ip_address(data))
-        at += 10 + length
-
-
-def is_referral(reply: bytes, at: int) -> bool:
-    """Has it no answer, and only name servers in its authority section (RFC 2308, 2.2)? Raises IndexError."""
-    if reply[2] & _AUTHORITATIVE or any(reply[6:8]):
-        return False
-    kinds = set()
-    for _ in range(int.from_bytes(reply[8:10], "big")):
-        at = after_name(reply, at)
-        kind, length = numbers(reply, at)
-        kinds.add(kind)
-        at += 10 + length
-    return kinds == {_NS}
+    yield from dns_messages.parse_addresses(reply, _A, _AAAA)
 
 
 def numbers(reply: bytes, at: int) -> tuple[int, int]:
-    """A record's type, and how long its data is. Raises IndexError."""
-    reply[at + 9]
-    return int.from_bytes(reply[at : at + 2], "big"), int.from_bytes(reply[at + 8 : at + 10], "big")
+    """Return the type and data length of the record whose name ends at `at`. Kept for callers of version 0.1.0."""
+    record_type, _, _, length = struct.unpack_from(">HHIH", reply, at)
+    return record_type, length
 
 
 def after_name(reply: bytes, at: int) -> int:
-    while reply[at] and reply[at] < 0xC0:
-        at += 1 + reply[at]
-    return at + (2 if reply[at] else 1)
+    """Return the offset after the name that begins at `at`. Kept for callers of version 0.1.0."""
+    import dns.name
+
+    return at + dns.name.from_wire(reply, at)[1]

@@ -1,13 +1,12 @@
 """hostname: a name in DNS that leads to the group, changed by nsupdate(1). For groups whose address differs by host.
 
 A stop leaves the name: who asked between a stop and the next start would keep "no such name" for as long as the zone
-says, which is longer than the move. Format of a question and its answer: RFC 1035, 4.1.
+says, which is longer than the move.
 """
 
 import os
 import socket
 import stat
-import struct
 from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Address, Duration, Field, strangers
@@ -21,6 +20,7 @@ EXAMPLE = "{type: hostname, name: shop.example.com, server: 10.0.0.53, key_file:
 METHODS_S = (120, 60)
 STARTING = "is being told to DNS"
 ASKS_ALONE = True
+NEEDS = ("dns",)
 
 #: Where BIND's package has it: Solaris 11.4, or other releases.
 NSUPDATE = ("/usr/sbin/nsupdate", "/usr/bin/nsupdate")
@@ -32,8 +32,6 @@ PORT = 53
 A = 1
 AAAA = 28
 NO_SUCH_NAME = 3
-AUTHORITATIVE = 0x400
-TRUNCATED = 0x200
 COPY_KEY = "copy it from a host that has it; it does not travel unless 'sundog secret set' has written it"
 
 
@@ -148,10 +146,12 @@ def probe(host: Host, p: Params) -> State:
 
 def asked(server: str, name: str, kind: int) -> list[str]:
     """The addresses that a server has for a name. Raises NoAnswer."""
-    number = os.urandom(2)
-    labels = b"".join(bytes([len(label)]) + label.encode() for label in name.rstrip(".").split("."))
-    question = labels + b"\0" + struct.pack(">2H", kind, 1)
-    packet = number + struct.pack(">5H", 0, 1, 0, 0, 0) + question
+    from sundog import dns_messages
+
+    try:
+        packet = dns_messages.build_query(name, kind, recursive=False)
+    except dns_messages.MalformedMessage:
+        raise NoAnswer(f"{server} does not answer for {name}") from None
     with socket.socket(family(server), socket.SOCK_DGRAM) as line:
         line.settimeout(ANSWER_S)
         for _ in range(TRIES):
@@ -161,35 +161,24 @@ def asked(server: str, name: str, kind: int) -> list[str]:
                 answer = line.recv(4096)
             except OSError:
                 continue
-            if answer[:2] == number and len(answer) >= len(packet):
+            if dns_messages.is_reply_to(packet, answer) and len(answer) >= len(packet):
                 return addresses(answer, len(packet), kind, server)
     raise NoAnswer(f"{server} does not answer for {name}")
 
 
 def addresses(answer: bytes, at: int, kind: int, server: str) -> list[str]:
-    """Those of an answer whose records begin `at`. Raises NoAnswer."""
-    flags, _, count = struct.unpack_from(">3H", answer, 2)
-    if flags & 15 not in (0, NO_SUCH_NAME):
-        raise NoAnswer(f"{server} refuses to answer, with code {flags & 15}")
-    if flags & (AUTHORITATIVE | TRUNCATED) != AUTHORITATIVE:
-        raise NoAnswer(f"{server} gives no whole answer from a zone of its own")
-    found = []
+    """Return the sorted addresses of type `kind` in an authoritative answer. `at` is ignored. Raises NoAnswer."""
+    from sundog import dns_messages
+
     try:
-        for _ in range(count):
-            while answer[at] and answer[at] < 192:  # a name ends with an empty part, or leads to an earlier one
-                at += answer[at] + 1
-            at += 2 if answer[at] else 1
-            what, _, _, size = struct.unpack_from(">2HIH", answer, at)
-            if what == kind:
-                found.append(
-                    socket.inet_ntop(
-                        socket.AF_INET6 if kind == AAAA else socket.AF_INET, answer[at + 10 : at + 10 + size]
-                    )
-                )
-            at += 10 + size
-    except (IndexError, ValueError, struct.error):
+        header = dns_messages.parse_header(answer)
+        if header.rcode not in (0, NO_SUCH_NAME):
+            raise NoAnswer(f"{server} refuses to answer, with code {header.rcode}")
+        if header.is_truncated or not header.is_authoritative:
+            raise NoAnswer(f"{server} gives no whole answer from a zone of its own")
+        return sorted(dns_messages.parse_addresses(answer, kind))
+    except dns_messages.MalformedMessage:
         raise NoAnswer(f"{server} answers what is no answer") from None
-    return sorted(found)
 
 
 def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:

@@ -1,6 +1,11 @@
-"""A serial port that carries heartbeats is closed to other users."""
+"""A serial port that carries heartbeats is closed to other users, and behaves the same with every driver."""
 
+import errno
+import fcntl
 import os
+import termios
+
+import pytest
 
 from sundog.link import port
 
@@ -16,3 +21,47 @@ def test_the_port_loses_the_open_mode_that_its_driver_gave_it(monkeypatch):
     finally:
         for end in ends:
             os.close(end)
+
+
+@pytest.fixture
+def device():
+    ends = os.openpty()
+    yield os.ttyname(ends[1])
+    for end in ends:
+        os.close(end)
+
+
+def test_a_read_without_data_is_not_a_hangup_and_children_do_not_inherit_the_port(device):
+    fd = port.opened(device, 9600)
+    try:
+        assert not os.get_inheritable(fd)
+        with pytest.raises(BlockingIOError):
+            os.read(fd, 1)
+    finally:
+        port.closed(fd)
+
+
+def test_a_second_open_is_refused_before_it_changes_the_speed(device):
+    fd = port.opened(device, 9600)
+    try:
+        with pytest.raises(OSError) as refused:
+            port.opened(device, 19200)
+        assert refused.value.errno == errno.EBUSY and termios.tcgetattr(fd)[5] == termios.B9600
+    finally:
+        port.closed(fd)
+
+
+@pytest.mark.parametrize("call, code", [("flock", errno.ENOSYS), ("ioctl", errno.EIO)])
+def test_a_driver_needs_neither_locks_nor_modem_lines(device, monkeypatch, call, code):
+    def refuse(*_):
+        raise OSError(code, os.strerror(code))
+
+    monkeypatch.setattr(fcntl, call, refuse)
+    port.closed(port.opened(device, 9600))
+
+
+def test_a_file_that_is_not_a_terminal_gives_the_error_of_the_system(tmp_path):
+    (tmp_path / "file").touch()
+    with pytest.raises(termios.error) as refused:
+        port.opened(str(tmp_path / "file"), 9600)
+    assert refused.value.args == (errno.ENOTTY, os.strerror(errno.ENOTTY))

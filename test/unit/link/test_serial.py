@@ -139,10 +139,19 @@ def test_a_line_carries_datagrams_over_a_terminal_and_says_once_when_it_is_not_t
     asyncio.run(scene())
 
 
-def test_a_line_needs_no_package_and_is_raw_and_its_owners_alone(monkeypatch) -> None:
-    """No platform packages pyserial."""
+def test_a_missing_pyserial_is_logged_as_a_link_failure(monkeypatch) -> None:
     monkeypatch.setitem(sys.modules, "serial", None)
 
+    async def scene() -> None:
+        end = End("/nowhere")
+        end.line.open()
+        end.line.close()
+        assert end.told.get_nowait() == "LINK-NO-DEVICE" and "import of serial" in end.texts[0]
+
+    asyncio.run(scene())
+
+
+def test_a_line_is_raw_and_its_owners_alone() -> None:
     async def scene() -> None:
         outer, inner = pty.openpty()  # with echo and line editing, as a login leaves it
         end = End(os.ttyname(inner))

@@ -57,7 +57,7 @@ def test_what_the_product_imports_travels_inside_at_one_version() -> None:
         for line in (TOP / "pkg/carried.txt").read_text().splitlines()
         if re.fullmatch(r"[\w-]+==[\w.]+ --hash=sha256:[0-9a-f]{64}", line)
     }
-    assert carried >= {"pg8000", "PyMySQL", "pysmb"}
+    assert carried >= {"pg8000", "PyMySQL", "pysmb", "dnspython", "asn1crypto", "pyserial"}
     assert carried >= {"click", "pysnmp", "rich", "kazoo", "PyYAML"}
     assert carried >= {"starlette", "uvicorn", "jinja2", "prometheus_client"}
 
@@ -91,6 +91,12 @@ def test_of_a_wheel_the_python_files_and_the_licence_are_carried(build: dict[str
     ]
     assert (tmp_path / "licences/thing").read_text() == "thing-1.0.dist-info/licenses/LICENSE"
     assert (tmp_path / path).read_text() == "thing/__init__.py"
+
+
+def test_the_licence_of_pyserial_comes_from_its_header(build: dict[str, Any]) -> None:
+    (wheel,) = (wheel for wheel in build["wheels"].fetch() if wheel.name.startswith("pyserial-"))
+    *_, (action, text) = build["layout"].from_wheel(wheel)
+    assert action.kind == "license" and b"(C) " in text and text.endswith(b"BSD-3-Clause\n")
 
 
 def test_the_manifest_has_the_form_of_pkgfmt(build: dict[str, Any]) -> None:

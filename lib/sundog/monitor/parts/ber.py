@@ -1,4 +1,4 @@
-"""Values as LDAP and certificates have them: a tag, a length, and what is in it (BER; X.690)."""
+"""Values as LDAP has them: a tag, a length, and what is in it (BER; X.690)."""
 
 from typing import Iterator
 

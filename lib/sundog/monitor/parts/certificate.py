@@ -1,29 +1,14 @@
-"""Until when a certificate is good, read from its DER form (RFC 5280, 4.1): ssl tells it only of what it trusts."""
+"""Reads the expiry date of a certificate in DER form. The ssl module reports it only for trusted certificates."""
 
-import calendar
-import time
 from typing import Optional
 
-from sundog.monitor.parts.ber import parts
-
-_VERSION = 0xA0
-_UTC_TIME = 0x17
-_TIME = 0x18
+from asn1crypto import x509
 
 
 def end_of(der: bytes) -> Optional[float]:
-    """Seconds since 1970; None for what is no certificate."""
+    """Return the expiry time in seconds since 1970, or None if `der` is not a certificate."""
     try:
-        ((_, whole),) = parts(der)
-        inner = [part for part in parts(next(parts(whole))[1]) if part[0] != _VERSION]
-        _, (kind, text) = parts(inner[3][1])  # serial number, algorithm, issuer, validity
-    except (IndexError, ValueError, StopIteration):
-        return None
-    if kind not in (_UTC_TIME, _TIME):
-        return None
-    if kind == _UTC_TIME:
-        text = (b"19" if text[:2] >= b"50" else b"20") + text
-    try:
-        return float(calendar.timegm(time.strptime(text.decode("ascii"), "%Y%m%d%H%M%SZ")))
-    except ValueError:
+        not_after = x509.Certificate.load(der, strict=True).not_valid_after
+        return None if not_after.tzinfo is None else float(not_after.timestamp())
+    except (ValueError, TypeError, KeyError, AttributeError):
         return None
