@@ -5,7 +5,15 @@ from typing import Mapping, NamedTuple
 
 import pytest
 
-from sundog.config.edit import CannotEdit, with_holder, with_node, without_holder, without_node, without_work
+from sundog.config.edit import (
+    CannotEdit,
+    removal_step,
+    with_holder,
+    with_node,
+    without_holder,
+    without_node,
+    without_work,
+)
 from sundog.config.load import parse
 from sundog.config.model import Cluster, NodeSpec
 
@@ -144,3 +152,17 @@ def test_a_node_leaves_with_all_that_names_it_and_every_other_word_stays() -> No
     assert "n2" not in text and "# stays" in text
     with pytest.raises(CannotEdit):
         without_node(SITE, "n9")
+
+
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+def test_a_node_leaves_with_several_serial_links_in_one_flow_mapping(newline: str) -> None:
+    serial = "{type: serial, nodes: [n1, n2], device: /dev/cua/a}"
+    text = f"nodes: {{n2: {{}},\n  n1: {{}}}}\nlinks: {{lan: {{type: lan}}, a: {serial}, b: {serial}}}  # all\n"
+    expected = "nodes: {n1: {}}\nlinks: {lan: {type: lan}}  # all\n"
+    assert without_node(text.replace("\n", newline), "n2") == expected.replace("\n", newline)
+
+
+def test_a_removal_step_is_recognised_with_the_spacing_of_an_earlier_version() -> None:
+    before = SITE.replace("votes: 1", "votes:   1")
+    assert removal_step(before, without_work(SITE, "n2"), without_node(SITE, "n2")) == ["n2"]
+    assert removal_step(before, SITE, without_node(SITE, "n2")) == []

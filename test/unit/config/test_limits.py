@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from sundog.config import edit, limits, textdiff
+from sundog.config import edit, limits, textdiff, yaml_editor
 from sundog.config.load import examine_file, parse
 from sundog.config.problems import ConfigError
 from sundog.resource import parameters
@@ -64,11 +64,11 @@ def test_no_file_grows_past_what_an_earlier_version_starts_with():
 
 
 def test_removing_a_node_reads_the_text_as_often_for_many_groups_as_for_one(monkeypatch):
-    compose = edit.compose
+    compose = yaml_editor.compose
     counts = []
     for groups in (1, 30):
         read = []
-        monkeypatch.setattr(edit, "compose", lambda *words, read=read: read.append(1) or compose(*words))
+        monkeypatch.setattr(yaml_editor, "compose", lambda *words, read=read: read.append(1) or compose(*words))
         assert "n3" not in edit.without_node(full_groups(groups)[0], "n3")
         counts.append(len(read))
     assert counts[0] == counts[1] <= 3

@@ -2,12 +2,12 @@
 
 from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
+from sundog.config import yaml_editor
 from sundog.config.fields import BadValue, quoted
 from sundog.config.install import FILE
 from sundog.config.load import examine
 from sundog.config.problems import ConfigError
 from sundog.config.textdiff import LineMatcher, unified
-from sundog.console.builder import edit
 from sundog.resource import parameters
 
 #: File name -> text; cluster.yaml is among them.
@@ -35,15 +35,15 @@ def checked(draft: Draft, in_force: bool = False) -> dict[str, Any]:
 
     reading = examine(draft[FILE], name=FILE, types=parameters(), fetch=fetch, in_force=in_force)
     try:
-        root = edit.root_of(draft[FILE])
+        root = yaml_editor.root_of(draft[FILE])
     except ConfigError:
         root = None
     return {
         "usable": reading.cluster is not None,
-        "values": edit.value_of(root) if root else None,
+        "values": yaml_editor.value_of(root) if root else None,
         "missing": missing,
         "problems": [
-            {**one.plain(), "path": edit.path_at(root, *one.mark) if root and one.file == FILE else []}
+            {**one.plain(), "path": yaml_editor.path_at(root, *one.mark) if root and one.file == FILE else []}
             for one in reading.problems
         ],
     }

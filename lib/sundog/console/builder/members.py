@@ -2,9 +2,10 @@
 
 from typing import Any
 
+from sundog.config import yaml_editor
 from sundog.config.edit import CannotEdit, without_holder, without_node
 from sundog.config.install import FILE
-from sundog.console.builder import drafts, edit
+from sundog.console.builder import drafts
 
 PLACES = {"node": ("nodes",), "quorum": ("quorum", "holders")}
 
@@ -20,7 +21,7 @@ def changed(draft: drafts.Draft, kind: str, name: str, value: Any) -> dict[str, 
     elif name in present:
         raise CannotEdit(f"{name} is in the cluster already", "choose another name")
     else:
-        source = edit.with_value(draft[FILE], [*PLACES[kind], name], value)
+        source = yaml_editor.with_value(draft[FILE], [*PLACES[kind], name], value)
     after = _usable({**draft, FILE: source})
     return {"source": source, "warnings": [text for text in _problems(after) if text not in _problems(before)]}
 

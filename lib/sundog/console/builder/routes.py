@@ -8,10 +8,10 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import BaseRoute, Route
 
-from sundog.config import json_schema, schema
+from sundog.config import json_schema, schema, yaml_editor
 from sundog.config.install import FILE
 from sundog.config.tree import MAX_DEPTH
-from sundog.console.builder import archive, drafts, edit, members
+from sundog.console.builder import archive, drafts, members
 from sundog.console.state import body
 from sundog.control.operations import TEXT, TEXTS, BadRequest, Word, value_of
 from sundog.errors import SundogError
@@ -66,11 +66,11 @@ def _edit(words: Words) -> Answer:
     if not isinstance(path, list) or len(path) > MAX_DEPTH or any(type(step) not in (str, int) for step in path):
         raise BadRequest("path is no list of keys and indexes")
     if "name" in words:
-        source = edit.renamed(source, path, value_of("name", TEXT, words))
+        source = yaml_editor.renamed(source, path, value_of("name", TEXT, words))
         path = [*path[:-1], words["name"]]
     else:
-        source = edit.with_value(source, path, value)
-    return {"source": source, "line": edit.line_of(edit.root_of(source), path)}
+        source = yaml_editor.with_value(source, path, value)
+    return {"source": source, "line": yaml_editor.line_of(yaml_editor.root_of(source), path)}
 
 
 def _member(words: Words) -> Answer:

@@ -1,25 +1,52 @@
-"""Set, remove or rename one entry in the text of a configuration; comments and layout stay as they are.
+"""Sets, removes or renames entries in the text of a configuration, and keeps its comments and layout.
 
-A path is keys and list indexes from the top. A value is a text, a list or a mapping of values. Each result is read
+A path is a sequence of keys and list indexes from the top. A value is a string, or a list or mapping of values. An edit
+finds its entry by the positions that PyYAML records, and replaces only that range of the text. The result is parsed
 again, and refused unless it means exactly what was asked for.
 """
 
 import json
 import re
-from typing import Any, Optional, Sequence, Union
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Any, NamedTuple, Optional, Sequence, Union
 
 from yaml.nodes import CollectionNode, MappingNode, Node, ScalarNode, SequenceNode
 
-from sundog.config.edit import CannotEdit
 from sundog.config.problems import ConfigError
 from sundog.config.tree import compose
+from sundog.errors import ConfigProblem
 
 Step = Union[str, int]
+#: A path and its new value. None removes the entry.
+Change = tuple[Sequence[Step], Any]
 _BARE = re.compile(r"(?!(?:yes|no|on|off|true|false|null)$)(?:-?\d|[a-z/])(?:[\w./@+=% -]*[\w./%])?", re.I | re.A)
 _LONGEST_FLOW = 80
 
 
+class CannotEdit(ConfigProblem):
+    """The requested change cannot be made in this text."""
+
+
+class _Splice(NamedTuple):
+    """A range of the text and its replacement."""
+
+    begin: int
+    end: int
+    replacement: str
+
+
+@dataclass(frozen=True)
+class _Verbatim:
+    """A value that is YAML text already. The comment is written only if the entry gets its own line."""
+
+    text: str
+    comment: str
+
+
+@lru_cache(maxsize=1)  # An edit reads the same text several times, and parsing a large one takes seconds.
 def root_of(text: str) -> Node:
+    """Parse the text. Callers share the result and must not change it. Raises ConfigError."""
     return compose(text, "cluster.yaml")
 
 
@@ -31,34 +58,47 @@ def value_of(node: Node) -> Any:
 
 
 def with_value(text: str, path: Sequence[Step], value: Any) -> str:
-    """The text with `value` at `path`; None removes the entry. An index past the end of a list appends."""
+    """Return the text with `value` at `path`; None removes the entry. An index past the end of a list appends."""
+    return with_values(text, [(path, value)])
+
+
+def with_values(text: str, changes: Sequence[Change]) -> str:
+    """Make several changes at once, without parsing the text again for each. Raises CannotEdit.
+
+    No path may lead through the entry of another change, and at most one may end in a given list.
+    """
     root = root_of(text)
-    parent, depth = _deepest(root, path)
-    step = path[depth]
-    entry = _entry(parent, path[depth])
-    if value is None and (entry is None or depth + 1 < len(path)):
-        return text
-    for missing in reversed(path[depth + 1 :]):
-        value = [value] if isinstance(missing, int) else {missing: value}
-    if entry is None:
-        edited = _appended(text, parent, step, value)
-    elif value is not None:
-        edited = _replaced(text, parent, entry, value)
-    elif len(parent.value) > 1:
-        edited = _removed(text, parent, entry)
-    elif depth:
-        return with_value(text, path[:depth], [] if isinstance(parent, SequenceNode) else {})
-    else:
-        raise _refusal(path)
     wanted = value_of(root)
-    holder = _at(wanted, path[:depth])
-    if value is None:
-        del holder[step]
-    elif entry is None and isinstance(holder, list):
-        holder.append(value)
-    else:
-        holder[step] = value
-    return _verified(edited, wanted, path)
+    splices = []
+    changed_parents = set()
+    postponed = []
+    for path, value in changes:
+        parent, _ = _deepest(root, path)
+        # The ranges of neighbouring entries can overlap, so each collection takes one change in a pass.
+        if id(parent) in changed_parents:
+            postponed.append((path, value))
+            continue
+        splice = _plan_change(text, root, wanted, path, value)
+        if splice is not None:
+            splices.append(splice)
+            changed_parents.add(id(parent))
+    if not splices:
+        return text
+    edited = _verified(_spliced(text, splices), wanted, changes[0][0])
+    return with_values(edited, postponed) if postponed else edited
+
+
+def with_new_entry(text: str, path: Sequence[str], flow_text: str, comment: str = "") -> str:
+    """Return the text with one more entry at `path`, whose value is `flow_text`, YAML in flow style.
+
+    The result is not verified. The caller must load it, which also reports a duplicate key or a mistake in the value.
+    """
+    parent, depth = _deepest(root_of(text), path)
+    value = _nested(path[depth + 1 :], _Verbatim(flow_text, comment))
+    entry = _entry(parent, path[depth])
+    if entry is None or depth + 1 == len(path):
+        return _spliced(text, [_appended(text, parent, path[depth], value)])
+    return _spliced(text, [_replaced(text, parent, entry, value)])
 
 
 def renamed(text: str, path: Sequence[Step], name: str) -> str:
@@ -108,6 +148,45 @@ def path_at(node: Node, line: int, column: int) -> list[Step]:
     return [begun - 1 if head is child else str(head.value), *path_at(child, line, column)]
 
 
+def _plan_change(text: str, root: Node, wanted: Any, path: Sequence[Step], value: Any) -> Optional[_Splice]:
+    """Return the splice for one change, or None if there is nothing to do. Makes the same change in `wanted`."""
+    parent, depth = _deepest(root, path)
+    step = path[depth]
+    entry = _entry(parent, step)
+    container = _at(wanted, path[:depth])
+    if value is None:
+        if entry is None or depth + 1 < len(path):
+            return None
+        if len(parent.value) > 1:
+            del container[step]
+            return _removed(text, parent, entry)
+        if not depth:
+            raise _refusal(path)
+        return _plan_change(text, root, wanted, path[:depth], [] if isinstance(parent, SequenceNode) else {})
+    value = _nested(path[depth + 1 :], value)
+    if entry is None and isinstance(container, list):
+        container.append(value)
+    else:
+        container[step] = value
+    return _appended(text, parent, step, value) if entry is None else _replaced(text, parent, entry, value)
+
+
+def _nested(missing: Sequence[Step], value: Any) -> Any:
+    """Wrap the value in the mappings and lists that the text does not have yet."""
+    for step in reversed(missing):
+        value = [value] if isinstance(step, int) else {step: value}
+    return value
+
+
+def _spliced(text: str, splices: Sequence[_Splice]) -> str:
+    pieces = []
+    done = 0
+    for begin, end, replacement in sorted(splices):
+        pieces += [text[done:begin], replacement]
+        done = end
+    return "".join((*pieces, text[done:]))
+
+
 def _entries(node: Node) -> list[tuple[Node, Node]]:
     """Where each entry begins, and its value: the same node in a list."""
     if isinstance(node, MappingNode):
@@ -117,14 +196,10 @@ def _entries(node: Node) -> list[tuple[Node, Node]]:
 
 def _entry(node: Node, step: Step) -> Optional[tuple[Node, Node]]:
     """Of a key that is written twice the last one, as in `value_of`."""
-    return next(
-        (
-            entry
-            for index, entry in reversed(list(enumerate(_entries(node))))
-            if step == (entry[0].value if isinstance(node, MappingNode) else index)
-        ),
-        None,
-    )
+    if isinstance(node, MappingNode):
+        return next((entry for entry in reversed(node.value) if entry[0].value == step), None)
+    entries = _entries(node)
+    return entries[step] if isinstance(step, int) and 0 <= step < len(entries) else None
 
 
 def _deepest(root: Node, path: Sequence[Step]) -> tuple[CollectionNode, int]:
@@ -147,37 +222,38 @@ def _deepest(root: Node, path: Sequence[Step]) -> tuple[CollectionNode, int]:
     return node, depth
 
 
-def _appended(text: str, parent: CollectionNode, step: Step, value: Any) -> str:
+def _appended(text: str, parent: CollectionNode, step: Step, value: Any) -> _Splice:
     end = _end(text, _entries(parent)[-1][1])
     if parent.flow_style:
-        return f"{text[:end]}, {'' if isinstance(step, int) else _flow(step) + ': '}{_flow(value)}{text[end:]}"
+        key = "" if isinstance(step, int) else f"{_flow(step)}: "
+        return _Splice(end, end, f", {key}{_flow(value)}")
     first = _entries(parent)[0][0].start_mark
     if isinstance(step, int):
         lines = f"\n{text[first.index - first.column : first.index]}{_flow(value)}"
     else:
         lines = _block({step: value}, first.column)
     at = _line_end(text, end)
-    return text[:at] + lines + text[at:]
+    return _Splice(at, at, lines)
 
 
-def _replaced(text: str, parent: CollectionNode, entry: tuple[Node, Node], value: Any) -> str:
+def _replaced(text: str, parent: CollectionNode, entry: tuple[Node, Node], value: Any) -> _Splice:
     head, old = entry
     begin = old.start_mark.index
     end = _end(text, old)
     if head is old:
-        return text[:begin] + _flow(value) + text[end:]
+        return _Splice(begin, end, _flow(value))
     colon = text.find(":", head.end_mark.index) + 1
     same_line = old.start_mark.line == head.start_mark.line
     # Comments between a key and its old value stay behind the key.
-    between = "" if same_line else re.sub(r"\n[ -]*\Z", "", text[colon:begin])
+    between = "" if same_line else re.sub(r"\r?\n[ -]*\Z", "", text[colon:begin])
     line_end = _line_end(text, end)
     if not parent.flow_style and not _is_small(value):
-        return text[:colon] + between + text[end:line_end] + _block(value, head.start_mark.column + 2) + text[line_end:]
+        return _Splice(colon, line_end, between + text[end:line_end] + _block(value, head.start_mark.column + 2))
     gap = text[colon:begin] if same_line and begin > colon else " "
-    return text[:colon] + gap + _flow(value) + between + text[end:]
+    return _Splice(colon, end, gap + _flow(value) + between)
 
 
-def _removed(text: str, parent: CollectionNode, entry: tuple[Node, Node]) -> str:
+def _removed(text: str, parent: CollectionNode, entry: tuple[Node, Node]) -> _Splice:
     entries = _entries(parent)
     index = entries.index(entry)
     begin = entry[0].start_mark.index
@@ -185,22 +261,24 @@ def _removed(text: str, parent: CollectionNode, entry: tuple[Node, Node]) -> str
     line = begin - entry[0].start_mark.column
     after_dash = isinstance(parent, MappingNode) and text[line:begin].strip()
     if not parent.flow_style and not after_dash:
-        return text[:line] + text[_line_end(text, end) + 1 :]
+        return _Splice(line, _line_end(text, end) + 1, "")
     if index + 1 < len(entries):
         gap = text[end : entries[index + 1][0].start_mark.index]
-        return text[:begin] + gap.lstrip(", \n") + text[end + len(gap) :]
+        return _Splice(begin, end + len(gap), gap.lstrip(", \r\n"))
     before = _end(text, entries[index - 1][1])
-    return text[: begin if "#" in text[before:begin] else before] + text[end:]
+    return _Splice(begin if "#" in text[before:begin] else before, end, "")
 
 
 def _is_small(value: Any) -> bool:
-    """Does it read well on one line?"""
+    """Return True if the value reads well on one line."""
     return not isinstance(value, dict) or (
-        len(_flow(value)) <= _LONGEST_FLOW and not any(isinstance(child, dict) for child in value.values())
+        len(_flow(value)) <= _LONGEST_FLOW and not any(isinstance(child, (dict, _Verbatim)) for child in value.values())
     )
 
 
 def _flow(value: Any) -> str:
+    if isinstance(value, _Verbatim):
+        return value.text
     if isinstance(value, dict):
         return "{" + ", ".join(f"{_flow(key)}: {_flow(child)}" for key, child in value.items()) + "}"
     if isinstance(value, list):
@@ -209,21 +287,28 @@ def _flow(value: Any) -> str:
 
 
 def _block(mapping: Any, column: int) -> str:
-    return "".join(
-        f"\n{' ' * column}{_flow(key)}:" + (f" {_flow(child)}" if _is_small(child) else _block(child, column + 2))
-        for key, child in mapping.items()
-    )
+    pieces = []
+    for key, child in mapping.items():
+        pieces.append(f"\n{' ' * column}{_flow(key)}:")
+        pieces.append(f" {_flow(child)}" if _is_small(child) else _block(child, column + 2))
+        if isinstance(child, _Verbatim) and child.comment:
+            pieces.append(f"    # {child.comment}")
+    return "".join(pieces)
 
 
 def _end(text: str, node: Node) -> int:
     """After the last character of a value; the mark of a block lies behind the comments that follow it."""
     if isinstance(node, CollectionNode) and not node.flow_style:
         return _end(text, _entries(node)[-1][1])
-    return len(text[: node.end_mark.index].rstrip())
+    end = int(node.end_mark.index)
+    while end and text[end - 1].isspace():
+        end -= 1
+    return end
 
 
 def _line_end(text: str, at: int) -> int:
-    return (text + "\n").index("\n", at)
+    newline = text.find("\n", at)
+    return len(text) if newline < 0 else newline
 
 
 def _at(value: Any, path: Sequence[Step]) -> Any:

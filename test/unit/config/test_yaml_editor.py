@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from sundog.config.edit import CannotEdit
-from sundog.console.builder.edit import line_of, path_at, renamed, root_of, value_of, with_value
+from sundog.config.yaml_editor import line_of, path_at, renamed, root_of, value_of, with_value
 
 TEXT = """\
 # 店 A
