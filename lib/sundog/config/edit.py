@@ -6,7 +6,8 @@ The text must be one that config.load reads without errors. The caller loads the
 from functools import reduce
 from typing import Any
 
-from sundog.config.yaml_editor import CannotEdit, Change, root_of, value_of, with_new_entry, with_value, with_values
+from sundog.config.yaml_editor import CannotEdit as CannotEdit
+from sundog.config.yaml_editor import Change, root_of, value_of, with_new_entry, with_value, with_values
 
 _HOLDERS = ("quorum", "holders")
 

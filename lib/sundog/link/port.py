@@ -38,7 +38,7 @@ def opened(device: str, speed: int) -> int:
 def _open_with_pyserial(device: str, speed: int) -> Any:
     import serial
 
-    class HeartbeatPort(serial.Serial):
+    class HeartbeatPort(serial.Serial):  # type: ignore[misc]
         def _reconfigure_port(self, force_update: bool = False) -> None:
             """Lock the port before its settings change. pyserial's `exclusive` refuses a driver that has no locks."""
             if device.startswith(PORTS):
