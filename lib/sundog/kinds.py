@@ -45,11 +45,31 @@ class Condition(Enum):
     FAILED = "failed"
 
 
-#: What may help a resource that is ill: a restart here; another host, as this one cannot; the end of this one, as not
-#: even a stop works here.
-RESTART = "restart"
-MOVE = "move"
-RESET = "reset"
+class RecoveryAction(str, Enum):
+    """The action that may fix a failed resource.
+
+    A member equals its plain string, and prints, formats and encodes as that string on every Python version. Compare
+    with `==`, because a type may return the plain string.
+    """
+
+    RESTART = "restart"  # restart it on this host
+    MOVE = "move"  # fail over, because this host cannot run it
+    RESET = "reset"  # reset this host, because not even a stop works here
+    WAIT = "wait"  # it was restarted, and its next check is awaited; only the coordinator uses this
+
+    def __str__(self) -> str:
+        return str.__str__(self)
+
+    def __repr__(self) -> str:
+        return str.__repr__(self)
+
+    def __format__(self, format_spec: str) -> str:
+        return str.__format__(self, format_spec)
+
+
+RESTART = RecoveryAction.RESTART
+MOVE = RecoveryAction.MOVE
+RESET = RecoveryAction.RESET
 
 
 class State(NamedTuple):

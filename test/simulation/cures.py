@@ -15,8 +15,8 @@ from sundog.config.diff import affected
 from sundog.config.model import Cluster, Resource, Steps
 from sundog.core.ledger import causes
 from sundog.core.ledger.effects import AnswerRestart, Restart
-from sundog.core.ledger.events import RESET
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, STOPPING, GroupEntry
+from sundog.kinds import RESET
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine

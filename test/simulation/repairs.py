@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from sundog.config.model import Group
 from sundog.core.ledger import causes
-from sundog.core.ledger.events import MOVE
 from sundog.core.ledger.ledger import ONLINE, GroupEntry
+from sundog.kinds import MOVE
 
 if TYPE_CHECKING:
     from simulation.hardware.ills import Illness

@@ -118,6 +118,8 @@ class Draws:
 
 def plain(value: Any) -> Any:
     """As JSON can keep it: a machine by its key, a disk by its name."""
+    if isinstance(value, str):
+        return str(value)  # a member of an enum has a `name` too
     if isinstance(value, (list, tuple)):
         return [plain(one) for one in value]
     return getattr(value, "key", getattr(value, "name", value))

@@ -129,6 +129,8 @@ def _plain(value: Any) -> Any:
 @lru_cache(maxsize=None)
 def _form(kind: Any) -> Callable[[Any], Any]:
     """What turns a value of this class into plain JSON."""
+    if issubclass(kind, str):
+        return str.__str__  # a member of a string enum travels as its value
     if issubclass(kind, (tuple, list)):
         return _listed
     if issubclass(kind, collections.abc.Mapping):

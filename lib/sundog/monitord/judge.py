@@ -7,11 +7,13 @@ a monitor saw which had no processor itself speaks against a resource. Durations
 
 from typing import NamedTuple
 
+from sundog.core.ledger import check_result
+from sundog.kinds import RESTART
 from sundog.text import clean, shorten_message
 
-GOOD = "good"
-BAD = "bad"
-UNSURE = "unknown"
+GOOD = check_result.GOOD
+BAD = check_result.BAD
+UNSURE = check_result.UNKNOWN
 UNSEEN = ""
 #: How a look is made: by the type's probe; the same again, to confirm it; by the type's second_look.
 PROBE = "probe"
@@ -37,7 +39,7 @@ class Look(NamedTuple):
 
     answer: str
     said: str = ""
-    cure: str = "restart"
+    cure: str = RESTART
     warning: str = ""
     starved: bool = False
     settles_s: float = 0.0
@@ -51,7 +53,7 @@ class Judgement(NamedTuple):
 
     state: str = UNSEEN
     said: str = ""
-    cure: str = "restart"
+    cure: str = RESTART
     warning: str = ""
     unsure: int = 0
     then: str = WAIT

@@ -4,10 +4,12 @@ The record shows only what happened. Where a real restart ended a run of bad ans
 have acted, the outcome is UNDECIDED. An answer slower than the other limit is taken for silence.
 """
 
+from collections import defaultdict
 from typing import Any, Iterable, NamedTuple, Optional
 
 from sundog.config.model import Monitor, Steps
-from sundog.kinds import MONITORS
+from sundog.core.recovery.budget import RestartBudget
+from sundog.kinds import MONITORS, MOVE, RESTART
 from sundog.monitor import PATIENT
 from sundog.monitord import history
 from sundog.monitord.history import Sample
@@ -93,20 +95,18 @@ def actions(failures: Iterable[Failure], steps: Steps, window_s: float, member_o
     `member_of`: the combination that acts only when other members fail too.
     """
     unless = f"; {member_of} acts only if other members are bad too" if member_of else ""
-    restarts: list[Failure] = []
+    budgets: defaultdict[str, RestartBudget] = defaultdict(RestartBudget)  # by node
     moves: list[Failure] = []
     told = []
     for one in sorted(failures):
-        restarts = [old for old in restarts if one.time < old.time + steps.restart_window_s]
         moves = [old for old in moves if one.time < old.time + window_s]
         action = steps.final
         if member_of or not one.decided:
             action = UNDECIDED
-        elif sum(old.node == one.node for old in restarts) < steps.restarts:
-            action = "restart"
-            restarts.append(one)
+        elif budgets[one.node].take_restart(one.time, steps):
+            action = RESTART
         elif len(moves) < steps.moves:
-            action = "move"
+            action = MOVE
             moves.append(one)
         told.append({"time": one.time, "node": one.node, "why": one.why + unless, "action": action})
     return told

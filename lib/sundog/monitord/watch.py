@@ -10,6 +10,7 @@ from binascii import crc32
 from typing import Any, Iterable, Mapping, NamedTuple, Optional
 
 from sundog import fmris
+from sundog.core.ledger.check_result import CheckResult, to_request
 from sundog.kinds import RESTART
 from sundog.monitor import PATIENT
 from sundog.monitord import history
@@ -121,7 +122,7 @@ class Item:
         self.again = self.renewals = 0  # the number of its last start by SMF; items before it that never served
         self.timeouts = 0  # long looks in a row that ran out of time
         self.blind = ""  # the warning of a lasting "could not tell"
-        self.told: dict[str, Any] = {}
+        self.told: Optional[CheckResult] = None  # the result that the coordinator has
         self.wake_at = 0.0
         self.early_at = float("inf")  # of a look between its turns, which counts only if it finds good
         self.urgent_at = since  # an answer from before that is old
@@ -215,7 +216,10 @@ class Watch:
         anew = known is not None and known.again != again and not first
         renewals = known.renewals + 1 if anew and known is not None and not known.served else 0
         if known is not None and known.spec.asks == wanted.asks and (not anew or renewals > MOST_RENEWALS):
-            known.spec, known.again, known.told = wanted, again, {} if anew else known.told
+            known.spec = wanted
+            known.again = again
+            if anew:
+                known.told = None
             return known
         item = Item(group, resource, wanted, now)
         item.again = again
@@ -237,7 +241,7 @@ class Watch:
         self.says.clear()
         for group in self.groups.values():
             for item in group.items.values():
-                item.told = {}
+                item.told = None
                 if item.judgement.state == GOOD:
                     self._tell(item, now)
                 elif item.judgement.state != UNSEEN:
@@ -440,25 +444,19 @@ class Watch:
         elif not item.blind and now >= max(item.trouble_at + BLIND_S, item.since + (item.spec.start_wait_s or 0.0)):
             item.blind = f"no look could tell for over {BLIND_S / 60:g} minutes whether it serves: {said}"
         warnings = [text for text in (judgement.warning or item.blind, late) if text]
-        told = {
-            "op": "found",
-            "group": item.group,
-            "epoch": self.groups[item.group].epoch,
-            "resource": item.resource,
-            "state": state,
-            "said": cleaned(said),
-            "cure": judgement.cure,
-            "known": dict(item.known or {}),
-            "warning": cleaned("; ".join(warnings)),
-        }
-        if item.spec.question:
-            told["question"] = item.spec.question
-        if item.on_trial and not item.served:
-            told["unverified"] = True
-        if told != item.told:
-            item.told = told
-            failing = {"failing_s": round(now - max(item.good_at, item.since), 3)} if state == BAD else {}
-            self.says.append({**told, **failing})
+        result = CheckResult(
+            state,
+            cleaned(said),
+            judgement.cure,
+            cleaned("; ".join(warnings)),
+            dict(item.known or {}),
+            item.spec.question,
+            unverified=item.on_trial and not item.served,
+        )
+        if result != item.told:
+            item.told = result
+            failing_s = now - max(item.good_at, item.since)
+            self.says.append(to_request(result, item.group, self.groups[item.group].epoch, item.resource, failing_s))
 
     def _ask_first(self, item: Item, needed: Iterable[Item], now: float) -> str:
         """What it needs and is to be looked at before it is called ill itself: the end of a pool ends all on it."""

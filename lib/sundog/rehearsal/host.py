@@ -3,10 +3,11 @@
 from typing import Any, Callable, Mapping, Optional
 
 from sundog.core.ledger import effects, events, incarnation
+from sundog.core.ledger.check_result import failed_check
 from sundog.core.ledger.frames import Body
 from sundog.core.node import Node
 from sundog.core.vote import paxos
-from sundog.kinds import FENCES
+from sundog.kinds import FENCES, MOVE
 from sundog.rehearsal.site import Site
 
 _NEVER = float("inf")
@@ -76,7 +77,7 @@ class Host:
         for name in sorted(self.online):
             if lost[name]:
                 self._serves(name, self.name, False)
-                self.happen(events.ResourceIll(name, lost[name], "no network", events.MOVE))
+                self.happen(events.ResourceIll(name, lost[name], failed_check("no network", MOVE)))
 
     def break_resource(self, group: str) -> None:
         """The next look finds it, and a restart cures it."""
@@ -87,7 +88,7 @@ class Host:
                 group,
                 resource.watch.every_s * self.site.random.random(),
                 self.happen,
-                events.ResourceIll(group, resource.name, "it has failed"),
+                events.ResourceIll(group, resource.name, failed_check("it has failed")),
             )
 
     def happen(self, event: events.Event) -> None:

@@ -4,7 +4,8 @@ from typing import TYPE_CHECKING
 
 from simulation.hardware.ills import Illness
 from simulation.hardware.part import Kind, Part
-from sundog.core.ledger.events import MOVE, RESET, RESTART, Preflight
+from sundog.core.ledger.events import Preflight
+from sundog.kinds import MOVE, RESET, RESTART
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine

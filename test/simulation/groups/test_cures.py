@@ -10,7 +10,8 @@ from simulation.world import World
 from sundog.core.group import agent, recovery
 from sundog.core.lead import relief, repairs
 from sundog.core.ledger.effects import Restart
-from sundog.core.ledger.events import MOVE, RESET, Preflight
+from sundog.core.ledger.events import Preflight
+from sundog.kinds import MOVE, RESET
 
 
 def judged(seed: int = 1) -> World:

@@ -6,8 +6,9 @@ from simulation.hardware.ills import Illness
 from simulation.world import World
 from sundog.config.model import Steps
 from sundog.core.lead import upkeep
-from sundog.core.ledger.events import MOVE, RESET, RESTART, Preflight
+from sundog.core.ledger.events import Preflight
 from sundog.core.ledger.upkeep import Upkeep
+from sundog.kinds import MOVE, RESET, RESTART
 
 NEVER = float("-inf")
 

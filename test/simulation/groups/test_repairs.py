@@ -9,7 +9,8 @@ from simulation.hardware.ills import Illness
 from simulation.world import World
 from sundog.config.model import Rules, Steps, Watch
 from sundog.core.ledger import causes
-from sundog.core.ledger.events import MOVE, RESET, RESTART, Preflight
+from sundog.core.ledger.events import Preflight
+from sundog.kinds import MOVE, RESET, RESTART
 
 
 def two(**group) -> World:

@@ -6,7 +6,9 @@ A monitor looks when something may have changed, within `LOOK_S`; what looks in 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Optional, Union
 
-from sundog.core.ledger.events import RESTART, ResourceIll, ResourceWell
+from sundog.core.ledger.check_result import failed_check
+from sundog.core.ledger.events import ResourceIll, ResourceWell
+from sundog.kinds import RESTART
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
@@ -119,7 +121,9 @@ class Monitor:
                 self._said[group, one.name] = cure
                 self._tell(
                     at.epoch,
-                    ResourceIll(group, one.name, "it does not answer", cure) if cure else ResourceWell(group, one.name),
+                    ResourceIll(group, one.name, failed_check("it does not answer", cure))
+                    if cure
+                    else ResourceWell(group, one.name),
                 )
 
     def _tell(self, epoch: int, found: Union[ResourceIll, ResourceWell]) -> None:
@@ -135,6 +139,6 @@ class Monitor:
         """The coordinator knows of which epoch it is, and not whether the resource was restarted since."""
         at = None if self.machine.smf is None else self.machine.smf.groups.get(found.group)
         if at is not None and at.epoch == epoch and at.rests:
-            if isinstance(found, ResourceIll) and found.cure != RESTART:
+            if isinstance(found, ResourceIll) and found.result.cure != RESTART:
                 self.machine.world.cures.excuse(found.group)
             self.machine.happen(found)

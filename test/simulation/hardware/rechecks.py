@@ -4,8 +4,9 @@ from typing import TYPE_CHECKING, Optional
 
 from sundog.core.group import rechecks
 from sundog.core.ledger.causes import Recheck
-from sundog.core.ledger.events import RESTART, Rechecked
+from sundog.core.ledger.events import Rechecked
 from sundog.core.ledger.ledger import Failure
+from sundog.kinds import RESTART
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine

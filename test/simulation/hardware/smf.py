@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Collection, Optional
 from simulation.hardware.instance import BROKEN, DEAD, DOWN, OFF, ON, STARTING, STOPPING, STUCK, UP, Instance, needing
 from sundog.config.model import Group, Resource
 from sundog.core.ledger import events
+from sundog.core.ledger.check_result import failed_check
 from sundog.core.ledger.effects import Activate, AnswerPermit, AnswerRestart, Deactivate, Permit, Restart
 
 if TYPE_CHECKING:
@@ -208,7 +209,7 @@ class Smf:
         if not at.rests or at.states.get(answer.resource) != DEAD:
             return
         if answer.refusal:
-            self._tell(events.ResourceIll(at.name, answer.resource, "it has stopped"))
+            self._tell(events.ResourceIll(at.name, answer.resource, failed_check("it has stopped")))
             return
         at.revives = True
         at.active.add(_ITSELF)

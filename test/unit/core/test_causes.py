@@ -14,8 +14,10 @@ from sundog.core.cause.codes import Cause
 from sundog.core.group import recovery
 from sundog.core.lead import told, upkeep
 from sundog.core.ledger import effects, events, formats
+from sundog.core.ledger.check_result import failed_check
 from sundog.core.ledger.frames import GroupReport
 from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.kinds import MOVE
 from sundog.link.codec import pack, unpack
 from unit.core import test_upkeep
 from unit.core.core_cell import of
@@ -62,7 +64,7 @@ def test_the_reason_of_a_drain_does_not_make_a_group_unhealthy(cell, ledger_form
 
 @pytest.mark.parametrize("output", LOOKALIKES)
 def test_the_output_of_a_probe_does_not_follow_a_group_to_its_next_node(cell, output):
-    cell.happen("n1", events.ResourceIll("web", "ip0", output, events.MOVE))
+    cell.happen("n1", events.ResourceIll("web", "ip0", failed_check(output, MOVE)))
     cell.run(3.0)
     entry = cell.entry()
     assert (entry.state, entry.owner, entry.is_unhealthy) == ("online", "n2", False)
@@ -79,7 +81,7 @@ def test_the_settings_of_a_monitor_count_only_for_what_it_has_found(ledger_forma
     web = replace(cluster.groups["web"], monitors=(Monitor("page", "http", (), "ip0", steps=Steps(moves=0)),))
     monkeypatch.setattr(test_upkeep.Site, "cluster", replace(cluster, groups={**cluster.groups, "web": web}))
     cell = test_upkeep.site()
-    cell.happen("n1", events.ResourceIll("web", "ip0", output, events.MOVE, monitor))
+    cell.happen("n1", events.ResourceIll("web", "ip0", failed_check(output, MOVE), monitor))
     cell.run(3.0)
     entry = cell.entry()
     assert (entry.owner, entry.cause.monitor, entry.is_unhealthy) == (owner, monitor, bool(monitor))

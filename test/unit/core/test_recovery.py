@@ -10,9 +10,11 @@ from sundog.core.cause.codes import RESOURCE_FAILED, Cause
 from sundog.core.group import recovery
 from sundog.core.group.ills import WAIT, Care, Ills
 from sundog.core.ledger import effects, events
+from sundog.core.ledger.check_result import failed_check
 from sundog.core.ledger.effects import Activate, Deactivate, Effect, Journal, Restart
-from sundog.core.ledger.events import MOVE, RESET, RESTART, GroupFailed, Preflight, ResourceIll, ResourceWell, Restarted
+from sundog.core.ledger.events import GroupFailed, Preflight, ResourceIll, ResourceWell, Restarted
 from sundog.core.ledger.ledger import GroupEntry
+from sundog.kinds import MOVE, RESET, RESTART
 from sundog.resource import exec as exec_
 from unit.core.core_cell import CLUSTER, NODES, Cell, of
 
@@ -24,7 +26,7 @@ SILENT = "it does not answer"
 
 
 def ill(resource: str, cure: str = RESTART) -> ResourceIll:
-    return ResourceIll("web", resource, SILENT, cure)
+    return ResourceIll("web", resource, failed_check(SILENT, cure))
 
 
 def found(detail: str, monitor: str = "") -> Cause:
@@ -204,7 +206,7 @@ class Site(Cell):
     def look(self, name: str, group: str) -> None:
         for resource, cure in self.sick.items():
             if self.web.owner == name and group == "web":
-                self.happen(name, ResourceIll(group, resource, SILENT, cure))
+                self.happen(name, ResourceIll(group, resource, failed_check(SILENT, cure)))
 
     def falls_ill(self, resource: str, cure: str = RESTART) -> "Site":
         self.sick[resource] = cure
@@ -322,7 +324,7 @@ def test_what_a_monitor_finds_ill_is_treated_as_that_monitor_says() -> None:
     page = Monitor("page", "http", (), "db", tries=3, start_wait_s=300.0, steps=Steps(restarts=0, moves=5))
     group = replace(WEB, monitors=(page,))
     ills = Ills(2.0)
-    ills.fell_ill(ResourceIll("web", "db", SILENT, RESTART, "page"))
+    ills.fell_ill(ResourceIll("web", "db", failed_check(SILENT, RESTART), "page"))
     assert ills.care(0.0, group, True, False) == Care(finding=found(SILENT, "page"), cure=MOVE)
     assert recovery.steps(group, "db", "page").moves == 5
     assert recovery.steps(group, "db", "other") == DB.steps

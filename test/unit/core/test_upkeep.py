@@ -6,9 +6,11 @@ from sundog.config.model import Group, Resource
 from sundog.core.cause import codes
 from sundog.core.lead import upkeep
 from sundog.core.ledger import effects, events, formats
+from sundog.core.ledger.check_result import failed_check
 from sundog.core.ledger.effects import Effect
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.ledger.upkeep import Upkeep
+from sundog.kinds import MOVE, RESTART
 from sundog.link.codec import pack, unpack
 from unit.core.core_cell import CLUSTER, NODES, Cell, of
 
@@ -119,8 +121,8 @@ def test_with_fail_over_a_dead_owner_is_taken_over_all_the_same() -> None:
 def test_nothing_that_is_ill_restarts_or_moves_while_the_cluster_is_suspended() -> None:
     cell = site()
     cell.ask(upkeep.SUSPEND)
-    cell.happen("n1", events.ResourceIll("web", "ip0", "no answer", events.RESTART))
-    cell.happen("n1", events.ResourceIll("mid", "ip0", "no answer", events.MOVE))
+    cell.happen("n1", events.ResourceIll("web", "ip0", failed_check("no answer", RESTART)))
+    cell.happen("n1", events.ResourceIll("mid", "ip0", failed_check("no answer", MOVE)))
     cell.run(5.0)
     assert "RESOURCE-ILL" in cell.codes() and "RESTARTING" not in cell.codes() and not cell.stopped
     cell.ask(upkeep.RESUME)

@@ -27,7 +27,7 @@ def test_a_question_is_verified_by_its_own_good_result_or_by_the_coordinator():
     served.pass_s(10)
     failed_over.watch.verified = {"key"}
     assert [next_order(world).verified for world in (new, served, failed_over)] == [False, True, True]
-    assert told(served, "page")["question"] == "key"
+    assert told(served, "page").question == "key"
 
 
 def test_a_changed_monitor_is_unverified_until_its_first_good_result():
@@ -38,11 +38,11 @@ def test_a_changed_monitor_is_unverified_until_its_first_good_result():
     world.answers["page"] = Look(UNSURE, "status 403")
     world.line()
     world.pass_s(1)
-    assert told(world, "page")["unverified"] is True
+    assert told(world, "page").unverified is True
     assert not next_order(world).verified
     world.answers["page"] = WELL
     world.settle()
-    assert "unverified" not in told(world, "page")
+    assert told(world, "page").unverified is False
 
 
 def test_escape_sequences_and_endless_text_end_here_and_the_remedy_stays():
@@ -53,8 +53,8 @@ def test_escape_sequences_and_endless_text_end_here_and_the_remedy_stays():
         warning="replica " * 200 + "is behind; see its log",
     )
     world.pass_s(20)
-    said = told(world, "db")["said"]
-    warning = told(world, "db")["warning"]
+    said = told(world, "db").said
+    warning = told(world, "db").warning
     assert said.startswith("refused again") and len(said) <= LONGEST_TEXT
     assert {word.rstrip(".") for word in said.split()} <= {"refused", "again", ""}
     assert warning.endswith("is behind; see its log") and len(warning) <= LONGEST_TEXT

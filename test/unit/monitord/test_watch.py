@@ -330,7 +330,7 @@ def test_a_new_monitor_that_is_never_good_says_that_it_counts_from_the_next_star
     world.line()
     world.pass_s(100)
     told = world.watch.groups["web"].items["page"].told
-    assert told["state"] == UNSURE and "moves nothing until the group next starts" in told["warning"]
+    assert told.state == UNSURE and "moves nothing until the group next starts" in told.warning
     world.run += 1
     world.line()
     world.pass_s(100)

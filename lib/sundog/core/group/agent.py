@@ -17,7 +17,6 @@ from sundog.core.group.ills import Ills
 from sundog.core.ledger import causes, formats, lease
 from sundog.core.ledger.effects import SUSPENDED, USED_UP, Activate, AnswerRestart, Deactivate, Effect, Journal, Restart
 from sundog.core.ledger.events import (
-    RESET,
     Activated,
     Deactivated,
     DevicesChecked,
@@ -31,6 +30,7 @@ from sundog.core.ledger.events import (
 from sundog.core.ledger.frames import GroupReport
 from sundog.core.ledger.ledger import NEW, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.upkeep import parts, suspended
+from sundog.kinds import RESET
 
 #: Adopted, not started by this daemon: part of it runs.
 PARTIAL = "partial"
@@ -228,7 +228,7 @@ class Agent:
 
     def fell_ill(self, event: ResourceIll) -> list[Effect]:
         known = event.group in self.local and self._has(event.group, event.resource)
-        finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, monitor=event.monitor, detail=event.reason)
+        finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, monitor=event.monitor, detail=event.result.said)
         return [self._ill(event.group, finding)] if known and self._ills.fell_ill(event) else []
 
     def well(self, event: ResourceWell) -> list[Effect]:

@@ -5,23 +5,25 @@ itself. What that does not help, or not any more, the leader is told (GroupRepor
 While it stays the restarts go on as they age. Instants: this node's clock, seconds; each run of the daemon begins anew.
 """
 
+from collections import defaultdict
 from dataclasses import dataclass, replace
 from typing import AbstractSet, Callable, NamedTuple, Optional
 
-from sundog.config.model import Group, Resource, Steps
+from sundog.config.model import Group, Resource
 from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
 from sundog.core.group import recovery
-from sundog.core.ledger.events import MOVE, RESET, RESTART, GroupFailed, ResourceIll, ResourceWell, Restarted
+from sundog.core.ledger.check_result import CheckResult, failed_check
+from sundog.core.ledger.events import GroupFailed, ResourceIll, ResourceWell, Restarted
+from sundog.core.recovery.budget import RestartBudget
+from sundog.kinds import MOVE, RESET, RESTART, RecoveryAction
 
-#: Besides the cures of events.py: what was restarted has yet to show whether it is well.
-WAIT = "wait"
+WAIT = RecoveryAction.WAIT
 _NEVER = float("-inf")
 
 
 @dataclass(frozen=True)
 class Ill:
-    reason: str
-    cure: str
+    result: CheckResult
     told: bool = False  # to the leader
     restart_at: float = _NEVER  # not before: the leader may have a better place for the group
     well_at: Optional[float] = None  # it was restarted: well from then on, unless somebody says that it is not
@@ -31,7 +33,8 @@ class Ill:
     restart_error: str = ""  # of its last restart
 
     def finding(self, resource: str) -> Cause:
-        detail = f"{self.reason}; its restart failed: {self.restart_error}" if self.restart_error else self.reason
+        reason = self.result.said
+        detail = f"{reason}; its restart failed: {self.restart_error}" if self.restart_error else reason
         return Cause(RESOURCE_FAILED, resource=resource, monitor=self.monitor, detail=detail)
 
 
@@ -50,7 +53,7 @@ class Ills:
     def __init__(self, patience_s: float) -> None:
         self._patience_s = patience_s
         self._ills: dict[str, dict[str, Ill]] = {}  # group -> resource
-        self._restarts: dict[tuple[str, str], list[float]] = {}
+        self._budgets: defaultdict[tuple[str, str], RestartBudget] = defaultdict(RestartBudget)
         self._uncured: dict[tuple[str, str], int] = {}  # found ill and not yet well: its restarts since
         self._busy: dict[str, str] = {}  # group -> the resource that is being restarted
         self._told: set[str] = set()  # groups of which the leader knows something ill
@@ -69,8 +72,8 @@ class Ills:
     def fell_ill(self, event: ResourceIll) -> bool:
         """Says whether that is news: it is not when a restart has not helped."""
         old = self._ills.get(event.group, {}).get(event.resource)
-        new = Ill(event.reason, event.cure, monitor=event.monitor)
-        if old is not None and event.cure == RESTART:
+        new = Ill(event.result, monitor=event.monitor)
+        if old is not None and event.result.cure == RESTART:
             new = replace(new, excused_until=old.excused_until)
         self._uncured.setdefault((event.group, event.resource), 0)
         # What SMF has given up the monitor finds ill as well: that is one failure, and another host still comes first.
@@ -81,7 +84,7 @@ class Ills:
 
     def gave_up(self, now: float, event: GroupFailed) -> None:
         """SMF has: it has restarted the resource itself, so another host comes first."""
-        self._put(event.group, event.resource, Ill(event.reason, RESTART, True, now + self._patience_s))
+        self._put(event.group, event.resource, Ill(failed_check(event.reason), True, now + self._patience_s))
 
     def well(self, event: ResourceWell) -> bool:
         """Says whether it was ill, also when it has taken longer to come up than its trial lasted."""
@@ -109,33 +112,22 @@ class Ills:
 
     def host_faults(self, group: str) -> list[str]:
         """The resources whose health check says that it is this host that cannot: a restart does not help them."""
-        return [name for name, ill in self._ills.get(group, {}).items() if ill.cure != RESTART]
+        return [name for name, ill in self._ills.get(group, {}).items() if ill.result.cure != RESTART]
 
     def excuse(self, now: float, group: Group) -> None:
         """A fault outside the group is over. The restarts made so far do not count, and its health checks get time."""
         ills = self._ills.get(group.name, {})
         for one in group.resources:
-            self._restarts.pop((group.name, one.name), None)
+            self._budgets.pop((group.name, one.name), None)
             if (group.name, one.name) in self._uncured:
                 self._uncured[group.name, one.name] = 0
-            if one.name in ills and ills[one.name].cure == RESTART:
+            if one.name in ills and ills[one.name].result.cure == RESTART:
                 until = now + recovery.rechecked_within_s(group, one)
                 ills[one.name] = replace(ills[one.name], excused_until=until)
 
     def take_restart(self, now: float, group: Group, resource: str) -> bool:
         """Count a restart that SMF makes by itself. False: none is left."""
-        steps = recovery.steps(group, resource, "")
-        of = (group.name, resource)
-        young = self._recent_restarts(now, of, steps)
-        if len(young) >= steps.restarts:
-            return False
-        young.append(now)
-        return True
-
-    def _recent_restarts(self, now: float, of: tuple[str, str], steps: Steps) -> list[float]:
-        """Forget the restarts that are older than the window, and return the list that is kept."""
-        self._restarts[of] = [at for at in self._restarts.get(of, ()) if now < at + steps.restart_window_s]
-        return self._restarts[of]
+        return self._budgets[group.name, resource].take_restart(now, recovery.steps(group, resource, ""))
 
     def forget(self, group: str) -> None:
         """It is not online here any more. Its restarts count on."""
@@ -146,7 +138,9 @@ class Ills:
 
     def forget_restarts(self, is_replaced: Callable[[str, str], bool]) -> None:
         """A resource that a configuration has changed begins with all its restarts. Asked by group and resource."""
-        self._restarts = {of: times for of, times in self._restarts.items() if not is_replaced(*of)}
+        for group, resource in list(self._budgets):
+            if is_replaced(group, resource):
+                del self._budgets[group, resource]
 
     def _put(self, group: str, resource: str, ill: Ill) -> None:
         self._ills.setdefault(group, {})[resource] = ill
@@ -177,7 +171,7 @@ class Ills:
         order = next((one for one in cares.values() if one.restart), None)
         if order is not None and may_restart and group.name not in self._busy:
             self._busy[group.name] = order.restart
-            self._restarts[group.name, order.restart].append(now)
+            self._budgets[group.name, order.restart].record_restart(now)
             if (group.name, order.restart) in self._uncured:
                 self._uncured[group.name, order.restart] += 1
             after = self.care(now, group, False, stays, suspended)
@@ -186,7 +180,7 @@ class Ills:
         subject = max(
             (name for name, one in cares.items() if one.finding.resource),
             default="",
-            key=lambda name: (_WEIGHT[cares[name].cure], ills[name].cure != RESTART),
+            key=lambda name: (_WEIGHT[cares[name].cure], ills[name].result.cure != RESTART),
         )
         told = cares.get(subject, Care())
         (self._told.add if subject else self._told.discard)(group.name)
@@ -195,18 +189,22 @@ class Ills:
     def _of(self, now: float, group: Group, resource: Resource, ill: Ill, stays: bool) -> Care:
         of = group.name, resource.name
         steps = recovery.steps(group, resource.name, ill.monitor)
-        young = self._recent_restarts(now, of, steps)
+        budget = self._budgets[of]
         waits = ill.well_at is not None or self._busy.get(group.name) == resource.name
         waits = waits or (ill.excused_until is not None and now < ill.excused_until)
         exhausted = ill.told and ill.excused_until is None
         if not (exhausted or waits) and self._uncured.get(of, 0) >= steps.restarts:
             # Slow restarts age as fast as they are made, and would go on for ever.
-            young += [now] * (steps.restarts - len(young))
-        may = ill.cure == RESTART and len(young) < steps.restarts
+            budget.exhaust(now, steps)
+        may = budget.has_restart(now, steps) and ill.result.cure == RESTART
         if not (exhausted or waits or may):
             ill = self._ills[group.name][resource.name] = replace(ill, told=True, excused_until=None)
         on_trial = waits or ill.excused_until is not None
-        cure = WAIT if on_trial else RESTART if may else MOVE if ill.cure == RESTART else ill.cure
+        cure = ill.result.cure
+        if on_trial:
+            cure = WAIT
+        elif cure == RESTART and not may:
+            cure = MOVE
         finding = ill.finding(resource.name)
         return Care(
             resource.name if may and not waits and (stays or now >= ill.restart_at) else "",
@@ -216,7 +214,7 @@ class Ills:
         )
 
 
-_WEIGHT = {WAIT: 0, RESTART: 1, MOVE: 2, RESET: 3}
+_WEIGHT: dict[str, int] = {WAIT: 0, RESTART: 1, MOVE: 2, RESET: 3}
 
 
 def needed(group: Group, resource: Resource) -> set[str]:

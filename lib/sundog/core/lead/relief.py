@@ -15,13 +15,12 @@ from sundog.config.model import Group, Steps
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import dependencies, moves, placement, recovery
-from sundog.core.group.ills import WAIT
 from sundog.core.lead import fence_requests, probation
 from sundog.core.lead.draft import Draft, View
 from sundog.core.ledger import causes, formats, whys
-from sundog.core.ledger.events import MOVE, RESET
 from sundog.core.ledger.frames import GroupReport
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
+from sundog.kinds import MOVE, RESET, RecoveryAction
 
 
 def relieve(view: View, draft: Draft, group: Group, nodes: placement.Nodes) -> None:
@@ -33,7 +32,7 @@ def relieve(view: View, draft: Draft, group: Group, nodes: placement.Nodes) -> N
     if report.finding.code in (codes.NONE, codes.ADOPTED):  # the first release reports the latter of any group
         if entry.is_unhealthy:
             draft.put(group.name, entry.because(Cause(codes.RECOVERED)))
-    elif report.cure != WAIT and not nodes.awaited:
+    elif report.cure != RecoveryAction.WAIT and not nodes.awaited:
         draft.put(group.name, _relieved(view, draft, group, nodes, report))
 
 

@@ -5,13 +5,10 @@ from typing import Mapping, NamedTuple, Optional, Union
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.causes import Recheck
+from sundog.core.ledger.check_result import CheckResult
 from sundog.core.ledger.devices import PoolDevices
 from sundog.core.ledger.frames import Block, Body, StrayReport
 from sundog.core.ledger.ledger import Ledger
-
-RESTART = "restart"
-MOVE = "move"
-RESET = "reset"
 
 
 @dataclass(frozen=True)
@@ -124,14 +121,12 @@ class GroupFailed:
 class ResourceIll:
     """The monitor has found, and confirmed, that a resource of an active group does not serve.
 
-    `cure`: what may help. RESTART here; MOVE, as it is this host that cannot; RESET, as not even a stop works here.
     Said again after each Restarted, if it is still so: that is what counts as a restart in vain.
     """
 
     group: str
     resource: str
-    reason: str
-    cure: str = RESTART
+    result: CheckResult
     monitor: str = ""  # that has found it; empty: the resource's own health check
 
 

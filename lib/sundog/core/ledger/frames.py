@@ -61,7 +61,7 @@ class GroupReport:
     state: str  # "starting" | "online" | "stopping" | "stopped" | "failed" | "stop-failed",
     #                                     or "kept": it was to stop gently, and is online for the `reason`
     reason: str = ""  # `finding` as a sentence, for people only
-    # What may help then: events.RESTART, while its restarts here go on; MOVE; RESET; or ills.WAIT, just restarted.
+    # The kinds.RecoveryAction that the owner proposes: RESTART while its restarts go on, MOVE, RESET or WAIT.
     cure: str = field(default="", metadata=formats.IN_SECOND)
     known: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)  # if the ledger lacks it
     stored_finding: Optional[Cause] = field(default=None, metadata=formats.IN_THIRD)  # read it as `finding`

@@ -5,8 +5,9 @@ from typing import Any, Iterator, Mapping, NamedTuple
 from sundog.config.model import Group
 from sundog.core.cause.legacy import is_unverified
 from sundog.core.group import recovery
+from sundog.core.ledger.check_result import BAD, GOOD, UNKNOWN
 from sundog.daemon.groups.findings import MAINTENANCE, ONLINE
-from sundog.daemon.monitors.verdicts import BAD, GOOD, OFF, UNKNOWN, WAITING
+from sundog.daemon.monitors.verdicts import OFF, WAITING
 
 #: What a server may take to come up unless its resource says more, and the longest wait for a check's first turn.
 COMES_UP_S = 60.0

@@ -4,10 +4,11 @@ This holds for types with COMPARED. Standbys are not marked unfit, so the group 
 """
 
 import asyncio
+from dataclasses import replace
 from typing import Awaitable, Callable, Mapping, Sequence
 
 from sundog.config.model import Monitor
-from sundog.daemon.monitors.verdicts import BAD, GOOD, UNKNOWN, Found
+from sundog.core.ledger.check_result import BAD, GOOD, UNKNOWN, CheckResult
 from sundog.json_types import Plain
 
 #: Tries a monitor once on these hosts: group, monitor, nodes -> the answers of those that gave one.
@@ -25,11 +26,11 @@ async def compare(
     monitor: Monitor,
     node: str,
     others: Sequence[str],
-    found: Found,
-    report: Callable[[Found], bool],
+    found: CheckResult,
+    report: Callable[[CheckResult], bool],
 ) -> None:
     """Report a bad verdict once another host fares better, and a warning until then. `report` says whether to go on."""
-    verdict = found._replace(state=UNKNOWN)
+    verdict = replace(found, state=UNKNOWN)
     while report(verdict):
         if any(map(is_better, (await try_on(group, monitor, others)).values())):
             # The target may have come back for everybody since the last look here.
@@ -37,6 +38,6 @@ async def compare(
                 report(found)
                 return
         else:
-            verdict = verdict._replace(warning=f"{found.said}; no other host fares better, so nothing is moved")
+            verdict = replace(verdict, warning=f"{found.said}; no other host fares better, so nothing is moved")
             report(verdict)
         await asyncio.sleep(monitor.watch.every_s)

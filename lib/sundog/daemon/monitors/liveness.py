@@ -6,7 +6,8 @@ every few seconds, with the checks that it has completed since the last one.
 
 from typing import Any, Callable, Iterable, Optional
 
-from sundog.daemon.monitors.verdicts import OFF, UNKNOWN
+from sundog.core.ledger.check_result import UNKNOWN
+from sundog.daemon.monitors.verdicts import OFF
 
 #: monitord sends a sign of life every 2 s.
 SILENT_AFTER_S = 10.0

@@ -1,46 +1,28 @@
-"""A monitor as sundog-monitord is told of it, its verdict, and which verdicts count. Pure."""
+"""A monitor as sundog-monitord is told of it, its row in the status, and the result of a combination. Pure."""
 
-from typing import Callable, Mapping, NamedTuple, Optional, Sequence
+from typing import Callable, Optional, Sequence
 
 from sundog.config.model import Monitor
 from sundog.core.ledger import upkeep
-from sundog.core.ledger.events import RESTART
+from sundog.core.ledger.check_result import BAD, UNKNOWN, CheckResult
 from sundog.json_types import Plain
 from sundog.monitor.parts.combined import combined
 from sundog.words import encoded, text_of
 
-GOOD = "good"
-BAD = "bad"
-UNKNOWN = "unknown"
+#: States that only the status shows, besides those of a CheckResult.
 OFF = "off"
 WAITING = "waiting"
 
 
-class Found(NamedTuple):
-    """The verdict on a resource, or of a monitor."""
-
-    state: str
-    said: str
-    cure: str = RESTART
-    warning: str = ""
-    known: Mapping[str, str] = {}
-    question: str = ""  # the key of what the monitor has asked
-    unverified: bool = False  # a new monitor without a good result, which recovers nothing yet
-
-    def row(self, for_s: float) -> Plain:
-        """For the status."""
-        return {
-            "state": self.state,
-            "said": self.said,
-            "for_s": round(for_s, 1),
-            **({"warning": self.warning} if self.warning else {}),
-            **({"unverified": True} if self.unverified else {}),
-        }
-
-    @property
-    def kind_of_warning(self) -> str:
-        """ "96 % full" and "97 % full" are told once."""
-        return "".join(letter for letter in self.warning if not letter.isdigit())
+def status_row(result: CheckResult, for_s: float) -> Plain:
+    """Return a result as the status shows it. `for_s` is how long the check has been in this state."""
+    return {
+        "state": result.state,
+        "said": result.said,
+        "for_s": round(for_s, 1),
+        **({"warning": result.warning} if result.warning else {}),
+        **({"unverified": True} if result.unverified else {}),
+    }
 
 
 def spec(monitor: Monitor) -> Plain:
@@ -61,21 +43,9 @@ def specs(monitors: Sequence[Monitor]) -> Plain:
     return {one.name: spec(one) for one in monitors if not one.members}
 
 
-def redefined(before: Sequence[Monitor], after: Sequence[Monitor]) -> list[str]:
-    """The monitors that ask another question now, so that their last verdict says nothing."""
-    asked = {one.name: (one.type, one.params, one.zone) for one in before}
-    return [one.name for one in after if asked.get(one.name) != (one.type, one.params, one.zone)]
-
-
-def acting(monitors: Sequence[Monitor], entries: upkeep.Entries, group: str) -> list[Monitor]:
-    """Those whose verdict leads to recovery: not members of `any` or `all`, and not frozen."""
-    idle = {name for one in monitors for name in one.members} | upkeep.parts(entries, group)
-    return [one for one in monitors if one.name not in idle]
-
-
 def combinations(
-    monitors: Sequence[Monitor], entries: upkeep.Entries, group: str, verdict: Callable[[str], Optional[Found]]
-) -> dict[str, Found]:
+    monitors: Sequence[Monitor], entries: upkeep.Entries, group: str, verdict: Callable[[str], Optional[CheckResult]]
+) -> dict[str, CheckResult]:
     """The verdict of each `any` and `all`. A frozen member is never bad."""
     frozen = upkeep.parts(entries, group)
 
@@ -84,5 +54,7 @@ def combinations(
         return (UNKNOWN, "") if one is None or (name in frozen and one.state == BAD) else (one.state, one.said)
 
     return {
-        one.name: Found(*combined(one, {name: member(name) for name in one.members})) for one in monitors if one.members
+        one.name: CheckResult(*combined(one, {name: member(name) for name in one.members}))
+        for one in monitors
+        if one.members
     }

@@ -11,8 +11,8 @@ from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optio
 from sundog.config import time_limits
 from sundog.config.model import Cluster, Group, Monitor, Resource
 from sundog.core.ledger import upkeep
+from sundog.core.ledger.check_result import BAD, GOOD, CheckResult, failed_check
 from sundog.core.ledger.events import (
-    RESTART,
     Activated,
     Configured,
     Deactivated,
@@ -24,6 +24,7 @@ from sundog.core.ledger.events import (
 )
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.timeouts import Stretch, factor
+from sundog.core.recovery.monitors import HOST, actionable_monitors, unchanged_monitors
 from sundog.daemon.groups.execute import Execution
 from sundog.daemon.groups.findings import needing
 from sundog.daemon.groups.track import ACTIVE
@@ -31,8 +32,8 @@ from sundog.daemon.monitors import compare, verdicts
 from sundog.daemon.monitors.again import StartsAgain, concerned
 from sundog.daemon.monitors.first_answers import FirstAnswers
 from sundog.daemon.monitors.liveness import Liveness
-from sundog.daemon.monitors.own import HOST, OwnMonitors
-from sundog.daemon.monitors.verdicts import BAD, GOOD, OFF, WAITING, Found
+from sundog.daemon.monitors.own import OwnMonitors
+from sundog.daemon.monitors.verdicts import OFF, WAITING, status_row
 from sundog.daemon.monitors.verified import VerifiedQuestions
 from sundog.daemon.tasks import Tasks, in_thread
 from sundog.errors import SundogError
@@ -68,9 +69,14 @@ class Ill(NamedTuple):
 
     epoch: int
     run: int
-    said: str
-    cure: str
     by: str
+    result: CheckResult
+
+    def is_same_failure(self, other: Optional["Ill"]) -> bool:
+        """Return whether `other` reports this failure already. A changed warning or identity is not a new failure."""
+        if other is None or (other.epoch, other.run, other.by) != (self.epoch, self.run, self.by):
+            return False
+        return (other.result.said, other.result.cure) == (self.result.said, self.result.cure)
 
 
 class Watched:
@@ -101,7 +107,7 @@ class Watched:
         self.liveness = Liveness(loop.time)
         self._first_answers = FirstAnswers(node, loop.time, tell)
         self._starts_again = StartsAgain(loop.time, tell)
-        self._found: dict[tuple[str, str], tuple[int, Found, float]] = {}  # under which run, and since when
+        self._found: dict[tuple[str, str], tuple[int, CheckResult, float]] = {}  # under which run, and since when
         self._ill: dict[tuple[str, str], Ill] = {}
         self.good_at: dict[tuple[str, str], float] = {}  # when each check was last good, as far as reported
         self._warned: dict[tuple[str, str], str] = {}
@@ -200,7 +206,8 @@ class Watched:
             if old is None or old.epoch != epoch:
                 self._runs += 1
                 old = Online(group, epoch, self._runs)
-            for name in verdicts.redefined(old.group.monitors, group.monitors):
+            unchanged = unchanged_monitors(old.group.monitors, group.monitors)
+            for name in {monitor.name for monitor in group.monitors} - unchanged:
                 self._found.pop((group.name, name), None)
             self._online[group.name] = old._replace(group=group)
             self._forget_unwatched(self._online[group.name])
@@ -303,6 +310,8 @@ class Watched:
 
     def close(self) -> None:
         self._tasks.cancel()
+        if self._own is not None:
+            self._own.close()
         if self._deferred is not None:
             self._deferred.cancel()
         if self._missed is not None:
@@ -310,7 +319,7 @@ class Watched:
 
     # ---- what was found
 
-    def found(self, group: str, epoch: int, resource: str, found: Found) -> None:
+    def found(self, group: str, epoch: int, resource: str, found: CheckResult) -> None:
         """A verdict, on a resource or by the monitor of that name."""
         self.liveness.checked(group, resource)
         if found.state == GOOD and self.verified is not None:
@@ -333,7 +342,7 @@ class Watched:
         else:
             take(found)
 
-    def _take(self, group: str, run: int, name: str, found: Found) -> bool:
+    def _take(self, group: str, run: int, name: str, found: CheckResult) -> bool:
         """False: it is of no use, as what it is about does not run here any more, or is being restarted."""
         online = self._online.get(group)
         track = self._execution.tracks.get(group)
@@ -355,7 +364,7 @@ class Watched:
         ).items():
             self._keep(online, name, found)
 
-    def _keep(self, online: Online, name: str, found: Found) -> None:
+    def _keep(self, online: Online, name: str, found: CheckResult) -> None:
         key = online.group.name, name
         before, since = self._of(online, name)
         self._found[key] = (
@@ -386,29 +395,30 @@ class Watched:
         key = online.group.name, resource
         monitors = [
             one.name
-            for one in verdicts.acting(online.group.monitors, self._upkeep, online.group.name)
+            for one in actionable_monitors(online.group.monitors, self._upkeep, online.group.name)
             if one.resource == resource
         ]
         found = ((by, self._of(online, by)[0]) for by in (resource, *monitors))
         ill = next(
-            (
-                Ill(online.epoch, online.run, one.said, one.cure, by)
-                for by, one in found
-                if one is not None and one.state == BAD
-            ),
+            (Ill(online.epoch, online.run, by, one) for by, one in found if one is not None and one.state == BAD),
             None,
         )
         track = self._execution.tracks.get(online.group.name)
         withheld = track.starts.withheld.get(resource) if track is not None else None
         if withheld:
-            ill = Ill(online.epoch, online.run, withheld, RESTART, resource)
+            ill = Ill(online.epoch, online.run, resource, failed_check(withheld))
         old = self._ill.get(key)
-        if ill is not None and ill != old and not withheld and self._is_deferred(online, resource, ill.by):
+        if (
+            ill is not None
+            and not ill.is_same_failure(old)
+            and not withheld
+            and self._is_deferred(online, resource, ill.by)
+        ):
             if self._deferred is None:
                 self._deferred = self._loop.call_later(_RECONSIDER_S, self._judge_deferred)
-        elif ill is not None and ill != old:
+        elif ill is not None and not ill.is_same_failure(old):
             self._ill[key] = ill
-            self._happen(ResourceIll(*key, ill.said, ill.cure, ill.by if ill.by in monitors else ""))
+            self._happen(ResourceIll(*key, ill.result, ill.by if ill.by in monitors else ""))
         elif ill is None and old is not None and old.by == well:
             del self._ill[key]
             if old.epoch == online.epoch:
@@ -421,7 +431,9 @@ class Watched:
         if online is None or ill is None:
             return 0.0
         members = next((one.members for one in online.group.monitors if one.name == ill.by), ())
-        failing = [name for name in members or (ill.by,) if (self._of(online, name)[0] or Found("", "")).state == BAD]
+        failing = [
+            name for name in members or (ill.by,) if (self._of(online, name)[0] or CheckResult("", "")).state == BAD
+        ]
         now = self._loop.time()
         return min((now - self.good_at.get((group, name), now) for name in failing), default=0.0)
 
@@ -454,12 +466,12 @@ class Watched:
             for resource in online.group.resources:
                 self._judge(online, resource.name, "")
 
-    def _of(self, online: Online, resource: str) -> tuple[Optional[Found], float]:
+    def _of(self, online: Online, resource: str) -> tuple[Optional[CheckResult], float]:
         """What was found last of a group's resource since it is online, and since when its state is that."""
         run, found, since = self._found.get((online.group.name, resource), (0, None, 0.0))
         return (found, since) if run == online.run else (None, 0.0)
 
-    def _warn(self, key: tuple[str, str], found: Found) -> None:
+    def _warn(self, key: tuple[str, str], found: CheckResult) -> None:
         kind = found.kind_of_warning
         if kind and kind != self._warned.get(key):
             self._tell(
@@ -483,7 +495,7 @@ class Watched:
 
     def answers(self, group: Group) -> Plain:
         """By monitor, for the status. `acts` is there, and false, where a bad answer makes nothing ill."""
-        acting = {one.name for one in verdicts.acting(group.monitors, self._upkeep, group.name)}
+        acting = {one.name for one in actionable_monitors(group.monitors, self._upkeep, group.name)}
         away = {"state": OFF, "said": f"{group.name} is not online here", "for_s": 0.0}
         return {
             one.name: {
@@ -498,9 +510,9 @@ class Watched:
     def _row(self, group: Group, name: str) -> Plain:
         found, since = self._of(self._online[group.name], name)
         if found is None:
-            found = Found(WAITING, "" if self._monitors else NO_MONITOR)
+            found = CheckResult(WAITING, "" if self._monitors else NO_MONITOR)
             since = self._changed_at
-        return self.liveness.dated(group.name, name, found.row(self._loop.time() - since))
+        return self.liveness.dated(group.name, name, status_row(found, self._loop.time() - since))
 
     @property
     def bad_of_host(self) -> tuple[str, ...]:

@@ -1,8 +1,9 @@
 """Operations of SMF methods and of the monitor."""
 
 import asyncio
+from typing import Any
 
-from sundog.daemon.monitors.verdicts import Found
+from sundog.core.ledger import check_result
 from sundog.daemon.operations import Answer, Call
 
 
@@ -46,22 +47,9 @@ async def watched(call: Call) -> None:
             await call.unless_gone(changed.wait())
 
 
-async def found(
-    call: Call,
-    group: str,
-    epoch: int,
-    resource: str,
-    state: str,
-    said: str,
-    cure: str,
-    warning: str,
-    known: dict[str, str],
-    question: str,
-    unverified: bool,
-    failing_s: float,
-) -> Answer:
+async def found(call: Call, group: str, epoch: int, resource: str, failing_s: float, **fields: Any) -> Answer:
     call.daemon.watched.good_at[group, resource] = call.control.loop.time() - max(failing_s, 0)
-    call.daemon.watched.found(group, epoch, resource, Found(state, said, cure, warning, known, question, unverified))
+    call.daemon.watched.found(group, epoch, resource, check_result.from_request(fields))
     return {"ok": True}
 
 

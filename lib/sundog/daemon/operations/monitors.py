@@ -14,9 +14,10 @@ from sundog.config.sections.recovery import Within
 from sundog.control.operations import BadRequest
 from sundog.core.lead.upkeep import SUSPEND, words
 from sundog.core.ledger import upkeep
+from sundog.core.ledger.check_result import UNKNOWN
 from sundog.daemon.answers.queries import SPARE_S
 from sundog.daemon.answers.status import UnknownGroup
-from sundog.daemon.monitors.verdicts import OFF, UNKNOWN
+from sundog.daemon.monitors.verdicts import OFF
 from sundog.daemon.operations import Answer, Call, one_line
 from sundog.daemon.operations.suspending import await_owners
 from sundog.monitord import replay, trial

@@ -10,13 +10,13 @@ from sundog.control.client import Refused
 from sundog.control.operations import LONGEST_RESTART_WAIT_S, BadRequest
 from sundog.core.cause import codes, legacy
 from sundog.core.ledger import upkeep
+from sundog.core.ledger.check_result import GOOD
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.daemon.answers.status import UnknownGroup
 from sundog.daemon.changes import preview
 from sundog.daemon.groups.findings import needing
 from sundog.daemon.groups.track import ACTIVE
 from sundog.daemon.loop import Daemon
-from sundog.daemon.monitors.verdicts import GOOD
 from sundog.daemon.operations import Answer, Call
 from sundog.errors import NotPermitted
 

@@ -6,12 +6,12 @@ from dataclasses import replace
 import pytest
 
 from sundog.config.model import Monitor, Steps, Watch
+from sundog.core.ledger.check_result import CheckResult, failed_check
 from sundog.core.ledger.events import ResourceIll, ResourceWell
 from sundog.core.ledger.upkeep import Upkeep, key
 from sundog.daemon.groups.track import ACTIVE
 from sundog.daemon.monitors.compare import compare
 from sundog.daemon.monitors.own import OwnMonitors
-from sundog.daemon.monitors.verdicts import Found
 from unit.daemon.monitors import test_watched
 
 QUICK = Monitor("disk", "disk", (), "", Watch(True, 0, 0), start_wait_s=0)
@@ -38,7 +38,7 @@ def test_any_is_bad_when_its_last_member_is_and_members_do_not_act(monkeypatch):
     world.found("port", "bad", "refused")
     world.found("page", "good")
     assert world.happened == [
-        ResourceIll("web", "db", "page: 503; port: refused", "restart", "both"),
+        ResourceIll("web", "db", failed_check("page: 503; port: refused", "restart"), "both"),
         ResourceWell("web", "db"),
     ]
 
@@ -54,7 +54,7 @@ def test_all_is_bad_with_one_member_once_nothing_is_frozen(monkeypatch, frozen):
     assert world.happened == []
     world.ledger = before
     world.phase(ACTIVE)
-    assert world.happened == [ResourceIll("web", "db", "page: 503", "restart", "both")]
+    assert world.happened == [ResourceIll("web", "db", failed_check("page: 503", "restart"), "both")]
 
 
 @pytest.mark.parametrize(
@@ -78,7 +78,7 @@ def test_a_silent_target_counts_only_while_another_host_reaches_it(here, there, 
         reported.append(found.state)
         return len(reported) < 5
 
-    asyncio.run(compare(try_on, "web", QUICK, "n1", ["n2"], Found("bad", "no answer"), report))
+    asyncio.run(compare(try_on, "web", QUICK, "n1", ["n2"], CheckResult("bad", "no answer"), report))
     assert ("bad" in reported) == moves
 
 
@@ -88,19 +88,23 @@ def own_course(verdicts, script="", suspended=(), journal=()):
     async def scene():
         told = []
         tasks = []
+        reset = asyncio.Event()
         own = OwnMonitors(
             asyncio.get_running_loop(),
             lambda: dict.fromkeys(suspended, WHY),
             lambda code, *_, **__: told.append(code),
             lambda work: tasks.append(asyncio.create_task(work)),
-            lambda: (told.append("reset"), own.forget()),
+            lambda: (told.append("reset"), own.forget(), reset.set()),
         )
         own.recall(journal)
         own.configure((replace(QUICK, steps=Steps(final="reset-host", script=script)),))
         for state in verdicts:
-            own.found("disk", Found(state, "I/O error"))
-        if tasks:
-            await asyncio.wait(tasks, timeout=60 if script else 0.02)
+            own.found("disk", CheckResult(state, "I/O error"))
+        if script:
+            await asyncio.wait_for(reset.wait(), 60)
+        for _ in range(10):
+            await asyncio.sleep(0)  # QUICK has no pause, so each turn of the loop may bring another step
+        own.close()
         return [code.removeprefix("HOST-MONITOR-") for code in told]
 
     return asyncio.run(scene())
@@ -127,8 +131,8 @@ def test_a_host_monitor_counts_as_bad_until_it_has_answered_well():
     own = OwnMonitors(asyncio.new_event_loop(), dict, lambda *_, **__: None, lambda work: work.close(), lambda: None)
     own.recall([{"code": "HOST-MONITOR-BAD", "text": "monitor disk: hung"}])
     own.configure((QUICK,))
-    own.found("disk", Found("unknown", "no answer"))
+    own.found("disk", CheckResult("unknown", "no answer"))
     assert own.bad == ("disk",)
-    own.found("disk", Found("good", ""))
+    own.found("disk", CheckResult("good", ""))
     assert own.bad == ()
     own._loop.close()

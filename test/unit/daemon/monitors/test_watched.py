@@ -8,12 +8,13 @@ import pytest
 
 from sundog.config.load import examine
 from sundog.config.model import Cluster
+from sundog.core.ledger.check_result import CheckResult, failed_check
 from sundog.core.ledger.events import Activated, Identified, ResourceIll, ResourceWell, Restarted, Tick
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.upkeep import Upkeep, key
 from sundog.daemon.groups.findings import MAINTENANCE, ONLINE, Seen
 from sundog.daemon.groups.track import ACTIVATING, ACTIVE, IDLE, Track
-from sundog.daemon.monitors.watched import METHOD_GRACE_S, Found, Watched
+from sundog.daemon.monitors.watched import METHOD_GRACE_S, Watched
 from sundog.resource import parameters
 from unit.two_nodes import TWO
 
@@ -76,7 +77,7 @@ class World:
         self.watched.follow(event or Tick())
 
     def found(self, resource: str, state: str, said: str = "", **more: Any) -> None:
-        self.watched.found("web", 4, resource, Found(state, said, **more))
+        self.watched.found("web", 4, resource, CheckResult(state, said, **more))
 
     def states(self) -> dict[str, str]:
         return {name: row["state"] for name, row in self.watched.told(self.track.group).items()}
@@ -128,7 +129,15 @@ def test_the_core_hears_once_what_is_ill_and_when_it_is_well_again(world: World)
     world.found("db", "bad", "refused", cure="move", warning="late")
     world.found("db", "unknown", "slow")
     world.found("db", "good")
-    assert world.happened == [ResourceIll("web", "db", "refused", "move"), ResourceWell("web", "db")]
+    assert world.happened == [ResourceIll("web", "db", failed_check("refused", "move")), ResourceWell("web", "db")]
+
+
+def test_a_changed_warning_is_not_a_new_failure(world: World) -> None:
+    world.phase(ACTIVE)
+    world.found("db", "bad", "refused")
+    world.found("db", "bad", "refused", warning="slow")
+    world.found("db", "bad", "no process")
+    assert [event.result.said for event in world.happened] == ["refused", "no process"]
 
 
 def set_method_running(world: World, resource: str, running: bool) -> None:
@@ -180,14 +189,14 @@ def test_a_failed_check_waits_for_a_look_at_smf_that_is_newer_than_itself(world:
     assert world.happened == []
     set_method_running(world, "data", method_runs)
     waiting[0]()
-    assert world.happened == ([] if method_runs else [ResourceIll("web", "data", "not imported")])
+    assert world.happened == ([] if method_runs else [ResourceIll("web", "data", failed_check("not imported"))])
 
 
 def test_a_resource_whose_restart_was_refused_is_ill_until_it_starts_also_without_a_watch(world: World) -> None:
     world.phase(ACTIVE)
     assert world.track.withhold("log", "it has stopped")
     world.watched.withheld("web", "log")
-    assert world.happened == [ResourceIll("web", "log", "it has stopped")]
+    assert world.happened == [ResourceIll("web", "log", failed_check("it has stopped"))]
     world.track.permitted("log")
     world.watched.started("web", "log")
     assert world.happened[1:] == [ResourceWell("web", "log")]
@@ -200,7 +209,7 @@ def test_what_is_ill_after_a_restart_is_said_again(world: World) -> None:
     world.found("db", "bad", "refused")  # of no use: it is being stopped
     world.phase(ACTIVE, Restarted("web", 4, "db", True))
     world.found("db", "bad", "refused")
-    assert world.happened == [ResourceIll("web", "db", "refused")] * 2
+    assert world.happened == [ResourceIll("web", "db", failed_check("refused"))] * 2
     world.phase("restarting")
     world.phase(ACTIVE, Restarted("web", 4, "db", True))
     world.found("db", "good")
@@ -258,9 +267,9 @@ def test_the_status_marks_a_monitor_whose_answer_makes_nothing_ill(world: World)
 def test_a_verdict_on_what_ran_before_is_of_no_use(world: World) -> None:
     world.found("db", "bad")
     world.phase(ACTIVE)
-    world.watched.found("web", 3, "db", Found("bad", ""))
-    world.watched.found("web", 4, "gone", Found("bad", ""))
-    world.watched.found("shop", 4, "db", Found("bad", ""))
+    world.watched.found("web", 3, "db", CheckResult("bad", ""))
+    world.watched.found("web", 4, "gone", CheckResult("bad", ""))
+    world.watched.found("shop", 4, "db", CheckResult("bad", ""))
     assert world.happened == []
 
 
@@ -319,11 +328,11 @@ def test_a_monitor_makes_the_resource_ill_that_it_is_for_until_it_is_well_by_bot
     world.found("page", "bad", "status 503")
     world.found("db", "good")
     world.found("page", "unknown", "slow")
-    assert world.happened == [ResourceIll("web", "db", "status 503", "restart", "page")]
+    assert world.happened == [ResourceIll("web", "db", failed_check("status 503", "restart"), "page")]
     assert world.watched.answers(world.track.group)["page"]["state"] == "unknown"
     world.found("db", "bad", "no process")
     world.found("page", "good")
-    assert world.happened[1:] == [ResourceIll("web", "db", "no process", "restart")]
+    assert world.happened[1:] == [ResourceIll("web", "db", failed_check("no process", "restart"))]
     world.found("db", "good")
     assert world.happened[2:] == [ResourceWell("web", "db")]
 
@@ -365,7 +374,7 @@ def test_a_resource_whose_watch_is_switched_off_stays_ill_by_its_monitor(world: 
     world.found("db", "bad", "refused")
     world.found("page", "bad", "status 503")
     watch(world, "db", False)
-    assert world.happened[1:] == [ResourceIll("web", "db", "status 503", "restart", "page")]
+    assert world.happened[1:] == [ResourceIll("web", "db", failed_check("status 503", "restart"), "page")]
 
 
 def test_what_smf_has_given_up_is_not_well_for_being_unwatched(world: World) -> None:

@@ -1,0 +1,71 @@
+"""The confirmed result of a health check, as it passes from monitord through the coordinator to the core.
+
+monitord sends it as the control socket's `found` request. The two programs may be of different releases during an
+upgrade, so the keys of that request are fixed.
+"""
+
+from dataclasses import dataclass, field
+from typing import Any, Mapping
+
+from sundog.kinds import RESTART, RecoveryAction
+
+GOOD = "good"
+BAD = "bad"
+UNKNOWN = "unknown"
+
+
+@dataclass(frozen=True)
+class CheckResult:
+    """The result of a resource's own health check, or of a monitor."""
+
+    state: str
+    said: str  # the check's message
+    cure: str = RESTART  # a RecoveryAction; a third-party type may give its plain string
+    warning: str = ""
+    known: Mapping[str, str] = field(default_factory=dict)  # the resource's identity: "pool tank" -> GUID
+    question: str = ""  # the key of the monitor's definition (monitord/questions.py)
+    unverified: bool = False  # a new monitor without a good result, which recovers nothing yet
+
+    @property
+    def kind_of_warning(self) -> str:
+        """The warning without its digits, so that "96 % full" and "97 % full" are logged once."""
+        return "".join(letter for letter in self.warning if not letter.isdigit())
+
+
+def failed_check(reason: str, action: str = RESTART) -> CheckResult:
+    return CheckResult(BAD, reason, action)
+
+
+def to_request(result: CheckResult, group: str, epoch: int, resource: str, failing_s: float) -> dict[str, Any]:
+    """Return the `found` request for a result. `failing_s` is the time since the check was last good."""
+    request: dict[str, Any] = {
+        "op": "found",
+        "group": group,
+        "epoch": epoch,
+        "resource": resource,
+        "state": result.state,
+        "said": result.said,
+        "cure": result.cure,
+        "known": dict(result.known),
+        "warning": result.warning,
+    }
+    if result.question:
+        request["question"] = result.question
+    if result.unverified:
+        request["unverified"] = True
+    if result.state == BAD:
+        request["failing_s"] = round(failing_s, 3)
+    return request
+
+
+def from_request(request: Mapping[str, Any]) -> CheckResult:
+    """Return the result in a `found` request, which control/operations.py has validated and completed with defaults."""
+    return CheckResult(
+        request["state"],
+        request["said"],
+        RecoveryAction(request["cure"]),
+        request["warning"],
+        request["known"],
+        request["question"],
+        request["unverified"],
+    )

@@ -1,0 +1,38 @@
+"""The restart limit: `recovery.restarts` restarts within `recovery.restart_window`, then recovery escalates."""
+
+from sundog.config.model import Steps
+
+
+class RestartBudget:
+    """The recent restarts of one resource or host monitor. Times are seconds on one clock.
+
+    The window slides: each restart counts until it is older than the window. The limits are passed to each call,
+    because they depend on the monitor that found the failure, and on the active configuration.
+    """
+
+    def __init__(self) -> None:
+        self._restarted_at: list[float] = []
+
+    def has_restart(self, now: float, steps: Steps) -> bool:
+        """Return whether another restart is allowed now."""
+        return self._count_remaining(now, steps) > 0
+
+    def record_restart(self, now: float) -> None:
+        self._restarted_at.append(now)
+
+    def take_restart(self, now: float, steps: Steps) -> bool:
+        """Record a restart if one is allowed, and return whether it was."""
+        is_allowed = self.has_restart(now, steps)
+        if is_allowed:
+            self.record_restart(now)
+        return is_allowed
+
+    def exhaust(self, now: float, steps: Steps) -> None:
+        """Use up the remaining restarts, as if they were all made now."""
+        remaining = self._count_remaining(now, steps)
+        self._restarted_at += [now] * remaining
+
+    def _count_remaining(self, now: float, steps: Steps) -> int:
+        """Forget the restarts that have left the window, and return how many more are allowed."""
+        self._restarted_at = [at for at in self._restarted_at if now < at + steps.restart_window_s]
+        return max(0, steps.restarts - len(self._restarted_at))

@@ -1,0 +1,25 @@
+"""Selects the monitors whose check results count for recovery, both of a group and of the host."""
+
+from typing import Sequence
+
+from sundog.config.model import Monitor
+from sundog.core.ledger import upkeep
+
+#: The group name of the host's own monitors, on the control socket and in maintenance entries.
+HOST = ""
+
+
+def actionable_monitors(monitors: Sequence[Monitor], entries: upkeep.Entries, group: str) -> list[Monitor]:
+    """Return the monitors whose failure leads to recovery: those that are neither frozen nor members of `any`
+    or `all`.
+    """
+    idle = {name for monitor in monitors for name in monitor.members} | upkeep.parts(entries, group)
+    return [monitor for monitor in monitors if monitor.name not in idle]
+
+
+def unchanged_monitors(before: Sequence[Monitor], after: Sequence[Monitor]) -> set[str]:
+    """Return the names of the monitors that run the same check as before, so that their results remain valid."""
+    checks = {monitor.name: (monitor.type, monitor.params, monitor.zone) for monitor in before}
+    return {
+        monitor.name for monitor in after if checks.get(monitor.name) == (monitor.type, monitor.params, monitor.zone)
+    }
