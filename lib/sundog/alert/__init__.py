@@ -1,14 +1,19 @@
-"""Ways to tell people of incidents. Each file here is a type (sundog/kinds.py); parts/ is shared.
+"""Alert types, which notify people of incidents. Each file here is one type (sundog/kinds.py), and parts/ has shared
+code.
 
-A type has `Params` and `send(p, message)`, which comes back when the message has been taken and raises SundogError
-when it has not: it is sent again later. It may take minutes: each alert has a thread of its own in sundog/alertd.
+A type has `Params` and `send(params, message)`. `send` returns when the receiver has accepted the message. Otherwise it
+raises SundogError, and the message is retried later. It may take minutes, because each alert has its own thread in
+sundog/alertd.
 
-A message is about an incident, or about a problem of the cluster's health. `key`, `resolved`, `level` and `subject`
-have the same meaning for both.
+A message is about an incident or a health problem. `key`, `resolved`, `level` and `subject` have the same meaning for
+both.
 
-It may have `conflict(keys)`, what is wrong with the keys given together; `hint(p, cluster)`, what its receiver must be
-set to; `keeps_alerts_open(p)`, if its receiver needs the end of each alert; `LONGEST_SEND_S`, if `send` may take longer
-than usual; and `SHOWS_STATE`, if it gets the cluster's state and no incidents.
+A type may also have:
+* `conflict(keys)`, which returns the error in a combination of keys;
+* `hint(params, cluster)`, which returns a setting that its receiver needs;
+* `keeps_alerts_open(params)`, if its receiver needs the end of each alert;
+* `LONGEST_SEND_S`, if `send` may take longer than usual;
+* `SHOWS_STATE`, if it gets the cluster's state instead of incidents.
 """
 
 from typing import Any, Mapping, NamedTuple, Optional
@@ -16,27 +21,27 @@ from typing import Any, Mapping, NamedTuple, Optional
 from sundog.errors import SundogError
 from sundog.kinds import ALERTS
 
-#: Seconds that a server may take for each of its answers.
+#: The timeout for each reply of a server, in seconds.
 ANSWER_S = 30.0
-#: In place of an incident's id: the message is the state of the cluster.
+#: Used in place of an incident's ID when the message is the state of the cluster.
 STATE = "state"
-#: The kinds of a message about a problem that lasts. The message about its end has the kind `well`.
+#: The kinds of a message about an open problem. The message about its end has the kind `well`.
 DEGRADED = "degraded"
 UNKNOWN = "unknown"
-#: The kind and the key of the periodic message that says that alerts can be sent.
+#: The kind and the key of the periodic message which shows that alerts can be sent.
 PING = "ping"
-#: When `send` has taken so long, the alert counts as failing, and another node sends the message.
+#: When `send` has taken this long, the alert counts as failing, and another node sends the message.
 LONGEST_SEND_S = 120.0
 _UNRESOLVED_KINDS = frozenset({"down", "no-host", "host-lost", DEGRADED, UNKNOWN, PING})
 _LEVELS = {"error": "critical", "warning": "warning", "notice": "ok"}
 
 
 class Partly(SundogError):
-    """Some have it, and others not: it is not sent again."""
+    """Only some recipients accepted the message. It is not sent again."""
 
 
 class Refused(SundogError):
-    """This message is not taken, another may be: the next ones do not wait for it."""
+    """The receiver refused this message, but may accept others. Later messages do not wait for it."""
 
 
 class RetryLater(SundogError):
@@ -48,13 +53,13 @@ class RetryLater(SundogError):
 
 
 class Message(NamedTuple):
-    """What is to be told of an incident or a problem. `number` 0 is the first of it, the others follow up.
+    """A message about an incident or a problem. The first one has `number` 0, and the others are follow-ups.
 
-    Nodes of earlier versions read these fields as a list, so anything new goes into `facts`.
+    Nodes of earlier versions read these fields as a list, so new data must go into `facts`.
     """
 
     cluster: str
-    incident: str  # its id; a problem has a new one each time that it occurs
+    incident: str  # the incident's ID; a problem gets a new ID each time that it occurs
     number: int
     kinds: tuple[str, ...]  # as sundog.incident.words.KINDS, or DEGRADED, UNKNOWN or PING
     severity: str  # notice, warning or error
@@ -68,7 +73,7 @@ class Message(NamedTuple):
 
     @property
     def is_ping(self) -> bool:
-        """`facts` then has `every_s`, the time until the next."""
+        """True for a ping. `facts` then has `every_s`, the time until the next ping."""
         return PING in self.kinds
 
     @property
@@ -78,16 +83,19 @@ class Message(NamedTuple):
 
     @property
     def key(self) -> str:
-        """Pairs all messages about one incident or problem, whichever node sends them. Unique within the cluster."""
+        """The key that pairs all messages about one incident or problem, from any node.
+
+        It is unique within the cluster.
+        """
         if self.is_ping:
             return PING
         return problem_key(self.problem) if self.problem else self.incident
 
     @property
     def resolved(self) -> bool:
-        """Is nothing wrong any more, so that the receiver can close `key`?
+        """True if nothing is wrong any more, so that the receiver can close `key`.
 
-        With `number` 0 it was over before anybody was told: a quick failover, a one-off warning, or a test.
+        If `number` is 0, the incident ended before its first message: a quick failover, a one-off warning or a test.
         """
         return _UNRESOLVED_KINDS.isdisjoint(self.kinds)
 
@@ -115,7 +123,7 @@ class Message(NamedTuple):
         return sorted(one[key] for one in (*self.facts[f"{key}s"], self.facts.get("finding")) if one and one[key])
 
     def as_json(self) -> Mapping[str, Any]:
-        """`text` is what chat servers show of a webhook."""
+        """Return the body of a webhook. Chat servers display its `text`."""
         return {
             "text": f"{self.cluster}: {self.headline}",
             "cluster": self.cluster,
@@ -130,31 +138,33 @@ class Message(NamedTuple):
 
 
 def problem_key(problem: Mapping[str, Any]) -> str:
-    """What identifies a problem while it lasts: `vote-lost/holder/witness`, and `@n1` if it is about one node."""
+    """Return the key that identifies an open problem, such as `vote-lost/holder/witness`, with `@n1` if it is about one
+    node.
+    """
     subject = problem["subject"]
     node = problem.get("node")
     return f"{problem['code']}/{subject['kind']}/{subject['name']}" + (f"@{node}" if node else "")
 
 
 def send(type_name: str, params: Any, message: Message) -> None:
-    """Raises SundogError."""
+    """Send a message through an alert type. Raises SundogError."""
     for problem in ALERTS.lacking(type_name):
         raise SundogError(*problem)
     ALERTS.module(type_name).send(params, message)
 
 
 def lacks(type_name: str, params: Any) -> list[str]:
-    """What this host lacks to send it: packages, and files with passwords."""
+    """Return the prerequisites of the alert that this host is missing: packages and password files."""
     from sundog.link.key import password_of
     from sundog.monitor.parts.words import Secret
 
-    found = [str(problem) for problem in ALERTS.lacking(type_name)]
-    for path in (word for word in params if isinstance(word, Secret)):
+    missing = [str(problem) for problem in ALERTS.lacking(type_name)]
+    for path in (value for value in params if isinstance(value, Secret)):
         try:
             password_of(path)
         except SundogError as error:
-            found.append(str(error))
-    return found
+            missing.append(str(error))
+    return missing
 
 
 def keeps_alerts_open(type_name: str, params: Any) -> bool:

@@ -1,4 +1,4 @@
-"""command: a program of the operator's own, told by its environment and, as JSON, on its standard input."""
+"""command: runs the operator's own program, which gets the message in its environment and as JSON on standard input."""
 
 import json
 from typing import Annotated, NamedTuple
@@ -12,10 +12,10 @@ _WITHIN_S = 60.0
 
 
 class Params(NamedTuple):
-    run: Annotated[Command, "what is run, as root, by /bin/sh; status 0 says that it is told"]
+    run: Annotated[Command, "the command, which /bin/sh runs as root; exit status 0 means that the alert was delivered"]
 
 
-def send(p: Params, message: Message) -> None:
+def send(params: Params, message: Message) -> None:
     from sundog.alert.parts import commands, outgoing
 
     message = outgoing.sanitized(message)
@@ -30,7 +30,13 @@ def send(p: Params, message: Message) -> None:
         "KEY": message.key,
         "RESOLVED": json.dumps(message.resolved),
     }
-    argv = ["/usr/bin/env", *(f"SUNDOG_{name}={value}" for name, value in variables.items()), "/bin/sh", "-c", p.run]
+    argv = [
+        "/usr/bin/env",
+        *(f"SUNDOG_{name}={value}" for name, value in variables.items()),
+        "/bin/sh",
+        "-c",
+        params.run,
+    ]
     commands.run_to_success(
-        Command.told(p.run), argv, json.dumps(message.as_json()), _WITHIN_S, commands.possible_secrets(p.run)
+        Command.told(params.run), argv, json.dumps(message.as_json()), _WITHIN_S, commands.possible_secrets(params.run)
     )

@@ -1,4 +1,4 @@
-"""mail: by SMTP (RFC 5321), or through the host's sendmail command."""
+"""mail: sends by SMTP (RFC 5321), or through the host's sendmail command."""
 
 import contextlib
 import os
@@ -21,14 +21,14 @@ NEWER_KEYS = ("helo", "sendmail")
 #: RFC 5321, 4.5.3.2.6: a client that gives up sooner after the end of the data causes duplicates.
 CONFIRMATION_S = 600.0
 LONGEST_SEND_S = CONFIRMATION_S + 60.0
-#: An operator waits for a test.
+#: Shorter for a test, because an operator is waiting.
 _TEST_CONFIRMATION_S = 60.0
 _QUIT_S = 5.0
 _SENDMAIL_S = 60.0
 _SMTP_KEYS = ("server", "port", "tls", "certificate", "user", "password_file", "helo")
 #: The enhanced status code by which Microsoft 365 refuses every login with a password.
 _PASSWORDS_DISABLED = b"5.7.139"
-#: The recipients who already have a message, while a greylisting server defers the others.
+#: The recipients that already have a message, while a greylisting server defers the others.
 _DELIVERED: dict[Any, set[str]] = {}
 
 
@@ -51,7 +51,7 @@ class Recipient(Field):
 
 
 class MailTls(Word):
-    """As the monitors' Tls; `none`: not even where it is offered."""
+    """Like the monitors' `Tls`. With `none`, TLS is not used even if the server offers it."""
 
     allowed = ("starttls", "direct", "none")
 
@@ -81,11 +81,12 @@ class Params(NamedTuple):
     port: Annotated[Optional[Port], "its TCP port", "25; 465 with `tls: direct`, 587 with `user`"] = None
     tls: Annotated[
         Optional[MailTls],
-        "speak TLS, from the beginning or after a greeting",
-        "`direct` at port 465; `starttls` with `user`; else where it is offered, whoever it is",
+        "use TLS from the start (`direct`) or after the greeting (`starttls`)",
+        "`direct` at port 465; `starttls` with `user`; otherwise if the server offers it, without verifying the "
+        "certificate",
     ] = None
-    certificate: Annotated[Certificate, "whose certificate it must show"] = Certificate("trusted")
-    user: Annotated[Optional[Field], "the user who logs in", "no login"] = None
+    certificate: Annotated[Certificate, "the certificate to trust"] = Certificate("trusted")
+    user: Annotated[Optional[Field], "the login name", "no login"] = None
     password_file: Annotated[Optional[Secret], "a file with that user's password", "none"] = None
     sender: Annotated[
         Optional[Recipient], "the sender's address", "`user` if that is an address, else `sundog@` and the host's name"
@@ -93,9 +94,7 @@ class Params(NamedTuple):
     helo: Annotated[
         Optional[DomainName], "the name in the SMTP greeting", "the host's name if it has a domain, else its address"
     ] = None
-    sendmail: Annotated[
-        Optional[SendmailPath], "a command that takes the mail, in place of a server", "SMTP is used"
-    ] = None
+    sendmail: Annotated[Optional[SendmailPath], "a sendmail command to use instead of a server", "SMTP is used"] = None
 
 
 def conflict(keys: Mapping[str, Any]) -> str:
@@ -103,131 +102,150 @@ def conflict(keys: Mapping[str, Any]) -> str:
     return f"{smtp_keys[0]} is for SMTP, and has no effect with sendmail" if smtp_keys and "sendmail" in keys else ""
 
 
-def send(p: Params, message: Message) -> None:
+def send(params: Params, message: Message) -> None:
     from sundog.alert.parts import mime, outgoing
 
-    mail = mime.compose(outgoing.sanitized(message), _sender(p), p.to)
-    if p.sendmail:
-        _send_by_command(p, p.sendmail, mail)
+    mail = mime.compose(outgoing.sanitized(message), _sender(params), params.to)
+    if params.sendmail:
+        _send_by_command(params, params.sendmail, mail)
     else:
-        _send_by_smtp(p, message, mail)
+        _send_by_smtp(params, message, mail)
 
 
-def _sender(p: Params) -> str:
-    if p.sender:
-        return str(p.sender)
-    if p.user and not Recipient.objection(p.user):
-        return str(p.user)
+def _sender(params: Params) -> str:
+    if params.sender:
+        return str(params.sender)
+    if params.user and not Recipient.objection(params.user):
+        return str(params.user)
     return f"sundog@{os.uname().nodename}"
 
 
-def _send_by_command(p: Params, command: str, mail: bytes) -> None:
+def _send_by_command(params: Params, command: str, mail: bytes) -> None:
     from sundog.alert.parts import commands
 
     commands.run_to_success(
-        command, [command, "-i", "-f", _sender(p), "--", *p.to], mail.decode().replace("\r\n", "\n"), _SENDMAIL_S
+        command,
+        [command, "-i", "-f", _sender(params), "--", *params.to],
+        mail.decode().replace("\r\n", "\n"),
+        _SENDMAIL_S,
     )
 
 
-def _send_by_smtp(p: Params, message: Message, mail: bytes) -> None:
+def _send_by_smtp(params: Params, message: Message, mail: bytes) -> None:
     from sundog.alert.parts.quoting import quote_answer
     from sundog.alert.parts.smtp import Unconfirmed
 
-    key = p, message.cluster, message.incident, message.number
+    key = params, message.cluster, message.incident, message.number
     delivered = _DELIVERED.get(key, set())
-    password = _password(p)
+    password = _password(params)
     try:
-        with contextlib.closing(_connect(p, _TEST_CONFIRMATION_S if message.is_test else CONFIRMATION_S)) as server:
-            if p.user is not None:
-                server.login(str(p.user), password)
-            refused = server.sendmail(_sender(p), [one for one in p.to if one not in delivered], mail)
+        with contextlib.closing(
+            _connect(params, _TEST_CONFIRMATION_S if message.is_test else CONFIRMATION_S)
+        ) as server:
+            if params.user is not None:
+                server.login(str(params.user), password)
+            refused = server.sendmail(_sender(params), [one for one in params.to if one not in delivered], mail)
             server.reply_s = min(server.reply_s, _QUIT_S)
-            with contextlib.suppress(OSError, SundogError):  # it has the mail, whatever it says to this
+            with contextlib.suppress(OSError, SundogError):  # the server has accepted the mail, whatever it replies now
                 server.quit()
     except Unconfirmed as error:
         raise Refused(f"the mail is not confirmed: {error.what}", "it may arrive more than once") from None
     except (OSError, ValueError) as error:  # the errors of smtplib are OSErrors
-        raise _explain(p, error, [password], is_partly_delivered=bool(delivered)) from None
+        raise _explain(params, error, [password], is_partly_delivered=bool(delivered)) from None
     deferred = {name for name, (code, _) in refused.items() if code < 500}
     if deferred:
-        _DELIVERED[key] = {str(one) for one in p.to} - deferred
+        _DELIVERED[key] = {str(one) for one in params.to} - deferred
         raise Refused(
-            f"{p.server} does not take mail for {', '.join(refused)} yet",
+            f"{params.server} does not accept mail for {', '.join(refused)} yet",
             quote_answer(refused[min(deferred)][1], [password]),
         )
     _DELIVERED.pop(key, None)
     if refused:
         raise Partly(
-            f"{p.server} does not take mail for {', '.join(refused)}, only for the others",
+            f"{params.server} does not accept mail for {', '.join(refused)}, only for the others",
             quote_answer(refused[min(refused)][1], [password]),
         )
 
 
-def _password(p: Params) -> str:
+def _password(params: Params) -> str:
     from sundog.link.key import password_of
 
-    password = password_of(p.password_file) if p.user and p.password_file else ""
-    if not f"{p.user}{password}".isascii():
+    password = password_of(params.password_file) if params.user and params.password_file else ""
+    if not f"{params.user}{password}".isascii():
         raise SundogError(
-            f"the user of {p.server} or the password in {p.password_file} is not ASCII",
+            f"the user of {params.server} or the password in {params.password_file} is not ASCII",
             "give the user a password of ASCII letters",
         )
     return password
 
 
-def _port(p: Params) -> int:
-    return int(p.port or (465 if p.tls == "direct" else 587 if p.user else 25))
+def _port(params: Params) -> int:
+    if params.port:
+        return int(params.port)
+    if params.tls == "direct":
+        return 465
+    return 587 if params.user else 25
 
 
-def _connect(p: Params, confirmation_s: float) -> "Client":
-    """Return a connection on which the greeting is done, and TLS has begun if it is wanted or offered."""
+def _connect(params: Params, confirmation_s: float) -> "Client":
+    """Return a connection after the greeting, with TLS started if it is configured or offered."""
     from sundog.alert.parts.smtp import Client
 
-    port = _port(p)
-    how = p.tls or ("direct" if port == 465 else "starttls" if p.user else "")
-    server = Client(str(p.server), port, confirmation_s, context(p.certificate) if how == "direct" else None)
+    port = _port(params)
+    if params.tls:
+        tls_mode = str(params.tls)
+    elif port == 465:
+        tls_mode = "direct"
+    else:
+        tls_mode = "starttls" if params.user else ""
+    server = Client(
+        str(params.server), port, confirmation_s, context(params.certificate) if tls_mode == "direct" else None
+    )
     try:
         host = os.uname().nodename
-        server.local_hostname = str(p.helo or (host if "." in host else server.address_literal()))
+        server.local_hostname = str(params.helo or (host if "." in host else server.address_literal()))
         server.ehlo_or_helo_if_needed()
-        if how == "starttls":
-            server.starttls(context=context(p.certificate))
-        elif not how and server.has_extn("starttls"):
+        if tls_mode == "starttls":
+            server.starttls(context=context(params.certificate))
+        elif not tls_mode and server.has_extn("starttls"):
             try:
                 server.starttls(context=context("any"))
-            except OSError:  # TLS was only offered, not asked for, and no password is sent
+            except OSError:  # TLS was offered but not required, and no password is sent
                 server.close()
-                return _connect(p._replace(tls=MailTls("none")), confirmation_s)
+                return _connect(params._replace(tls=MailTls("none")), confirmation_s)
     except BaseException:
         server.close()
         raise
     return server
 
 
-def _explain(p: Params, error: Exception, secrets: list[str], is_partly_delivered: bool) -> SundogError:
+def _explain(params: Params, error: Exception, secrets: list[str], is_partly_delivered: bool) -> SundogError:
     import smtplib
     import ssl
 
     from sundog.alert.parts.quoting import quote_answer
 
-    where = f"{p.server} port {_port(p)}"
+    where = f"{params.server} port {_port(params)}"
     if isinstance(error, smtplib.SMTPRecipientsRefused):
         name, (_, answer) = next(iter(error.recipients.items()))
         kind = Refused if is_partly_delivered else SundogError
-        return kind(f"{p.server} does not take mail for {name}", _with_advice(p, quote_answer(answer, secrets)))
+        return kind(
+            f"{params.server} does not accept mail for {name}", _with_advice(params, quote_answer(answer, secrets))
+        )
     if isinstance(error, smtplib.SMTPResponseException):
-        return _explain_reply(p, error, quote_answer(error.smtp_error, secrets))
+        return _explain_reply(params, error, quote_answer(error.smtp_error, secrets))
     if isinstance(error, ssl.SSLCertVerificationError):
         return SundogError(
-            f"the certificate of {p.server} is not trusted: {error.verify_message}", "name its file as certificate"
+            f"the certificate of {params.server} is not trusted: {error.verify_message}",
+            "set 'certificate' to its file",
         )
     if isinstance(error, ssl.SSLError):
         return SundogError(
-            f"{where} does not agree on TLS: {reason(error)}",
+            f"the TLS handshake with {where} failed: {reason(error)}",
             "ports 25 and 587 take 'tls: starttls', port 465 takes 'tls: direct'",
         )
     if isinstance(error, smtplib.SMTPNotSupportedError):
-        return SundogError(f"{p.server}: {error}", "'tls: none' goes on without, also with the password")
+        return SundogError(f"{params.server}: {error}", "'tls: none' sends without encryption, including the password")
     if isinstance(error, smtplib.SMTPServerDisconnected):
         return SundogError(f"mail server {where} has closed the connection", "see its log")
     if isinstance(error, smtplib.SMTPException) or not isinstance(error, OSError):
@@ -236,30 +254,39 @@ def _explain(p: Params, error: Exception, secrets: list[str], is_partly_delivere
             "check server and port, or use a relay that needs no login",
         )
     remedy = (
-        "set server, or 'sendmail: /usr/lib/sendmail' for a mailer without a port" if p.server == "localhost" else ""
+        "set server, or 'sendmail: /usr/lib/sendmail' for a mailer without a port"
+        if params.server == "localhost"
+        else ""
     )
     return SundogError(f"no mail server at {where}: {error.strerror or error}", remedy)
 
 
-def _explain_reply(p: Params, error: Any, answer: str) -> SundogError:
+def _explain_reply(params: Params, error: Any, answer: str) -> SundogError:
     import smtplib
 
     if isinstance(error, smtplib.SMTPAuthenticationError):
         if isinstance(error.smtp_error, bytes) and error.smtp_error.startswith(_PASSWORDS_DISABLED):
             answer += "; if Microsoft 365 has passwords disabled, use a relay: docs/reference/alerts.md"
-        return SundogError(f"{p.server} does not take user {p.user} or the password in {p.password_file}", answer)
+        return SundogError(
+            f"{params.server} rejects user {params.user} or the password in {params.password_file}", answer
+        )
     if isinstance(error, smtplib.SMTPSenderRefused):
-        return SundogError(f"{p.server} refuses the sender {_sender(p)}: {error.smtp_code}", _with_advice(p, answer))
+        return SundogError(
+            f"{params.server} refuses the sender {_sender(params)}: {error.smtp_code}", _with_advice(params, answer)
+        )
     if isinstance(error, smtplib.SMTPHeloError):
-        return SundogError(f"{p.server} refuses the greeting: {error.smtp_code}", f"{answer}; set helo")
+        return SundogError(f"{params.server} refuses the greeting: {error.smtp_code}", f"{answer}; set helo")
     if not 100 <= error.smtp_code < 600:
-        return SundogError(f"{p.server} port {_port(p)} does not speak SMTP", answer)
+        return SundogError(f"{params.server} port {_port(params)} does not speak SMTP", answer)
     is_about_this_mail = isinstance(error, smtplib.SMTPDataError) and error.smtp_code >= 500
-    return (Refused if is_about_this_mail else SundogError)(f"{p.server} refuses: {error.smtp_code}", answer)
+    return (Refused if is_about_this_mail else SundogError)(f"{params.server} refuses: {error.smtp_code}", answer)
 
 
-def _with_advice(p: Params, answer: str) -> str:
-    """Postfix reports a sender that it refuses only in its reply to the first recipient."""
-    if "." in _sender(p).rpartition("@")[2]:
+def _with_advice(params: Params, answer: str) -> str:
+    """Add advice on the sender to a reply.
+
+    Postfix reports a refused sender only in its reply to the first recipient.
+    """
+    if "." in _sender(params).rpartition("@")[2]:
         return answer
     return f"{answer}; if the server wants a full domain name, set sender"

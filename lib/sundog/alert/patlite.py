@@ -21,7 +21,7 @@ _SEVERITIES = ("error", "warning", "notice")
 
 
 class Protocol(Word):
-    """How the tower is told."""
+    """The protocol that controls the tower."""
 
     allowed = ("pns", "http")
 
@@ -39,18 +39,18 @@ class Lamp(Word):
 
 
 class Buzzer(Word):
-    """When it sounds."""
+    """When the buzzer sounds."""
 
     allowed = ("never", "down")
 
 
 class Params(NamedTuple):
-    server: Annotated[Host, "the tower"]
-    protocol: Annotated[Protocol, "how it is told"] = Protocol("pns")
+    server: Annotated[Host, "the signal tower"]
+    protocol: Annotated[Protocol, "the protocol that controls it"] = Protocol("pns")
     port: Annotated[Optional[Port], "its TCP port", "10000; 80 with `http`"] = None
     model: Annotated[Model, "its series, for `pns`"] = Model("nh")
     down: Annotated[Lamp, "flashes while a group is down"] = Lamp("red")
-    degraded: Annotated[Lamp, "is lit while all groups serve and a host is missing"] = Lamp("amber")
+    degraded: Annotated[Lamp, "is lit while all groups are available but the cluster is degraded"] = Lamp("amber")
     well: Annotated[Lamp, "is lit otherwise"] = Lamp("green")
     buzzer: Annotated[Buzzer, "when it sounds"] = Buzzer("never")
 
@@ -59,43 +59,57 @@ def conflict(keys: Any) -> str:
     return "a light shows every state, so it takes no when" if "when" in keys else ""
 
 
-def pattern(p: Params, message: Message) -> tuple[int, ...]:
-    """Five tiers and the buzzer. Those not named are left alone, so that two clusters can share a tower."""
+def pattern(params: Params, message: Message) -> tuple[int, ...]:
+    """Return the settings of the five tiers and the buzzer.
+
+    Unused tiers are left unchanged, so two clusters can share a tower.
+    """
     tiers: list[int] = []
     for tier in Lamp.allowed[:-1]:
-        shows = [severity for severity, lamp in zip(_SEVERITIES, (p.down, p.degraded, p.well)) if lamp == tier]
+        shows = [
+            severity for severity, lamp in zip(_SEVERITIES, (params.down, params.degraded, params.well)) if lamp == tier
+        ]
         lit = message.is_test or message.severity in shows
-        tiers.append(_KEEP if not shows else _OFF if not lit else _FLASH if message.severity == "error" else _ON)
-    return (*tiers, _KEEP if p.buzzer == "never" else _ON if message.severity == "error" else _OFF)
+        if not shows:
+            tiers.append(_KEEP)
+        elif not lit:
+            tiers.append(_OFF)
+        else:
+            tiers.append(_FLASH if message.severity == "error" else _ON)
+    if params.buzzer == "never":
+        return (*tiers, _KEEP)
+    return (*tiers, _ON if message.severity == "error" else _OFF)
 
 
-def send(p: Params, message: Message) -> None:
+def send(params: Params, message: Message) -> None:
     try:
-        (_by_http if p.protocol == "http" else _by_pns)(p, pattern(p, message))
+        (_by_http if params.protocol == "http" else _by_pns)(params, pattern(params, message))
     except OSError as error:
-        raise SundogError(f"the light at {p.server} cannot be set: {error.strerror or error}") from None
+        raise SundogError(f"the light at {params.server} cannot be set: {error.strerror or error}") from None
 
 
-def _by_pns(p: Params, wanted: tuple[int, ...]) -> None:
+def _by_pns(params: Params, wanted: tuple[int, ...]) -> None:
     import socket
 
-    with socket.create_connection((p.server, int(p.port or 10000)), ANSWER_S) as line:
-        line.sendall(_PRODUCTS[p.model] + b"S\0" + len(wanted).to_bytes(2, "big") + bytes(wanted))
-        answer = line.recv(1)
+    with socket.create_connection((params.server, int(params.port or 10000)), ANSWER_S) as connection:
+        connection.sendall(_PRODUCTS[params.model] + b"S\0" + len(wanted).to_bytes(2, "big") + bytes(wanted))
+        answer = connection.recv(1)
     if answer == _NAK:
-        raise SundogError(f"the light at {p.server} refuses the command", f"is its model {p.model}?")
+        raise SundogError(f"the light at {params.server} refuses the command", f"is its model {params.model}?")
     if answer != _ACK:
-        raise SundogError(f"{p.server} does not answer as a PATLITE tower", "check its port, and that PNS uses TCP")
+        raise SundogError(
+            f"{params.server} does not answer as a PATLITE tower", "check its port, and that PNS uses TCP"
+        )
 
 
-def _by_http(p: Params, wanted: tuple[int, ...]) -> None:
+def _by_http(params: Params, wanted: tuple[int, ...]) -> None:
     from sundog.alert.parts import http, quoting
 
-    host = f"[{p.server}]" if ":" in p.server else p.server
-    port = f":{p.port}" if p.port else ""
+    host = f"[{params.server}]" if ":" in params.server else params.server
+    port = f":{params.port}" if params.port else ""
     response = http.request(
         "GET", f"http://{host}{port}/api/control?alert={''.join(map(str, wanted))}", wants_body=True
     )
     if response.status != 200 or b"success" not in response.body[:100].lower():
         remedy = "; ".join(filter(None, (quoting.quote_answer(response.body), "enable HTTP commands on it")))
-        raise SundogError(f"the light at {p.server} refuses the command: status {response.status}", remedy)
+        raise SundogError(f"the light at {params.server} refuses the command: status {response.status}", remedy)

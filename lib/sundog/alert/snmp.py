@@ -1,4 +1,4 @@
-"""snmp: traps and informs of SNMP v2c and v3, sent by pysnmp. parts/mibs.py has their contents."""
+"""snmp: sends traps and informs of SNMP v2c and v3 with pysnmp. parts/mibs.py builds their contents."""
 
 import contextlib
 import importlib
@@ -43,19 +43,19 @@ class Mib(Word):
 
 
 class Hash(Word):
-    """Of v3's authentication."""
+    """The hash algorithm of SNMP v3 authentication."""
 
     allowed = tuple(_HASHES)
 
 
 class Engine(Word):
-    """Who has an engine ID: all nodes together, or each node."""
+    """The scope of an engine ID: one for the cluster, or one for each node."""
 
     allowed = ("cluster", "node")
 
 
 class UserName(Field):
-    """As RFC 3414 limits it."""
+    """A user name within the limits of RFC 3414."""
 
     kind = "the name of an SNMP user"
     example = "sundog"
@@ -70,12 +70,12 @@ class UserName(Field):
 
 
 class Params(NamedTuple):
-    server: Annotated[Host, "who receives it"]
+    server: Annotated[Host, "the SNMP manager that receives it"]
     port: Annotated[Port, "its UDP port"] = Port("162")
     kind: Annotated[Kind, "`inform` is acknowledged, a `trap` may be lost"] = Kind("inform")
     mib: Annotated[Mib, "the MIB that names the notification"] = Mib("syslog")
     community_file: Annotated[Optional[Secret], "v2c: a file with the community", "`public`"] = None
-    user: Annotated[Optional[UserName], "v3: the user", "v2c is spoken"] = None
+    user: Annotated[Optional[UserName], "v3: the user", "v2c is used"] = None
     auth: Annotated[Hash, "v3: the hash of the authentication"] = Hash("sha256")
     password_file: Annotated[Optional[Secret], "v3: a file with the authentication password", "none"] = None
     privacy_file: Annotated[Optional[Secret], "v3: a file with the password for AES-128", "not encrypted"] = None
@@ -114,17 +114,17 @@ def node_engine_id(cluster: str, node: str) -> bytes:
     return _TEXT_ID + name if len(name) <= _ID_BYTES else _OCTETS_ID + hashlib.sha256(name).digest()[:16]
 
 
-def _own_engine_id(p: Params, cluster: str) -> bytes:
-    if p.engine == "node":
+def _own_engine_id(params: Params, cluster: str) -> bytes:
+    if params.engine == "node":
         return node_engine_id(cluster, os.uname().nodename.partition(".")[0])
     return engine_id(cluster)
 
 
-def hint(p: Params, cluster: str) -> str:
-    if not p.user or p.kind != "trap":
+def hint(params: Params, cluster: str) -> str:
+    if not params.user or params.kind != "trap":
         return ""
-    owner = " of this node" if p.engine == "node" else ""
-    return f"engine ID 0x{_own_engine_id(p, cluster).hex()}{owner}"
+    owner = " of this node" if params.engine == "node" else ""
+    return f"engine ID 0x{_own_engine_id(params, cluster).hex()}{owner}"
 
 
 @contextlib.contextmanager
@@ -150,7 +150,7 @@ def _next_boot() -> Iterator[int]:
         yield min(boots, _MOST_BOOTS)
 
 
-def send(p: Params, message: Message) -> None:
+def send(params: Params, message: Message) -> None:
     import asyncio
     import socket
 
@@ -159,35 +159,37 @@ def send(p: Params, message: Message) -> None:
     from sundog.alert.parts.outgoing import sanitized
 
     try:
-        address = str(socket.getaddrinfo(p.server, int(p.port), type=socket.SOCK_DGRAM)[0][4][0])
-        with _next_boot() if p.engine == "node" else contextlib.nullcontext(0) as boots:
-            trouble = asyncio.run(_notify(p, address, sanitized(message), boots))
+        address = str(socket.getaddrinfo(params.server, int(params.port), type=socket.SOCK_DGRAM)[0][4][0])
+        with _next_boot() if params.engine == "node" else contextlib.nullcontext(0) as boots:
+            error_text = asyncio.run(_notify(params, address, sanitized(message), boots))
     except (OSError, PySnmpError) as error:
-        raise SundogError(f"{p.server} cannot be told by SNMP: {getattr(error, 'strerror', None) or error}") from None
-    if trouble:
         raise SundogError(
-            f"{p.server} does not acknowledge an inform: {trouble}",
-            f"check its port and {'the user, hash and passwords' if p.user else 'community'}; "
+            f"cannot send to {params.server} by SNMP: {getattr(error, 'strerror', None) or error}"
+        ) from None
+    if error_text:
+        raise SundogError(
+            f"{params.server} does not acknowledge an inform: {error_text}",
+            f"check its port and {'the user, hash and passwords' if params.user else 'community'}; "
             "'kind: trap' asks for no acknowledgement",
         )
 
 
-async def _notify(p: Params, address: str, message: Message, boots: int) -> str:
-    """Return what went wrong, or "". `boots` is 0 for the cluster's engine."""
+async def _notify(params: Params, address: str, message: Message, boots: int) -> str:
+    """Send the notification, and return an error or "". `boots` is 0 for the cluster's engine."""
     import asyncio
 
     from pysnmp.hlapi.v3arch import asyncio as snmp
 
     from sundog.alert.parts import mibs
 
-    who = _credentials(snmp, p)
-    engine = _engine(snmp, _own_engine_id(p, message.cluster), boots)
+    credentials = _credentials(snmp, params)
+    engine = _engine(snmp, _own_engine_id(params, message.cluster), boots)
     transport = snmp.Udp6TransportTarget if ":" in address else snmp.UdpTransportTarget
-    target = await transport.create((address, int(p.port)), timeout=_ANSWER_S, retries=_TIMES - 1)
-    bindings = mibs.sundog(message) if p.mib == "sundog" else mibs.syslog(message, time.time())
+    target = await transport.create((address, int(params.port)), timeout=_ANSWER_S, retries=_TIMES - 1)
+    bindings = mibs.sundog(message) if params.mib == "sundog" else mibs.syslog(message, time.time())
     try:
         error, status, _, _ = await snmp.send_notification(
-            engine, who, target, snmp.ContextData(), str(p.kind), *bindings, lookupMib=False
+            engine, credentials, target, snmp.ContextData(), str(params.kind), *bindings, lookupMib=False
         )
         # A trap is only queued by now: its socket opens in the next turns of the loop.
         for _ in range(10):
@@ -198,7 +200,10 @@ async def _notify(p: Params, address: str, message: Message, boots: int) -> str:
 
 
 def _engine(snmp: Any, identity: bytes, boots: int) -> Any:
-    """Given to the constructor, an id would make pysnmp keep files in /tmp."""
+    """Create an SNMP engine.
+
+    The ID is set afterwards, because passing it to the constructor makes pysnmp keep files in /tmp.
+    """
     engine = snmp.SnmpEngine()
     name, clock, counter = engine.get_mib_builder().import_symbols(
         "__SNMP-FRAMEWORK-MIB", "snmpEngineID", "snmpEngineTime", "snmpEngineBoots"
@@ -218,7 +223,7 @@ def _use_installed_aes() -> None:
         from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
     except ImportError:
         raise ConfigProblem(
-            "privacy_file needs the Python package cryptography, which this host has not",
+            "privacy_file needs the Python package cryptography, which is not installed",
             "install it for the Python that runs Sundog: pkg list -a '*cryptography*'",
         ) from None
     from pysnmp.proto.secmod.rfc3826.priv import aes
@@ -231,14 +236,16 @@ def _use_installed_aes() -> None:
     aes._cryptography_cipher = lambda key, iv: Cipher(algorithms.AES(key), mode(iv))
 
 
-def _credentials(snmp: Any, p: Params) -> Any:
+def _credentials(snmp: Any, params: Params) -> Any:
     from sundog.link.key import password_of
 
-    if p.user is None:
-        return snmp.CommunityData("sundog", (password_of(p.community_file) if p.community_file else "public").encode())
-    if p.privacy_file:
+    if params.user is None:
+        return snmp.CommunityData(
+            "sundog", (password_of(params.community_file) if params.community_file else "public").encode()
+        )
+    if params.privacy_file:
         _use_installed_aes()
-    passwords = {path: password_of(path).encode() for path in (p.password_file, p.privacy_file) if path}
+    passwords = {path: password_of(path).encode() for path in (params.password_file, params.privacy_file) if path}
     for path, password in passwords.items():
         if len(password) < _SHORTEST_PASSWORD:
             raise ConfigProblem(
@@ -246,8 +253,8 @@ def _credentials(snmp: Any, p: Params) -> Any:
                 f"give it {_SHORTEST_PASSWORD} characters or more, here and at the receiver",
             )
     return snmp.UsmUserData(
-        str(p.user),
-        *(passwords[path] for path in (p.password_file, p.privacy_file) if path),
-        authProtocol=getattr(snmp, f"USM_AUTH_{_HASHES[p.auth]}"),
-        privProtocol=snmp.USM_PRIV_CFB128_AES if p.privacy_file else snmp.USM_PRIV_NONE,
+        str(params.user),
+        *(passwords[path] for path in (params.password_file, params.privacy_file) if path),
+        authProtocol=getattr(snmp, f"USM_AUTH_{_HASHES[params.auth]}"),
+        privProtocol=snmp.USM_PRIV_CFB128_AES if params.privacy_file else snmp.USM_PRIV_NONE,
     )

@@ -1,10 +1,11 @@
-"""syslog: incidents as lines of syslog(3C), for a facility that is sent elsewhere.
+"""syslog: writes incidents to syslog(3C), for a facility that is forwarded elsewhere.
 
-And what the coordinator always does: each entry of its journal is a line `CODE text` from the program sundog, facility
-daemon.
+The coordinator also uses this module, with or without an alert: it writes each journal entry as a line `CODE text`,
+with the program name sundog and the facility daemon.
 
-syslog(3C) asks syslogd whether it lives, and waits as long as that hangs. Only a thread waits for it, which keeps no
-daemon from ending. Lines that do not fit meanwhile are counted, and that is said when it goes on.
+syslog(3C) checks that syslogd is alive, and blocks as long as syslogd hangs. So only a background thread calls it, and
+that thread does not keep a daemon from exiting. Lines that overflow the buffer meanwhile are counted, and the count is
+logged when syslogd recovers.
 """
 
 import contextlib
@@ -17,7 +18,7 @@ from sundog.alert import Message
 from sundog.config.fields import Word
 from sundog.text import clean, printable
 
-#: Lines that may wait.
+#: The maximum number of buffered lines.
 MOST = 1000
 PRIORITIES = {
     "info": syslog.LOG_INFO,
@@ -32,24 +33,24 @@ EXAMPLE = "{type: syslog, facility: local3}"
 
 
 class Facility(Word):
-    """As syslog.conf(5) names it."""
+    """A facility, as syslog.conf(5) names it."""
 
     allowed = ("daemon", "user", *(f"local{number}" for number in range(8)))
 
 
 class Params(NamedTuple):
-    facility: Annotated[Facility, "for whom the lines are"] = Facility("daemon")
+    facility: Annotated[Facility, "the syslog facility"] = Facility("daemon")
 
 
-def send(p: Params, message: Message) -> None:
-    """The coordinator logs to `daemon` anyway, each entry of its journal; this is a line for an incident."""
-    facility: int = getattr(syslog, f"LOG_{p.facility.upper()}")
+def send(params: Params, message: Message) -> None:
+    """Write one line for the incident. The coordinator logs each journal entry to `daemon` in any case."""
+    facility: int = getattr(syslog, f"LOG_{params.facility.upper()}")
     syslog.openlog("sundog", 0, facility)
     syslog.syslog(PRIORITIES[message.severity] | facility, f"INCIDENT {message.incident} {clean(message.headline)}")
 
 
 class Syslog:
-    """Follows a journal; `send` takes a priority and a text, and may take its time."""
+    """Forwards journal entries to syslog. `send` takes a priority and a text, and may block."""
 
     def __init__(self, send: Callable[[int, str], None] = syslog.syslog, most: int = MOST) -> None:
         self._send = send
@@ -61,9 +62,9 @@ class Syslog:
         self._begin()
 
     def take(self, entry: Mapping[str, Union[str, float]]) -> None:
-        """Have it sent; returns at once."""
+        """Queue an entry, and return at once."""
         text = f"{entry['code']} {entry['text']}"
-        # A byte that is no text, from a file's name perhaps, would raise an error in syslog().
+        # An undecodable byte, perhaps from a file name, would raise an error in syslog().
         line = printable(text)
         with self._more:
             if len(self._waiting) < self._most:
@@ -76,7 +77,7 @@ class Syslog:
 
     def _begin(self) -> None:
         self._thread = threading.Thread(target=self._run, daemon=True, name="syslog")
-        # The process table may be full: the lines wait, and the next entry tries it again.
+        # The process table may be full. The lines then wait, and the next entry retries.
         with contextlib.suppress(RuntimeError):
             self._thread.start()
 

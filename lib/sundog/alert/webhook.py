@@ -1,4 +1,4 @@
-"""webhook: a POST of JSON, in Sundog's own format or in that of a chat or paging service."""
+"""webhook: posts JSON, in Sundog's own format or in that of a chat or paging service."""
 
 import json
 import re
@@ -46,7 +46,7 @@ class Format(Word):
 
 class Params(NamedTuple):
     url: Annotated[SecretUrl, "the receiver"]
-    certificate: Annotated[Certificate, "whose certificate the server must show"] = Certificate("trusted")
+    certificate: Annotated[Certificate, "the certificate to trust"] = Certificate("trusted")
     token_file: Annotated[
         Optional[Secret],
         "a file with a token for `Authorization: Bearer`; with `format: pagerduty`, with the routing key",
@@ -73,111 +73,116 @@ def conflict(keys: Mapping[str, Any]) -> str:
     return ""
 
 
-def keeps_alerts_open(p: Params) -> bool:
-    return p.format in ("pagerduty", "alertmanager")
+def keeps_alerts_open(params: Params) -> bool:
+    return params.format in ("pagerduty", "alertmanager")
 
 
-def hint(p: Params, cluster: str) -> str:
-    return "Teams accepts a request before its workflow runs, so look for the card" if p.format == "teams" else ""
+def hint(params: Params, cluster: str) -> str:
+    return "Teams accepts a request before its workflow runs, so look for the card" if params.format == "teams" else ""
 
 
-def send(p: Params, message: Message) -> None:
+def send(params: Params, message: Message) -> None:
     from sundog.alert.parts import alertmanager, outgoing
 
-    if p.format == "alertmanager":
-        p = p._replace(url=SecretUrl(alertmanager.endpoint(p.url)))
+    if params.format == "alertmanager":
+        params = params._replace(url=SecretUrl(alertmanager.endpoint(params.url)))
     message = outgoing.sanitized(message)
-    for body in _bodies(p, message):
-        date = _post(p, body).date
-        if p.format == "alertmanager" and date and alertmanager.ends_early(message, date - time.time()):
-            _post(p, alertmanager.alerts(message, [], date))
+    for body in _bodies(params, message):
+        date = _post(params, body).date
+        if params.format == "alertmanager" and date and alertmanager.ends_early(message, date - time.time()):
+            _post(params, alertmanager.alerts(message, [], date))
 
 
-def _post(p: Params, body: Any) -> "Response":
-    response = _request(p, "POST", p.url, json.dumps(body).encode())
+def _post(params: Params, body: Any) -> "Response":
+    response = _request(params, "POST", params.url, json.dumps(body).encode())
     if not response.ok:
-        raise _failure(p, response)
+        raise _failure(params, response)
     return response
 
 
-def _bodies(p: Params, message: Message) -> list[Any]:
+def _bodies(params: Params, message: Message) -> list[Any]:
     """Return the JSON of each request to send."""
     from sundog.alert.parts import chat, pagerduty
 
-    if p.format == "alertmanager":
-        return _alertmanager_bodies(p, message)
-    if p.format == "pagerduty":
-        return pagerduty.events(message, _token(p).strip())
-    if p.format is None:
+    if params.format == "alertmanager":
+        return _alertmanager_bodies(params, message)
+    if params.format == "pagerduty":
+        return pagerduty.events(message, _token(params).strip())
+    if params.format is None:
         return [message.as_json()]
     chats = {"slack": chat.slack, "teams": chat.teams, "google-chat": chat.google_chat}
-    return [chats[p.format](message)]
+    return [chats[params.format](message)]
 
 
-def _alertmanager_bodies(p: Params, message: Message) -> list[Any]:
+def _alertmanager_bodies(params: Params, message: Message) -> list[Any]:
     from sundog.alert.parts import alertmanager
 
     # A problem has the same key each time, so even its first message may find an earlier alert that still fires.
     if not message.number and not message.problem:
         return [alertmanager.alerts(message, [], time.time())]
-    listing = _request(p, "GET", alertmanager.query_url(p.url, message))
+    listing = _request(params, "GET", alertmanager.query_url(params.url, message))
     if listing.retry_after_s is not None and not listing.ok:
-        raise _failure(p, listing)
+        raise _failure(params, listing)
     firing = alertmanager.firing_severities(listing.body) if listing.ok else None
     # Alertmanager ignores an end that is still ahead on its own clock, if it has a later one.
     now = min(time.time(), listing.date or time.time())
     return [alertmanager.alerts(message, firing, now)]
 
 
-def _token(p: Params) -> str:
+def _token(params: Params) -> str:
     from sundog.link.key import password_of
 
-    token = password_of(p.token_file) if p.token_file else ""
+    token = password_of(params.token_file) if params.token_file else ""
     if not token.isascii() or not token.isprintable():
         raise SundogError(
-            f"the token in {p.token_file} has letters that no header can have", "write it again, as one line of ASCII"
+            f"the token in {params.token_file} contains characters that are invalid in an HTTP header",
+            "write it again, as one line of ASCII",
         )
     return token
 
 
-def _request(p: Params, method: str, url: str, body: bytes = b"") -> "Response":
+def _request(params: Params, method: str, url: str, body: bytes = b"") -> "Response":
     from sundog.alert.parts import http
     from sundog.link.key import password_of
 
     headers = {"Content-Type": "application/json"} if body else {}
-    if p.token_file and p.format != "pagerduty":
-        headers["Authorization"] = f"Bearer {_token(p)}"
-    login = f"{p.proxy_user}:{password_of(p.proxy_password_file)}" if p.proxy_password_file else ""
-    proxy = http.Proxy(p.proxy, login) if p.proxy else None
-    return http.request(method, url, body, headers, certificate=p.certificate, proxy=proxy, wants_body=method == "GET")
+    if params.token_file and params.format != "pagerduty":
+        headers["Authorization"] = f"Bearer {_token(params)}"
+    login = f"{params.proxy_user}:{password_of(params.proxy_password_file)}" if params.proxy_password_file else ""
+    proxy = http.Proxy(params.proxy, login) if params.proxy else None
+    return http.request(
+        method, url, body, headers, certificate=params.certificate, proxy=proxy, wants_body=method == "GET"
+    )
 
 
-def _failure(p: Params, response: "Response") -> SundogError:
+def _failure(params: Params, response: "Response") -> SundogError:
     from urllib.parse import urlsplit
 
     from sundog.alert.parts import http
 
-    what = f"{urlsplit(p.url).hostname} answers {http.status_text(response.status)}"
-    if p.proxy and p.url.lower().startswith("http:"):
-        what = f"proxy {urlsplit(p.proxy).hostname} or {what}"
+    what = f"{urlsplit(params.url).hostname} answers {http.status_text(response.status)}"
+    if params.proxy and params.url.lower().startswith("http:"):
+        what = f"proxy {urlsplit(params.proxy).hostname} or {what}"
     advice = _REMEDIES.get(response.status, "")
     if 300 <= response.status < 400:
         advice = "redirects are not followed: set url to the final address"
-    remedy = "; ".join(filter(None, (_safe_answer(p, response.body), advice)))
+    remedy = "; ".join(filter(None, (_safe_answer(params, response.body), advice)))
     pause_s = response.retry_after_s
     if pause_s is not None:
         return RetryLater(what, remedy, after_s=pause_s)
     return Refused(what, remedy) if response.status in _STATUSES_OF_ONE_MESSAGE else SundogError(what, remedy)
 
 
-def _safe_answer(p: Params, body: bytes) -> str:
+def _safe_answer(params: Params, body: bytes) -> str:
     """Quote the answer only if the request had no secret: an error page may repeat one in any encoding."""
     from urllib.parse import urlsplit
 
     from sundog.alert.parts import alertmanager, quoting
 
-    url = urlsplit(p.url)
-    has_secret = url.path not in ("", "/", alertmanager.PATH) or url.query or p.token_file or p.proxy_password_file
+    url = urlsplit(params.url)
+    has_secret = (
+        url.path not in ("", "/", alertmanager.PATH) or url.query or params.token_file or params.proxy_password_file
+    )
     if not has_secret:
         return quoting.quote_answer(body)
     known = _ERROR_CODES.search(body)

@@ -1,4 +1,4 @@
-"""An alert that is sent again and again, and never queued: the state for a light, or a ping."""
+"""Alerts that are sent periodically and never queued: the cluster's state for a signal tower, or a ping."""
 
 from typing import Any, Optional
 
@@ -6,13 +6,13 @@ from sundog.alert import Message
 from sundog.alertd.outlet import Outlet, pause_after, say
 from sundog.config.model import Alert
 
-#: A light is set again after so long: it may have lost power, or been cleared by hand.
+#: A signal tower is refreshed at this interval, because it may have lost power or been cleared by hand.
 LIGHT_EACH_S = 30.0
 
 
 class Beacon:
-    def __init__(self, one: Alert, outlet: Outlet) -> None:
-        self.alert = one
+    def __init__(self, config: Alert, outlet: Outlet) -> None:
+        self.alert = config
         self.outlet = outlet
         self._message: Optional[Message] = None
         self._is_blind = False
@@ -25,17 +25,18 @@ class Beacon:
     def _every_s(self) -> float:
         return self.alert.ping_s or LIGHT_EACH_S
 
-    def reconfigure(self, one: Alert) -> None:
-        if one != self.alert:
-            self.alert = one
+    def reconfigure(self, config: Alert) -> None:
+        if config != self.alert:
+            self.alert = config
             self._next_at = float("-inf")
             self._retry_at = float("-inf")
 
     def update(self, message: Optional[Message], now: float, is_blind: bool = False) -> None:
-        """`message` is what this node would send now; None if it is in no state to.
+        """Set the message that this node would send now, or None if it cannot send, and collect the results of past
+        attempts.
 
-        `is_blind`: its coordinator does not answer. It then only takes a light off green, and does not repeat that,
-        so that any node that knows the state has the last word.
+        `is_blind` is true if the coordinator does not respond. The node then only switches a light away from green, and
+        does so once, so that any node that knows the state can override it.
         """
         self._message = message
         self._is_blind = is_blind
@@ -57,7 +58,7 @@ class Beacon:
         return now >= self._next_at or self._message.severity != self._shown
 
     def take_turn(self, is_mine: bool, now: float) -> None:
-        """Send, or leave this turn to a node ahead."""
+        """Send the message if it is this node's turn; otherwise leave it to a node ahead."""
         assert self._message is not None
         self._shown, self._next_at = self._message.severity, now + self._every_s
         if is_mine:

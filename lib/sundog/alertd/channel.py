@@ -14,20 +14,20 @@ from sundog.alertd.queue import MOST, Item, Queue
 from sundog.alertd.repeats import Repeats, can_repeat, subjects
 from sundog.config.model import Alert
 
-#: A message about an incident that nobody has taken for so long is dropped, unless it closes an alert.
+#: An incident's message that is undelivered for this long is dropped, unless it closes an alert.
 OLDEST_S = 3 * 86400.0
-#: The pauses for a message that the receiver refuses. After the last, it is dropped if others are taken.
+#: The retry delays for a message that the receiver refuses. After the last, it is dropped if others are accepted.
 REFUSED_PAUSES_S = (*PAUSES_S, 300.0, 900.0, 900.0, 900.0)
-#: When the oldest message has failed so often, the newest is tried as well: the fault may lie in the message.
+#: When the oldest message has failed this often, the newest is tried as well, because the fault may be in the message.
 _SUSPECT_AFTER = 2
 _BATCH = 20
 
 
 @dataclass
 class _Progress:
-    """What this process has done about one item."""
+    """This process's delivery attempts for one item."""
 
-    free_since: Optional[float] = None  # None: the rate limit holds it
+    free_since: Optional[float] = None  # None while the rate limit holds the item
     failures: int = 0
     retry_at: float = 0.0
     others_were_taken: bool = False
@@ -35,9 +35,9 @@ class _Progress:
 
 class Channel:
     def __init__(
-        self, one: Alert, queue: Queue, deliveries: Deliveries, repeats: Repeats, outlet: Outlet, now: float
+        self, config: Alert, queue: Queue, deliveries: Deliveries, repeats: Repeats, outlet: Outlet, now: float
     ) -> None:
-        self.alert = one
+        self.alert = config
         self.outlet = outlet
         self.repeats = repeats
         self._queue = queue
@@ -52,17 +52,17 @@ class Channel:
     def items(self) -> list[Item]:
         return self._queue.items(self.alert.name)
 
-    def reconfigure(self, one: Alert) -> None:
-        """A corrected alert is tried at once."""
-        if one != self.alert:
-            self.alert = one
+    def reconfigure(self, config: Alert) -> None:
+        """Apply a changed configuration, and retry at once."""
+        if config != self.alert:
+            self.alert = config
             self._failures = 0
             self._retry_at = 0.0
             self._paused_until = 0.0
             self._progress.clear()
 
     def offer(self, due: Due, now: float, wall: float) -> bool:
-        """Queue the message if this alert is to get it."""
+        """Queue the message if this alert should get it, and return whether it was queued."""
         name = self.alert.name
         message = due.message
         wanted = is_for(self.alert, message) and (due.only is None or name in due.only)
@@ -70,17 +70,20 @@ class Channel:
             return False
         evicted = self._queue.put(name, message, now, wall, due.state, self._deliveries.serial(name, message.key))
         if evicted is not None:
-            say(f"{name}: {MOST} messages wait, so this one is dropped: {evicted.message.subject}")
+            say(f"{name}: the queue is full ({MOST} messages), so this message is dropped: {evicted.message.subject}")
         return True
 
     def _must_follow_up(self, key: str) -> bool:
-        """A receiver that keeps an alert open gets its end, whatever `when` says."""
+        """Return whether the receiver has an open alert for this key.
+
+        Such a receiver gets the end regardless of `when`.
+        """
         if not alert.keeps_alerts_open(self.alert.type, self.alert.params):
             return False
         last = self._deliveries.last(self.alert.name, key)
         return (last is not None and not last.resolved) or self._queue.find(self.alert.name, key) is not None
 
-    # ---- what this node's attempts came to
+    # ---- results of this node's attempts
 
     def update(self, now: float) -> None:
         for outcome in self.outlet.take_outcomes():
@@ -116,11 +119,14 @@ class Channel:
             item.error = outcome.error
             self._queue.changed(item)
         if outcome.is_refused and progress.others_were_taken and progress.failures > len(REFUSED_PAUSES_S):
-            say(f"{self.alert.name}: refused again and again, and dropped: {item.message.subject}")
+            say(f"{self.alert.name}: dropped after repeated refusals: {item.message.subject}")
             self._queue.drop(item)
 
     def _review(self, now: float) -> None:
-        """Apply the rate limit and the age limit. The newest comes first, because it replaces a held message."""
+        """Apply the rate limit and the age limit.
+
+        The newest item is handled first, because it replaces a held message.
+        """
         later: set[str] = set()
         kept: dict[Item, _Progress] = {}
         for item in reversed(self.items()):
@@ -145,16 +151,19 @@ class Channel:
             self._failures = 0
             self._retry_at = 0.0
 
-    # ---- what other nodes have delivered
+    # ---- deliveries by other nodes
 
     def settle(
-        self, states: Mapping[str, str], late: Collection[str], told: Collection[receipts.Told], now: float
+        self, states: Mapping[str, str], late: Collection[str], peer_receipts: Collection[receipts.Told], now: float
     ) -> None:
-        """Drop what the receiver already has. `states`: the present ones; `late`: as in Notes; `told`: receipts."""
+        """Drop the messages that the receiver already has.
+
+        `states` and `late` are the attributes of `Notes`, and the third argument has the receipts of other nodes.
+        """
         for item in self.items():
             key = item.message.key
             present = states.get(key, item.state)
-            earlier = {receipts.delivered_state(one, key, item.alert) for one in told} - {None}
+            earlier = {receipts.delivered_state(one, key, item.alert) for one in peer_receipts} - {None}
             if earlier & {item.state, present} or (earlier and key in late and not item.closes):
                 self._deliveries.add(item.alert, item.message, item.state)
             if self._is_delivered(item, present, key in late):
@@ -167,7 +176,7 @@ class Channel:
         if last is None:
             return False
         if last.state == item.state:
-            # Nodes may count one message more or less. With two more, the state has changed and come back.
+            # Nodes may differ by one in their count. A difference of two means that the state changed and changed back.
             return last.number >= item.message.number - 1
         if (
             last.resolved
@@ -177,24 +186,24 @@ class Channel:
         ):
             return True  # This node's history is behind, as on a full disk.
         if is_late:
-            # This node has missed a part, so it only steps in to close what is open.
+            # This node missed a part of the incident, so it sends only to close an open alert.
             return last.resolved or not item.message.resolved
         return present != item.state and last.serial > item.serial
 
     # ---- sending
 
     def is_waiting(self) -> bool:
-        """Is there a message that the rate limit does not hold?"""
+        """Return whether there is a message that the rate limit does not hold."""
         return any(progress.free_since is not None for progress in self._progress.values())
 
     def claim(self, duty: Duty, now: float) -> None:
-        """Of two nodes that claim at once, the first by name keeps its claim, and the other gives way."""
+        """Claim the alert if a message is ready. If two nodes claim at once, the first by name keeps its claim."""
         rivals = duty.rivals(self.alert.name, now)
         may_claim = not rivals or (self.has_claim and duty.me < min(rivals))
         self.has_claim = may_claim and bool(self._ready(duty, now))
 
     def send(self, duty: Duty, now: float) -> None:
-        """Call this when the claim has been reported, and all other nodes have been asked since."""
+        """Send the ready messages. Call this after the claim was reported and all other nodes were queried."""
         ready = self._ready(duty, now)
         if not self.has_claim or not ready or duty.rivals(self.alert.name, now):
             return
@@ -226,7 +235,7 @@ class Channel:
             # Another node may have counted further, and a mail server drops a second mail with the same number.
             message = message._replace(number=max(message.number, last.number + 1))
         if missed:
-            message = message._replace(headline=f"{message.headline} (and {missed} times more since it was told last)")
+            message = message._replace(headline=f"{message.headline} ({missed} more times since the last alert)")
         return message
 
     def report(self, now: float) -> dict[str, Any]:
@@ -245,12 +254,15 @@ class Channel:
 
 
 def _first_batch(ready: list[Item]) -> list[Item]:
-    """End before a message that the rate limit may hold once those ahead of it are delivered."""
+    """Return the first batch.
+
+    It ends before a message that the rate limit may hold once the earlier ones are delivered.
+    """
     batch: list[Item] = []
-    told: set[str] = set()
+    covered: set[str] = set()
     for item in ready[:_BATCH]:
-        if can_repeat(item.message) and not told.isdisjoint(subjects(item.message)):
+        if can_repeat(item.message) and not covered.isdisjoint(subjects(item.message)):
             break
         batch.append(item)
-        told |= subjects(item.message)
+        covered |= subjects(item.message)
     return batch

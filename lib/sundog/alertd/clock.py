@@ -1,7 +1,7 @@
-"""The clock for all of alertd's delays and limits. It is never set, and goes on across restarts and reboots.
+"""The clock for all of alertd's delays and limits. It is never set, and continues across restarts and reboots.
 
-It is the host's monotonic clock plus an offset, which a file carries to the next process. The time in which the host
-was off is not counted, so a limit may last longer by that time, and never ends early.
+The clock is the host's monotonic clock plus an offset, which a file passes to the next process. Time during which the
+host was off is not counted, so a limit may last longer by that time, but never ends early.
 """
 
 import os
@@ -15,7 +15,7 @@ _SAVE_EACH_S = 60.0
 
 
 class SteadyClock:
-    """`last_wall` is what the wall clock showed when the previous process last saved, if there was one."""
+    """A persistent monotonic clock. `last_wall` is the wall-clock time of the previous process's last save, if any."""
 
     def __init__(self, folder: str, monotonic: Callable[[], float] = time.monotonic) -> None:
         self._path = os.path.join(folder, FILE)

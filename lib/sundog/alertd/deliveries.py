@@ -1,7 +1,7 @@
-"""What each alert's receiver was last told about each incident and problem, by whichever node.
+"""Records the last message that each alert's receiver got about each incident and problem, from any node.
 
-Nodes compare these records, and so need no common clock: each delivery about a key has a higher serial number than
-the last one that its sender knew.
+Nodes compare these records by serial number, so they need no common clock: each delivery for a key has a higher number
+than the last delivery that its sender knew.
 """
 
 import os
@@ -11,7 +11,7 @@ from sundog.alert import Message
 from sundog.alertd.files import parse_rows, read_object, write_object
 
 FILE = "deliveries"
-#: Records for each alert.
+#: The maximum number of records for each alert.
 MOST = 300
 
 
@@ -23,7 +23,7 @@ class Delivery(NamedTuple):
 
 
 class Deliveries:
-    """`records`: by alert and key, the oldest first."""
+    """The delivery records of this node. `records` is indexed by alert and key, oldest first."""
 
     def __init__(self, folder: str) -> None:
         self._path = os.path.join(folder, FILE)
@@ -42,7 +42,7 @@ class Deliveries:
         self._put(alert, message.key, Delivery(serial, state, message.number, message.resolved))
 
     def merge(self, reported: Any) -> None:
-        """Take the newer ones of another node's records."""
+        """Adopt those of another node's records that are newer."""
         for alert, records in _parse(reported).items():
             for key, delivery in records.items():
                 if delivery.serial > self.serial(alert, key):
@@ -58,7 +58,7 @@ class Deliveries:
         self._is_saved = False
 
     def save(self, alerts: Collection[str]) -> None:
-        """`alerts`: those that are configured."""
+        """Save the records of the configured `alerts`, and discard the others."""
         self.records = {alert: records for alert, records in self.records.items() if alert in alerts}
         self._is_saved = self._is_saved or write_object(self._path, self.records)
 

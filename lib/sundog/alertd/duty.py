@@ -1,24 +1,24 @@
-"""Whose turn it is to send. Pure.
+"""Decides which node sends an alert. Pure.
 
-The nodes stand in line: the leader, then the others by name. A node gives each one ahead of it some seconds to deliver
-a message, unless that one is known to be unable. Then it claims the alert in its report, reads the reports of all
-others, and sends if nobody else has a claim. Of two nodes that claim at once, at least one sees the other's claim.
-A claim counts only while its node's reports are fresh. Where a node cannot be asked, a message may go out twice.
+The nodes are ordered: first the leader, then the others by name. A node gives each node ahead of it some seconds to
+deliver a message, unless that node is known to be unable to. It then claims the alert in its report, reads the reports
+of all other nodes, and sends if no other node has a claim. If two nodes claim at once, at least one sees the other's
+claim. A claim counts only while its node's reports are fresh. If a node cannot be queried, a message may go out twice.
 """
 
 from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.alertd import report
 
-#: The time that a node ahead gets: one that reports, and one that does not (an earlier version, or no connection).
+#: The time allowed for a node ahead that reports, and for one that does not (an earlier version, or no connection).
 TURN_S = 10.0
 BLIND_TURN_S = 30.0
 LONGEST_WAIT_S = 60.0
-#: A report of this age says nothing about what its alertd is doing.
+#: A report of this age no longer shows the state of its alertd.
 STALE_S = 15.0
-#: Nothing is sent for so long without a leader, because nodes then do not know who else is up.
+#: After the leader is lost, nothing is sent for this long, because the nodes do not know which others are up.
 ELECTION_S = 30.0
-#: While a message waits, so many nodes from the head of the line are asked whether it was delivered.
+#: While a message waits, this many nodes from the head of the order are asked whether it was delivered.
 _WATCHED = 4
 
 
@@ -34,7 +34,7 @@ class Peer(NamedTuple):
         return self.report is not None and self.report["state"] == report.OK and self.report["age_s"] < STALE_S
 
     def channel(self, alert: str) -> Mapping[str, Any]:
-        """What a working alertd reports of an alert; else nothing."""
+        """Return the peer's report on an alert, or an empty one if its alertd does not work."""
         return self.report["channels"].get(alert, {}) if self.report is not None and self.works else {}
 
 
@@ -45,7 +45,7 @@ class Duty:
         self._others: list[str] = []
         self._peers: dict[str, Peer] = {}
         self._has_leader = False
-        # What an earlier process left in the queue may have been sent by another node since.
+        # Another node may have sent the messages that an earlier process left in the queue.
         self._held_until = now + 2 * ELECTION_S
 
     def follow(self, status: Mapping[str, Any], now: float) -> None:
@@ -62,7 +62,7 @@ class Duty:
         self._has_leader = bool(leader)
 
     def hear(self, asked: list[str], answer: Mapping[str, Any], now: float) -> None:
-        """Take the answer of `alert-receipts`."""
+        """Record the reply to `alert-receipts`."""
         reports = answer.get("reports", {})
         for node in asked:
             self._peers[node] = Peer(reports.get(node), now, node in answer.get("receipts", {}) and node not in reports)
@@ -87,7 +87,7 @@ class Duty:
         return sorted({*self._line[:_WATCHED], *busy} - {self.me})
 
     def wait_s(self, alert: str, is_problem: bool) -> float:
-        """How long a message is left to the nodes ahead."""
+        """Return how long this node leaves a message to the nodes ahead of it."""
         return min(sum(self._turn_s(node, alert, is_problem) for node in self.ahead()), LONGEST_WAIT_S)
 
     def _turn_s(self, node: str, alert: str, is_problem: bool) -> float:
@@ -99,7 +99,7 @@ class Duty:
         return TURN_S if peer.works and not peer.channel(alert).get("failing") else 0.0
 
     def rivals(self, alert: str, now: float) -> list[str]:
-        """The nodes that claim the alert, or whose receiver has asked for a pause."""
+        """Return the nodes that claim the alert, or whose receiver has asked for a pause."""
         return [
             name
             for name, peer in self._peers.items()
@@ -107,7 +107,7 @@ class Duty:
         ]
 
     def is_first_able(self, alert: str) -> bool:
-        """For a light or a ping: is none of the nodes ahead known to take care of it?"""
+        """Return whether no node ahead is known to be able to send this periodic alert."""
         return not any(self._peers[node].channel(alert).get("able") for node in self.ahead() if node in self._peers)
 
 

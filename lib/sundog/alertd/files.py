@@ -9,7 +9,7 @@ from sundog.config.install import beside, write_whole
 
 #: A longer file counts as damaged.
 LARGEST = 16 << 20
-#: What JSON of the wrong shape raises in the code that takes it apart.
+#: The exceptions that parsing raises for JSON of the wrong shape.
 MALFORMED = (ValueError, TypeError, LookupError, AttributeError, OverflowError, RecursionError)
 
 Row = TypeVar("Row")
@@ -19,14 +19,14 @@ def read_object(path: str) -> dict[str, Any]:
     """Return the JSON object in a file; an empty one if the file is missing or damaged."""
     try:
         with open(path, "rb") as file:
-            found = json.loads(file.read(LARGEST), parse_constant=_refuse_constant)
+            content = json.loads(file.read(LARGEST), parse_constant=_refuse_constant)
     except (OSError, *MALFORMED):
         return {}
-    return found if isinstance(found, dict) else {}
+    return content if isinstance(content, dict) else {}
 
 
 def _refuse_constant(name: str) -> float:
-    raise ValueError(f"{name} is no number")
+    raise ValueError(f"{name} is not a number")
 
 
 def parse_rows(rows: Any, parse: Callable[[Any], Row]) -> dict[str, Row]:
@@ -45,7 +45,7 @@ def write_object(path: str, content: Any) -> bool:
     try:
         write_whole(path, json.dumps(content).encode(), 0o600)
     except OSError:
-        with contextlib.suppress(OSError):  # The part that was written takes room from the vote file.
+        with contextlib.suppress(OSError):  # A partly written file would use space that the vote file needs.
             os.unlink(beside(path))
         return False
     return True

@@ -1,4 +1,7 @@
-"""The process that sends alerts. It ends when none is configured, or when the monitord that started it is gone."""
+"""The main loop of alertd.
+
+The process exits when no alert is configured, or when the monitord that started it is gone.
+"""
 
 import contextlib
 import os
@@ -15,16 +18,16 @@ from sundog.errors import ConfigProblem
 from sundog.solaris import spawner
 from sundog.solaris.lock import OnlyOne
 
-#: Between two looks: while something waits, and otherwise.
+#: The time between two passes while a message waits, and otherwise.
 BUSY_S = 1.0
 IDLE_S = 3.0
 ANSWER_S = 5.0
-#: With this argument, a byte on standard output tells monitord after each look that this process does not hang.
+#: With this argument, alertd writes a byte to standard output after each pass, to show monitord that it does not hang.
 SIGNS = "--signs"
 
 
 class InForce:
-    """The configuration of this host, read again when its file is another one."""
+    """Returns this node's active configuration, and reads it again when the file changes."""
 
     def __init__(self, path: str) -> None:
         self._path = path
@@ -33,14 +36,14 @@ class InForce:
 
     def __call__(self) -> Optional[Cluster]:
         try:
-            found = os.stat(self._path)
-            seen = [found.st_mtime_ns, found.st_ino, found.st_size]
-            if seen != self._seen:
+            file_status = os.stat(self._path)
+            signature = [file_status.st_mtime_ns, file_status.st_ino, file_status.st_size]
+            if signature != self._seen:
                 with open(self._path, encoding="utf-8", errors="replace") as file:
                     self._cluster = self._read() if "alerts" in file.read() else None
-                self._seen = seen
+                self._seen = signature
         except OSError:
-            pass  # It is being put in place.
+            pass  # The file is being replaced.
         return self._cluster
 
     def _read(self) -> Optional[Cluster]:
@@ -63,21 +66,21 @@ def go_on(
             os.makedirs(os.path.join(var, PLACE), 0o700, exist_ok=True)
             held.callback(OnlyOne(os.path.join(var, PLACE, "lock"), "another alertd runs", "").close)
         except ConfigProblem:
-            sys.exit(1)  # That of an earlier monitord is about to end, and monitord tries again.
+            sys.exit(1)  # The alertd of an earlier monitord is about to exit, and monitord retries.
         except OSError:
-            pass  # The disk is full, which is worth an alert.
-        teller = Teller(var, in_force, Control(control, ANSWER_S))
+            pass  # The disk is full. Continue, because that needs an alert too.
+        dispatcher = Teller(var, in_force, Control(control, ANSWER_S))
         while os.getppid() == parent and (cluster := in_force()) is not None and cluster.alerts:
-            teller.woken.clear()
-            is_busy = teller.look()
+            dispatcher.woken.clear()
+            is_busy = dispatcher.look()
             if gives_signs and not _give_sign():
                 break
-            teller.woken.wait(BUSY_S if is_busy else IDLE_S)
-        teller.finish(ANSWER_S)
+            dispatcher.woken.wait(BUSY_S if is_busy else IDLE_S)
+        dispatcher.finish(ANSWER_S)
 
 
 def _give_sign() -> bool:
-    """Return whether monitord still listens."""
+    """Write a keepalive byte, and return whether monitord still reads it."""
     try:
         os.write(1, b".")
     except BrokenPipeError:

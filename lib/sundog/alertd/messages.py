@@ -17,12 +17,12 @@ _PROBLEM_KINDS = {"critical": words.AWAY, "unknown": alert.UNKNOWN}
 
 
 class Due(NamedTuple):
-    """A message that is to be sent. `state` is equal on all nodes for messages that say the same about one key."""
+    """A message that is to be sent. `state` is equal on all nodes for equivalent messages about one key."""
 
     message: Message
     state: str
     only: Optional[Sequence[str]] = None  # the alerts that may get it; None: all
-    news: str = ""  # of an incident, for nodes of an earlier version (receipts.py)
+    news: str = ""  # the incident's signature, for nodes of an earlier version (receipts.py)
 
 
 def digest(text: str) -> str:
@@ -31,7 +31,7 @@ def digest(text: str) -> str:
 
 def incident_message(cluster: str, incident: Incident, number: int) -> Message:
     text = f"{words.text(incident)}\n\nCluster {cluster}, incident {incident.id}: sundog incident show {incident.id}\n"
-    # A message without a kind would pass for a test.
+    # A message without a kind would be taken for a test.
     kinds = tuple(sorted(words.kinds(incident, number > 0))) or (words.WELL,)
     return sanitized(
         Message(
@@ -48,7 +48,10 @@ def incident_message(cluster: str, incident: Incident, number: int) -> Message:
 
 
 def closing_message(cluster: str, incident: str, number: int, opened: Mapping[str, Any], wall: float) -> Message:
-    """Close an incident that the history no longer has. `opened` has the `headline` and `groups` that were sent."""
+    """Build the message that closes an incident which has left the history.
+
+    `opened` has the `headline` and `groups` that were sent.
+    """
     headline = clean(f"incident {incident} is closed: {opened['headline']}", _LONGEST_HEADLINE)
     text = (
         f"{headline}\n\nIt is no longer in the incident history, and no open incident concerns its groups.\n"
@@ -59,14 +62,19 @@ def closing_message(cluster: str, incident: str, number: int, opened: Mapping[st
 
 
 def problem_message(cluster: str, problem: Mapping[str, Any], ended: Optional[float] = None) -> Message:
-    """`ended`: when the problem was resolved, by the wall clock; None while it lasts."""
-    lasts = ended is None
+    """Build the message about a problem. `ended` is the wall-clock time of its resolution, or None while it lasts."""
+    is_open = ended is None
     began = float(problem["since"])
     name = f"{problem['code']}-{digest(alert.problem_key(problem))[:6]}-{int(began)}"
-    headline = clean(problem["message"] if lasts else f"resolved: {problem['message']}", _LONGEST_HEADLINE)
-    kind = problem_kind(problem) if lasts else words.WELL
-    severity = "notice" if not lasts else "error" if kind == words.AWAY else "warning"
-    todo = [problem["remedy"]] if lasts and problem["remedy"] else []
+    headline = clean(problem["message"] if is_open else f"resolved: {problem['message']}", _LONGEST_HEADLINE)
+    kind = problem_kind(problem) if is_open else words.WELL
+    if not is_open:
+        severity = "notice"
+    elif kind == words.AWAY:
+        severity = "error"
+    else:
+        severity = "warning"
+    todo = [problem["remedy"]] if is_open and problem["remedy"] else []
     lines = [problem["message"], "", f"Since: {words.clock(instant(began))}"]
     if ended is not None:
         lines.append(f"Resolved: {words.clock(instant(ended))}")
@@ -82,7 +90,7 @@ def problem_message(cluster: str, problem: Mapping[str, Any], ended: Optional[fl
         "finding": finding._asdict(),
         "problem": problem,
     }
-    return sanitized(Message(cluster, name, 0 if lasts else 1, (kind,), severity, headline, "\n".join(lines), facts))
+    return sanitized(Message(cluster, name, 0 if is_open else 1, (kind,), severity, headline, "\n".join(lines), facts))
 
 
 def ping_message(cluster: str, node: str, every_s: float, wall: float) -> Message:
@@ -98,27 +106,30 @@ def ping_message(cluster: str, node: str, every_s: float, wall: float) -> Messag
 
 
 def problem_kind(problem: Mapping[str, Any]) -> str:
-    """The value of `when` that asks for this problem, and for its end."""
+    """Return the value of `when` that selects this problem and its end."""
     return _PROBLEM_KINDS.get(problem["severity"], alert.DEGRADED)
 
 
-def is_queued(one: Alert) -> bool:
-    """Does the alert get incidents and problems? A light gets the state instead, and a ping only pings."""
-    return not one.ping_s and not alert.shows_state(one.type)
+def is_queued(config: Alert) -> bool:
+    """Return whether the alert gets incidents and problems.
+
+    A light gets the cluster's state instead, and a ping only pings.
+    """
+    return not config.ping_s and not alert.shows_state(config.type)
 
 
-def is_for(one: Alert, message: Message) -> bool:
-    """Does the alert want this message? Warnings must be asked for."""
+def is_for(config: Alert, message: Message) -> bool:
+    """Return whether the alert should get this message. Warnings are sent only if `when` lists them."""
     problem = message.problem
-    if problem and problem["subject"] == {"kind": "alert", "name": one.name}:
-        return False  # It would arrive when the alert works again.
+    if problem and problem["subject"] == {"kind": "alert", "name": config.name}:
+        return False  # The message would arrive only after the alert works again.
     kinds = (problem_kind(problem),) if problem else message.kinds
-    wanted = not set(one.when).isdisjoint(kinds) if one.when else words.WARNING not in kinds
-    return wanted and (not one.groups or not set(message.groups).isdisjoint(one.groups))
+    wanted = not set(config.when).isdisjoint(kinds) if config.when else words.WARNING not in kinds
+    return wanted and (not config.groups or not set(message.groups).isdisjoint(config.groups))
 
 
 def _plain_facts(name: str, headline: str, began: float, ended: Optional[float]) -> dict[str, Any]:
-    """The keys of an incident, so that a receiver can read every message in the same way."""
+    """Return the fields of an empty incident, so that a receiver can parse every message in the same way."""
     end = "" if ended is None else instant(ended)
     incident = Incident(name, instant(began), end, end or instant(began), False, "", (), (), "", False, False, ())
     return {**words.as_json(incident), "headline": headline}

@@ -1,7 +1,7 @@
-"""Decides when a message about an incident is due, and remembers what the last one said.
+"""Decides when a message about an incident is due, and remembers the state in the last message.
 
-All delays count from when this node first saw something, by the steady clock. The times in an incident only serve
-to leave out old history when alertd starts.
+All delays are measured on the steady clock, from when this node first saw a change. The times in an incident are used
+only to skip old history when alertd starts.
 """
 
 import json
@@ -16,27 +16,27 @@ from sundog.incident.times import Reading, seconds
 
 FILE = "incidents"
 EARLIER_FILE = "notes"
-#: An incident that is over is sent when nothing has followed for so long.
+#: An incident that has ended is sent when no entry has followed for this long.
 SETTLES_S = 3.0
-#: One that goes on is sent after so long, and so is what has changed since.
+#: An open incident is sent after this long, and so is each later change.
 AT_MOST_S = 60.0
-#: An incident that was over for so long before alertd first saw it is not sent.
+#: An incident that ended this long before alertd first saw it is not sent.
 OLD_S = 600.0
 
 
 class Note(NamedTuple):
-    state: str  # the last one that was due or passed over; "": none yet
+    state: str  # the last state that was due or skipped; "" if none yet
     at: float  # when that was, or when the incident was first seen
-    messages: int = 0  # how many were due so far
+    messages: int = 0  # the number of messages so far
     opened: Optional[Mapping[str, Any]] = None  # `headline` and `groups`, while the last one is unresolved
     only: Optional[list[str]] = None  # the alerts that the next message is for; None: all
 
 
 class Present(NamedTuple):
-    """What tells the age of an entry."""
+    """The clock readings from which the age of an entry is computed."""
 
     reading: Optional[Reading]  # of the cluster's monotonic clock
-    walls: tuple[float, ...]  # the wall clock now and at the previous look, as it may have been set since
+    walls: tuple[float, ...]  # the wall clock now and in the previous pass, because it may have been set since
 
     def is_old(self, incident: Incident) -> bool:
         clock, shown = incident.entries[-1].get("clock", (None, 0.0))
@@ -46,7 +46,10 @@ class Present(NamedTuple):
 
 
 class Notes:
-    """`states` has the present state of each incident, and `late` those that this node learned of afterwards."""
+    """Tracks which incidents need a message.
+
+    `states` has the current state of each incident, and `late` the incidents that this node learned of only afterwards.
+    """
 
     def __init__(self, folder: str, now: float, wall: float) -> None:
         self._path = os.path.join(folder, FILE)
@@ -58,19 +61,19 @@ class Notes:
         self.states: dict[str, str] = {}
         self.late: set[str] = set()
         self.unresolved: list[Incident] = []
-        self._changed: dict[str, Incident] = {}  # those whose state differs from their note
+        self._changed: dict[str, Incident] = {}  # incidents whose state differs from their record
         self._quiet_since: dict[str, tuple[Any, float]] = {}  # for each of them: its last entry, and since when
         self._vanished: set[str] = set()
 
-    def follow(self, found: Sequence[Incident], now: float, present: Present) -> None:
-        """Take the whole history."""
-        self.states = {incident.id: _state(incident) for incident in found}
-        self.late = {incident.id for incident in found if incident.late}
-        self.unresolved = [incident for incident in found if _is_unresolved(incident)]
+    def follow(self, incidents: Sequence[Incident], now: float, present: Present) -> None:
+        """Update the records from the complete list of incidents."""
+        self.states = {incident.id: _state(incident) for incident in incidents}
+        self.late = {incident.id for incident in incidents if incident.late}
+        self.unresolved = [incident for incident in incidents if _is_unresolved(incident)]
         self._changed = {}
-        # Each node that has no quorum has an incident of its own, and the first stands for all.
+        # Each node without quorum has its own incident, and the first one represents them all.
         further = [one.id for one in self.unresolved if _is_about_quorum(one) and not one.asked][1:]
-        for incident in found:
+        for incident in incidents:
             if self._has_changed(incident, now, present) and (incident.id not in further or self._is_open(incident)):
                 self._changed[incident.id] = incident
         marks = {name: (one.changed, len(one.entries), self.states[name]) for name, one in self._changed.items()}
@@ -105,7 +108,7 @@ class Notes:
         return note.state != state
 
     def waits(self) -> bool:
-        """Will something be due although nothing else happens?"""
+        """Return whether a message will become due without any further event."""
         return bool(self._changed)
 
     def is_ripe(self, now: float) -> bool:
@@ -123,14 +126,14 @@ class Notes:
         yield from self._close_vanished(cluster, wall)
 
     def _is_due(self, incident: Incident, now: float) -> bool:
-        # A host that is lost alone may be back within the minute.
+        # A node that is lost without groups may rejoin within the minute.
         is_over = incident.ended and (incident.groups or not incident.nodes)
         if is_over and now >= self._quiet_since[incident.id][1] + SETTLES_S:
             return True
         return now >= self._notes[incident.id].at + AT_MOST_S
 
     def _close_vanished(self, cluster: str, wall: float) -> Iterator[Due]:
-        """An incident may be merged into another, or rotated out of the history, while its alert is open."""
+        """Close the open alerts of incidents that were merged into another, or rotated out of the history."""
         troubled = {one.group for incident in self.unresolved if not incident.ended for one in incident.groups}
         for name in sorted(self._vanished):
             note = self._notes[name]
@@ -140,7 +143,9 @@ class Notes:
                 yield Due(closing_message(cluster, name, note.messages, note.opened, wall), "closed")
 
     def save(self) -> None:
-        """Call this after the queue is saved: what a crash loses in between is due again."""
+        """Save the records. Call this after saving the queue, so that a message lost in a crash between the two is due
+        again.
+        """
         if self._notes != self._saved and write_object(self._path, self._notes):
             self._saved = dict(self._notes)
 
@@ -169,7 +174,10 @@ def _parse(row: Any, now: float) -> Note:
 
 
 def _parse_earlier(row: Any, now: float, wall: float) -> Note:
-    """Earlier versions queued a message on one node. The others noted for which alerts it still waited there."""
+    """Convert a record of an earlier version.
+
+    Those versions queued a message on one node. The other nodes recorded the alerts for which it still waited there.
+    """
     news, at, _, number, waiting, heard_at = row
     if waiting or (waiting is None and abs(wall - max(at, heard_at)) < OLD_S):
         return Note("", now - AT_MOST_S, int(number), None, waiting and list(map(str, waiting)))

@@ -1,4 +1,4 @@
-"""The thread in which one alert sends, so that a server that hangs holds up no other alert."""
+"""The sending thread of one alert. Each alert has its own, so that a hung server delays no other alert."""
 
 import threading
 from collections import deque
@@ -11,39 +11,42 @@ from sundog.errors import NoThread
 from sundog.solaris.log import log
 from sundog.text import clean
 
-#: After a failure the receiver is asked again after the first of these, then the next, then each last one.
+#: The retry delays after consecutive failures. The last one repeats.
 PAUSES_S = (5.0, 10.0, 20.0, 60.0)
-#: A receiver's Retry-After counts up to this.
+#: The upper limit for a receiver's Retry-After.
 LONGEST_PAUSE_S = 3600.0
 
 
 def say(text: str) -> None:
-    """A line for the log of svc:/system/sundog/monitor:default."""
+    """Write a line to the log of svc:/system/sundog/monitor:default."""
     log(f"sundog alerts: {text}")
 
 
 class Outcome(NamedTuple):
     message: Message
-    error: str = ""  # "": delivered
-    is_refused: bool = False  # this message was, and others may be taken
-    pause_s: float = 0.0  # as the receiver asks
+    error: str = ""  # "" if the message was delivered
+    is_refused: bool = False  # only this message was refused, and others may be accepted
+    pause_s: float = 0.0  # the pause that the receiver asks for
 
 
-def try_to_send(one: Alert, message: Message) -> Outcome:
+def try_to_send(config: Alert, message: Message) -> Outcome:
     try:
-        alert.send(one.type, one.params, message)
+        alert.send(config.type, config.params, message)
     except alert.Partly as error:
-        say(f"{one.name}: {describe(error, one)}")
+        say(f"{config.name}: {describe(error, config)}")
     except alert.RetryLater as error:
-        return Outcome(message, describe(error, one), pause_s=min(error.after_s, LONGEST_PAUSE_S))
-    except Exception as error:  # noqa: BLE001 (whatever it is, this message waits, and the other alerts go on)
-        return Outcome(message, describe(error, one), isinstance(error, alert.Refused))
+        return Outcome(message, describe(error, config), pause_s=min(error.after_s, LONGEST_PAUSE_S))
+    except Exception as error:  # noqa: BLE001  # (on any error this message waits, and the other alerts continue)
+        return Outcome(message, describe(error, config), isinstance(error, alert.Refused))
     return Outcome(message)
 
 
-def describe(error: Exception, one: Alert) -> str:
-    """The error may quote the receiver, and the receiver the secret path of its URL."""
-    urls = [value for value in one.params or () if isinstance(value, str) and "://" in value]
+def describe(error: Exception, config: Alert) -> str:
+    """Return the text of an error without secrets.
+
+    The error may quote a reply that repeats the secret path of a URL.
+    """
+    urls = [value for value in config.params or () if isinstance(value, str) and "://" in value]
     return clean(str(error), secrets=urls) or type(error).__name__
 
 
@@ -52,7 +55,7 @@ def pause_after(failures: int, pauses_s: Sequence[float] = PAUSES_S) -> float:
 
 
 class Outlet:
-    """`wake` is called from the thread after each attempt."""
+    """Sends messages in a thread. The thread calls `wake` when it has finished."""
 
     def __init__(self, clock: Callable[[], float], wake: Callable[[], None]) -> None:
         self._clock = clock
@@ -62,11 +65,11 @@ class Outlet:
         self._attempt_at = 0.0
         self._is_done = True
 
-    def start(self, one: Alert, messages: Sequence[Message], fallback: Optional[Message] = None) -> None:
+    def start(self, config: Alert, messages: Sequence[Message], fallback: Optional[Message] = None) -> None:
         """Send in order until one fails. `fallback` is tried if the first fails."""
         self._attempt_at = self._clock()
         self._is_done = False
-        self._thread = threading.Thread(target=self._send, args=(one, messages, fallback), daemon=True)
+        self._thread = threading.Thread(target=self._send, args=(config, messages, fallback), daemon=True)
         try:
             self._thread.start()
         except RuntimeError as error:
@@ -74,21 +77,21 @@ class Outlet:
             self._is_done = True
             self._outcomes.append(Outcome(messages[0], str(NoThread(error))))
 
-    def _send(self, one: Alert, messages: Sequence[Message], fallback: Optional[Message]) -> None:
+    def _send(self, config: Alert, messages: Sequence[Message], fallback: Optional[Message]) -> None:
         try:
             for message in messages:
-                outcome = self._attempt(one, message)
+                outcome = self._attempt(config, message)
                 if outcome.error and not outcome.is_refused:
                     if fallback is not None and message is messages[0] and not outcome.pause_s:
-                        self._attempt(one, fallback)
+                        self._attempt(config, fallback)
                     break
         finally:
             self._is_done = True
             self._wake()
 
-    def _attempt(self, one: Alert, message: Message) -> Outcome:
+    def _attempt(self, config: Alert, message: Message) -> Outcome:
         self._attempt_at = self._clock()
-        outcome = try_to_send(one, message)
+        outcome = try_to_send(config, message)
         self._outcomes.append(outcome)
         return outcome
 
@@ -97,15 +100,15 @@ class Outlet:
 
     @property
     def is_busy(self) -> bool:
-        """Until the last outcome has been taken."""
+        """True until the last result has been collected."""
         return not self._is_done or bool(self._outcomes)
 
-    def overdue(self, one: Alert) -> str:
-        """An error if the present attempt takes longer than its type allows; else ""."""
-        limit_s = alert.longest_send_s(one.type)
+    def overdue(self, config: Alert) -> str:
+        """Return an error if the current attempt takes longer than its type allows, or else ""."""
+        limit_s = alert.longest_send_s(config.type)
         if self._is_done or self._clock() - self._attempt_at < limit_s:
             return ""
-        return f"the receiver has not taken a message within {limit_s:g} s"
+        return f"the receiver has not accepted a message within {limit_s:g} s"
 
     def join(self, within_s: float) -> None:
         if self._thread is not None:

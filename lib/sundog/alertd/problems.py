@@ -1,4 +1,4 @@
-"""Decides which problems of the cluster's health are sent, and when their end is. It only forwards `problems`."""
+"""Decides when a health problem is sent, and when its end is sent. The problems themselves come from the status."""
 
 import os
 from collections import Counter
@@ -13,18 +13,18 @@ from sundog.incident.story import Incident
 FILE = "problems"
 OPEN = "open"
 RESOLVED = "resolved"
-#: For a problem that does not say how long it has to last.
+#: The delay for a problem that has no `alert_after_s`.
 AFTER_S = 60.0
-#: A problem that an incident should report is sent if none has done so after so long.
+#: A problem that an incident should report is sent if no incident has reported it after this long.
 UNREPORTED_S = 90.0
-#: The end is sent when the problem has been gone for so long. It doubles each time that the problem comes back within
-#: FLAPS_WITHIN_S, so that a flapping link stays one open alert.
+#: The end is sent when the problem has been gone for this long. The delay doubles each time that the problem returns
+#: within FLAPS_WITHIN_S, so that a flapping link stays one open alert.
 GONE_S = 15.0
 LONGEST_GONE_S = 600.0
 FLAPS_WITHIN_S = 3600.0
 #: Further problems of one code are sent as one message.
 MOST_OF_A_CODE = 10
-#: `when: [warning]` asks for the first, and the incident of the failure has told the second.
+#: `when: [warning]` selects the first of these, and the incident of the failure has reported the second.
 _NEVER_SENT = ("check-warning", "failure-recorded")
 #: A node with one of these cannot report its own incidents.
 _SILENCING = ("alertd-down", "state-disk-full", "history-failed")
@@ -34,7 +34,7 @@ Problem = Mapping[str, Any]
 
 class Opened(NamedTuple):
     problem: Problem
-    summarised: bool  # only alerts with `groups` got it by itself
+    summarised: bool  # only alerts with `groups` got a separate message
 
 
 class Problems:
@@ -44,12 +44,15 @@ class Problems:
         self._saved = dict(self._opened)
         self._gone_since: dict[str, float] = {}
         self._excused_at: dict[str, float] = {}  # when it was last planned, or left to an incident
-        self._flaps: dict[str, tuple[int, float]] = {}  # how often it has ended lately, and when last
+        self._flaps: dict[str, tuple[int, float]] = {}  # how often it has ended recently, and when it last did
 
     def due(
         self, cluster: Cluster, status: Mapping[str, Any], unresolved: Sequence[Incident], now: float, wall: float
     ) -> list[Due]:
-        """Without a leader the list of problems is incomplete, and the loss of quorum is an incident."""
+        """Return the messages that are due.
+
+        None is due without a leader: the list of problems is then incomplete, and the loss of quorum is an incident.
+        """
         if not status["leader"] or "problems" not in status:
             self._gone_since.clear()
             return []
@@ -83,7 +86,7 @@ class Problems:
 
     @property
     def ending(self) -> dict[str, str]:
-        """The present state of the problems that are gone, and whose end is not due yet."""
+        """The state of each problem that is gone, but whose end is not due yet."""
         return dict.fromkeys(self._gone_since, RESOLVED)
 
     def _open(self, cluster: Cluster, problems: Sequence[Problem]) -> Iterator[Due]:
@@ -140,7 +143,7 @@ class _View:
         node = problem.get("node")
         reporting = self._up - self._silenced
         if self._me in self._silenced and reporting:
-            return True  # The others have the better history.
+            return True  # The other nodes have a more complete history.
         if node != self._me and node in reporting:
             return True  # It may be an incident of that node alone.
         if problem.get("group"):
@@ -148,20 +151,26 @@ class _View:
         return node in (self._bad_hosts if problem["subject"]["kind"] == "monitor" else self._lost)
 
     def shows_end_of(self, problem: Problem) -> bool:
-        """A problem is also absent when its node cannot report it, or when something worse has taken its place."""
+        """Return whether the absence of the problem from the status means that it has ended.
+
+        A problem is also absent when its node cannot report it, or when a worse problem has replaced it.
+        """
         if self._is_incomplete:
             return False
         return problem.get("node") not in self._unheard and problem.get("group") not in self._critical_groups
 
 
 def _has_lasted(problem: Problem, unexcused_s: float) -> bool:
-    """Count from the end of planned work, too: a node that has just come back is no ready standby yet."""
+    """Return whether the problem has lasted long enough for an alert.
+
+    The time also counts from the end of planned work, because a node that has just rejoined is not a ready standby yet.
+    """
     needed_s = UNREPORTED_S if problem.get("incident") else problem.get("alert_after_s", AFTER_S)
     return unexcused_s > 0 and bool(min(problem["since_s"], unexcused_s) >= needed_s)
 
 
 def _summaries(cluster: Cluster, opened: Mapping[str, Opened]) -> Iterator[Problem]:
-    """One problem of the cluster for each code that has too many."""
+    """Yield one summary problem for each code that has too many problems."""
     rest: dict[str, list[Problem]] = {}
     for one in opened.values():
         if one.summarised:
@@ -172,7 +181,7 @@ def _summaries(cluster: Cluster, opened: Mapping[str, Opened]) -> Iterator[Probl
             "subject": {"kind": "cluster", "name": cluster.name},
             "node": None,
             "group": None,
-            "message": f"{len(problems)} more of problem {code}, such as: {problems[0]['message']}",
+            "message": f"{len(problems)} more problems of type {code}, such as: {problems[0]['message']}",
             "remedy": "'sundog health' lists them all",
         }
 

@@ -1,6 +1,7 @@
-"""Messages that wait for delivery, each in a file: they outlive a mail server that is away, and this process.
+"""The queue of undelivered messages. Each is stored in a file, so it survives a mail server's outage and a restart of
+alertd.
 
-The files are read once. A message tells all about its incident or problem, so each alert keeps only the latest.
+The files are read once. A message describes its incident or problem completely, so each alert keeps only the latest.
 """
 
 import contextlib
@@ -16,16 +17,16 @@ from sundog.alertd.files import MALFORMED, read_object, write_object
 from sundog.config.model import Alert
 from sundog.text import clean
 
-#: Below /var/sundog.
+#: The queue's directory below /var/sundog.
 PLACE = "alerts"
-#: Messages for each alert. One more pushes out the oldest that closes nothing.
+#: The maximum number of messages for each alert. A further one evicts the oldest message that closes no alert.
 MOST = 1000
 _FILE_NAME = re.compile(r"([0-9]{8,18})-.*\.json")
 
 
 @dataclass(eq=False)
 class Item:
-    """Times are those of the steady clock."""
+    """One queued message. Times are on the steady clock."""
 
     path: str
     alert: str
@@ -34,17 +35,17 @@ class Item:
     message: Message
     state: str = ""  # as messages.Due.state
     serial: int = 0  # of the last delivery about its key that was known when it was queued
-    error: str = ""  # why it was not taken the last time
-    paused_until: float = 0.0  # as the receiver has asked
+    error: str = ""  # why the last attempt failed
+    paused_until: float = 0.0  # the end of the pause that the receiver asked for
 
     @property
     def closes(self) -> bool:
-        """May the receiver have an open alert that this message ends?"""
+        """True if the receiver may have an open alert that this message ends."""
         return self.message.resolved and self.message.number > 0
 
 
 class Queue:
-    """One directory for all alerts. Only `save` changes it, and only alertd calls that."""
+    """The messages of all alerts, in one directory. Only `save` changes the directory, and only alertd calls it."""
 
     def __init__(self, folder: str, now: float) -> None:
         self._folder = folder
@@ -101,11 +102,11 @@ class Queue:
         return self._items.get(alert, {}).get(key)
 
     def items(self, alert: str = "") -> list[Item]:
-        """Those of an alert, or all, the oldest first."""
+        """Return the items of one alert, or of all alerts, oldest first."""
         return [item for name in ([alert] if alert else self._items) for item in self._items.get(name, {}).values()]
 
     def changed(self, item: Item) -> None:
-        """Have the item's file written again."""
+        """Mark the item's file to be written again."""
         if self.find(item.alert, item.message.key) is item:
             self._unwritten[item.path] = item
 
@@ -116,7 +117,7 @@ class Queue:
             self._obsolete.append(item.path)
 
     def save(self) -> bool:
-        """Bring the files up to date, and return whether every message has one. The rest is tried again next time."""
+        """Update the files, and return whether every message has one. Failed writes are retried in the next call."""
         for path, item in list(self._unwritten.items()):
             if not write_object(
                 path,
@@ -138,35 +139,38 @@ class Queue:
 
 
 def summary(folder: str, alerts: Mapping[str, Alert]) -> list[dict[str, Any]]:
-    """Each alert with the messages that wait in the files of this node, and why. `keys` names them."""
+    """Return a row for each alert, with the messages that wait on this node and the last error.
+
+    `keys` identifies the messages.
+    """
     now = SteadyClock(folder).now()
     queue = Queue(folder, now)
     rows = []
-    for name, one in alerts.items():
+    for name, config in alerts.items():
         items = queue.items(name)
         limit = repeats.Repeats(folder, name, now)
         rows.append(
             {
                 "alert": name,
-                "type": one.type,
-                "when": list(one.when),
-                "groups": list(one.groups),
+                "type": config.type,
+                "when": list(config.when),
+                "groups": list(config.groups),
                 "waiting": len(items),
                 "trouble": next((item.error for item in items if item.error), ""),
                 "held": sum(limit.holds(item.message, now) for item in items),
-                "ping_s": one.ping_s or None,
+                "ping_s": config.ping_s or None,
                 "keys": [item.message.key for item in items],
             }
         )
     return rows
 
 
-def _parse(path: str, kept: Mapping[str, Any], now: float) -> Item:
-    """Raises one of MALFORMED."""
-    message = Message(*kept["message"])
+def _parse(path: str, stored: Mapping[str, Any], now: float) -> Item:
+    """Build an item from the content of its file. Raises one of MALFORMED."""
+    message = Message(*stored["message"])
     message = message._replace(number=int(message.number), kinds=tuple(message.kinds))
     texts = (
-        kept["alert"],
+        stored["alert"],
         message.cluster,
         message.incident,
         message.headline,
@@ -182,14 +186,14 @@ def _parse(path: str, kept: Mapping[str, Any], now: float) -> Item:
         raise TypeError("not a text")
     return Item(
         path,
-        kept["alert"],
-        min(float(kept.get("steady", now)), now),
-        float(kept["at"]),
+        stored["alert"],
+        min(float(stored.get("steady", now)), now),
+        float(stored["at"]),
         message,
-        str(kept.get("state", "")),
-        int(kept.get("serial", 0)),
-        clean(str(kept["error"])),
-        float(kept.get("paused_until", 0.0)),
+        str(stored.get("state", "")),
+        int(stored.get("serial", 0)),
+        clean(str(stored["error"])),
+        float(stored.get("paused_until", 0.0)),
     )
 
 

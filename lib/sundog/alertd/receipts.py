@@ -1,6 +1,7 @@
-"""The form in which nodes of an earlier version tell each other what they have sent of incidents.
+"""Delivery receipts in the form that nodes of an earlier version exchange.
 
-Such a node sends what still waited here when this node is lost, and drops its own message when this one has sent it.
+If this node is lost, such a node sends the messages that still waited here. It drops its own message when this node has
+sent it.
 """
 
 import os
@@ -13,7 +14,7 @@ from sundog.alertd.queue import Queue
 FILE = "receipts"
 MOST = 200
 
-#: Incident -> `news`, `at` by the wall clock, the `alerts` that have it, and those for which it is still `waiting`.
+#: Incident -> `news`, `at` by the wall clock, the `alerts` that got it, and the alerts for which it is still `waiting`.
 Told = dict[str, dict[str, Any]]
 
 
@@ -38,16 +39,20 @@ class Receipts:
             self._saved = dict(self._told)
 
 
-def delivered_state(told: Told, incident: str, alert: str) -> Optional[str]:
-    """Return the state of the incident that another node has delivered by this alert, if it has."""
-    receipt = told.get(incident)
+def delivered_state(receipts: Told, incident: str, alert: str) -> Optional[str]:
+    """Return the state of the incident that another node has delivered through this alert, if any."""
+    receipt = receipts.get(incident)
     if receipt is None or not _is_receipt(receipt) or alert not in receipt["alerts"] or alert in receipt["waiting"]:
         return None
     return digest(receipt["news"])
 
 
 def _updated(incident: str, receipt: dict[str, Any], queue: Queue) -> dict[str, Any]:
-    """An alert is in `alerts` only when it waits no more, or two nodes would each leave the message to the other."""
+    """Return the receipt with its current `waiting` and `alerts`.
+
+    An alert enters `alerts` only when its message no longer waits; otherwise two nodes would each leave the message to
+    the other.
+    """
     waiting = [alert for alert in receipt["waiting"] if queue.find(alert, incident)]
     return {**receipt, "waiting": waiting, "alerts": sorted({*receipt["alerts"], *receipt["waiting"]} - set(waiting))}
 

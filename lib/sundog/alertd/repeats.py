@@ -1,7 +1,7 @@
-"""The rate limit of one alert. It holds back only a message that changes nothing for the receiver.
+"""The rate limit of one alert. It holds back only messages that change nothing for the receiver.
 
-That is the first message of an incident that is already resolved, if the last message about its groups and nodes
-said the same: "db serves again on n1", once more. Whatever opens or closes something is never held.
+Such a message is the first one about an incident that is already resolved, when the last message about the same groups
+and nodes said the same, for example "db recovered on n1". A message that opens or closes an alert is never held.
 """
 
 import os
@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, Optional
 from sundog.alert import Message
 from sundog.alertd.files import parse_rows, read_object, write_object
 
-#: A repetition is sent once in so long.
+#: A repeated message is sent at most once in this time.
 AGAIN_S = 3600.0
 
 
@@ -32,12 +32,12 @@ class Repeats:
         return sent is not None and now < sent.until and sent.places == _places(message)
 
     def missed(self, message: Message) -> int:
-        """How often the same was dropped since it was last sent."""
+        """Return how many equal messages were dropped since the last one was sent."""
         sent = self._same(message)
         return sent.missed if sent else 0
 
     def dropped(self, message: Message) -> None:
-        """Count a message that was held until a later one took its place."""
+        """Count a message that was held until a later one replaced it."""
         sent = self._sent[_news(message)]
         self._sent[_news(message)] = sent._replace(missed=sent.missed + 1)
         self._is_saved = False
@@ -75,14 +75,14 @@ def can_repeat(message: Message) -> bool:
 
 
 def subjects(message: Message) -> frozenset[str]:
-    """What the message tells the state of."""
+    """Return the groups, nodes or monitor whose state the message reports."""
     if message.facts.get("finding"):
         return frozenset([" ".join([*message.groups, *message.nodes, message.facts["finding"]["name"]])])
     return frozenset([*message.groups, *("@" + node for node in message.nodes)])
 
 
 def _news(message: Message) -> str:
-    """What two messages have in common that say the same."""
+    """Return a key that is equal for messages that say the same."""
     finding = message.facts.get("finding")
     about = " ".join((message.groups or message.nodes) + ([finding["name"]] if finding else []))
     return f"{about}: {' '.join([*message.kinds, *('@' + node for node in message.nodes)])}"

@@ -1,12 +1,13 @@
-"""What a node's coordinator knows of its alertd: the latest report, and how old that is. Pure.
+"""The coordinator's record of its node's alertd: the latest report and its age. Pure.
 
-alertd sends a report every few seconds (operation `alert-report`). It is kept in memory, so a full disk does not hide
-it. `summary` is the evidence for problems and metrics about alerts.
+alertd sends a report every few seconds (operation `alert-report`). The report is kept in memory, so a full disk does
+not hide it. `summary` provides the evidence for problems and metrics about alerts.
 """
 
 from typing import Any, Callable, Collection, Mapping, Optional
 
-#: The states of a node's alertd. UNUSED: no alert is configured. FAILING: it runs, but cannot find out what to send.
+#: The states of a node's alertd. UNUSED means that no alert is configured, FAILING that it runs but cannot determine
+#: what to send.
 UNUSED = "unused"
 STARTING = "starting"
 OK = "ok"
@@ -16,13 +17,13 @@ SILENT = "silent"
 SILENT_S = 30.0
 FIRST_REPORT_S = 60.0
 
-#: `error`: why it cannot work, or "". `channels`: by alert, what `summary` shows and what duty.py needs.
-#: `deliveries`: as in deliveries.py.
+#: `error` is the reason why alertd cannot work, or "". `channels` has, for each alert, the data for `summary` and
+#: duty.py. `deliveries` has the records of deliveries.py.
 Report = Mapping[str, Any]
 
 
 class LatestReport:
-    """`alerts` gives the names of the configured alerts; `clock` is monotonic."""
+    """Holds alertd's latest report. `alerts` returns the names of the configured alerts, and `clock` is monotonic."""
 
     def __init__(self, alerts: Callable[[], Collection[str]], clock: Callable[[], float]) -> None:
         self._alerts = alerts
@@ -35,10 +36,12 @@ class LatestReport:
         self._report, self._received_at = report, self._clock()
 
     def summary(self) -> dict[str, Any]:
-        """`state`, `age_s` of the report (None without one), `error`, and `channels` with a row for each alert.
+        """Return `state`, the report's `age_s` (None without a report), `error`, and `channels` with a row for each
+        alert.
 
-        `waiting` counts the messages that are not delivered, `held` those of them that wait for a rate limit, and
-        `oldest_s` is the age of the oldest other one. `failing`: the receiver did not take one, and `error` says why.
+        In a row, `waiting` counts the undelivered messages, `held` those of them that a rate limit holds, and
+        `oldest_s` is the age of the oldest other one. `failing` is true if the receiver did not accept a message, and
+        `error` gives the reason.
         """
         alerts = self._alerts()
         now = self._clock()
@@ -53,15 +56,24 @@ class LatestReport:
         age_s = now - self._received_at
         error = str(self._report.get("error", ""))
         channels = self._report.get("channels", {})
+        if age_s >= SILENT_S:
+            state = SILENT
+        elif error:
+            state = FAILING
+        else:
+            state = OK
         return {
-            "state": SILENT if age_s >= SILENT_S else FAILING if error else OK,
+            "state": state,
             "age_s": round(age_s, 1),
             "error": error,
             "channels": [_channel(name, channels[name]) for name in alerts if name in channels],
         }
 
     def for_peer(self, keys: Collection[str]) -> dict[str, Any]:
-        """What the alertd of another node gets. `keys`: the deliveries that it asks for; empty: all."""
+        """Return the report for another node's alertd.
+
+        `keys` selects the deliveries; if it is empty, all are included.
+        """
         summary = self.summary()
         report = self._report or {}
         deliveries = {

@@ -1,4 +1,4 @@
-"""The state of the cluster as one message, for alerts that show it all the time. Pure."""
+"""Builds the message with the cluster's state, for alerts that display it continuously. Pure."""
 
 from typing import Any, Mapping, Sequence
 
@@ -7,10 +7,13 @@ from sundog.incident import words
 from sundog.incident.story import OFF, SERVES, Incident
 
 
-def state(cluster: str, found: Sequence[Incident], status: Mapping[str, Any], groups: Sequence[str]) -> Message:
-    """`groups`: only they count, and no hosts. `status` is empty where no coordinator answers."""
-    open_ones = [one for one in found if not one.ended and not one.asked]
-    down = {one.group for incident in open_ones for one in incident.groups if one.state not in (SERVES, OFF)}
+def state(cluster: str, incidents: Sequence[Incident], status: Mapping[str, Any], groups: Sequence[str]) -> Message:
+    """Return the cluster's state as a message.
+
+    If `groups` is not empty, only those groups count, and no nodes. `status` is empty if no coordinator responds.
+    """
+    open_incidents = [one for one in incidents if not one.ended and not one.asked]
+    down = {one.group for incident in open_incidents for one in incident.groups if one.state not in (SERVES, OFF)}
     if "groups" in status:
         down &= set(status["groups"])  # A group may be removed while it is down.
     problems = [
@@ -19,7 +22,7 @@ def state(cluster: str, found: Sequence[Incident], status: Mapping[str, Any], gr
         if not one.get("planned") and (not groups or one.get("group") in groups)
     ]
     is_critical = any(one["severity"] == "critical" for one in problems) or any(
-        one.leaderless or one.finding and not groups for one in open_ones
+        one.leaderless or one.finding and not groups for one in open_incidents
     )
     if is_critical or down.intersection(groups or down):
         kind = words.AWAY

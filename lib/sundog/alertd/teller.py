@@ -1,4 +1,4 @@
-"""One look of alertd: find what is due, compare with the other nodes, send, and report to the coordinator."""
+"""One pass of alertd: find the due messages, compare with the other nodes, send, and report to the coordinator."""
 
 import contextlib
 import json
@@ -26,19 +26,22 @@ from sundog.errors import SundogError
 from sundog.incident.read import FILE, entries
 from sundog.incident.story import incidents
 
-#: While a message waits, other nodes are asked so often whether they have delivered it.
+#: While a message waits, other nodes are asked at this interval whether they have delivered it.
 ASK_EACH_S = 3.0
-#: A light is taken off green when the coordinator has not answered for so long, which a restart does not take.
+#: A light is switched away from green when the coordinator has not responded for this long. A restart is quicker.
 UNANSWERED_S = 30.0
 
 
 class Coordinator(Protocol):
     def ask(self, **request: Any) -> dict[str, Any]:
-        """Raises SundogError."""
+        """Send a control request, and return the reply. Raises SundogError."""
 
 
 class Teller:
-    """`cluster` gives the configuration in force. `woken` is set when an attempt to send has ended."""
+    """Queues and sends the alerts of one node.
+
+    `cluster` returns the active configuration. `woken` is set when an attempt to send ends.
+    """
 
     def __init__(
         self,
@@ -74,7 +77,7 @@ class Teller:
             self._deliveries.merge(report["deliveries"])
 
     def look(self) -> bool:
-        """Return whether something waits to be sent."""
+        """Run one pass, and return whether a message is still waiting."""
         cluster = self._cluster()
         if cluster is None or not cluster.alerts:
             return False
@@ -100,7 +103,7 @@ class Teller:
         return self._notes.waits() or any(channel.is_waiting() for channel in self._channels.values())
 
     def finish(self, within_s: float) -> None:
-        """Wait for the attempts that are under way, and record them, so that the next process repeats none."""
+        """Wait for the attempts in progress and record them, so that the next process does not repeat them."""
         for sender in self._senders().values():
             sender.outlet.join(within_s)
         for channel in self._channels.values():
@@ -139,7 +142,7 @@ class Teller:
                 self.queue.drop(item)
 
     def _read_history(self, now: float, wall: float) -> None:
-        """Read it when its file has changed, and before a message is made, whose durations count up to now."""
+        """Read the history if its file has changed, or if a message is due, because its durations count up to now."""
         try:
             file = os.stat(os.path.join(self._var, FILE))
         except OSError:
@@ -155,8 +158,8 @@ class Teller:
                 return
             self._history_mark = mark
             self._error = ""
-            found = incidents(history, wall, warnings=True)
-            self._notes.follow(found, now, Present(history.now, (wall, self._last_wall)))
+            all_incidents = incidents(history, wall, warnings=True)
+            self._notes.follow(all_incidents, now, Present(history.now, (wall, self._last_wall)))
         self._last_wall = wall
 
     def _offer(self, due: Due, now: float, wall: float) -> None:
@@ -165,7 +168,7 @@ class Teller:
             self._receipts.queued(due.message.incident, due.news, names, wall)
 
     def _compare(self, nodes: list[str]) -> None:
-        """Learn how other nodes are, and drop what they have delivered."""
+        """Fetch the reports of these nodes, and drop the messages that they have delivered."""
         # Without any key, the others would answer with all their records.
         keys = sorted({item.message.key for item in self.queue.items()}) or [PING]
         answer = self._ask(op="alert-receipts", nodes=nodes, keys=keys) if nodes else {}
@@ -175,14 +178,14 @@ class Teller:
         for report in reports.values():
             self._deliveries.merge(report["deliveries"])
         # A node that has just been upgraded has receipts, and no deliveries yet.
-        told = [
+        legacy_receipts = [
             receipts
             for node, receipts in answer.get("receipts", {}).items()
             if not reports.get(node, {}).get("deliveries")
         ]
         states = {**self._notes.states, **self._problems.ending}
         for channel in self._channels.values():
-            channel.settle(states, self._notes.late, told, now)
+            channel.settle(states, self._notes.late, legacy_receipts, now)
 
     def _signal(self, cluster: Cluster, status: Optional[Mapping[str, Any]], wall: float) -> None:
         """Set the lights and send the pings, unless a node ahead does."""
@@ -199,13 +202,13 @@ class Teller:
         for beacon in due:
             beacon.take_turn(self._duty.is_first_able(beacon.alert.name), now)
 
-    def _signal_of(self, one: Alert, cluster: Cluster, status: Mapping[str, Any], wall: float) -> Optional[Message]:
-        if not one.ping_s:
-            return state(cluster.name, self._notes.unresolved, status, one.groups)
+    def _signal_of(self, config: Alert, cluster: Cluster, status: Mapping[str, Any], wall: float) -> Optional[Message]:
+        if not config.ping_s:
+            return state(cluster.name, self._notes.unresolved, status, config.groups)
         failing = [channel.report(self._clock.now())["failing"] for channel in self._channels.values()]
         if self._error or (failing and all(failing)):
             return None  # This node could not send an alert.
-        return ping_message(cluster.name, self._duty.me, one.ping_s, wall)
+        return ping_message(cluster.name, self._duty.me, config.ping_s, wall)
 
     def _send(self) -> None:
         for channel in self._channels.values():
@@ -237,7 +240,10 @@ class Teller:
             channel.repeats.save()
 
     def _ask(self, **request: Any) -> dict[str, Any]:
-        """The coordinator may be restarting, or of an earlier version. What waits is sent without it."""
+        """Send a control request, and return an empty reply if it fails.
+
+        The coordinator may be restarting, or run an earlier version. Queued messages are sent without it.
+        """
         try:
             return self._coordinator.ask(**request)
         except SundogError:

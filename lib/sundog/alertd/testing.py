@@ -1,4 +1,4 @@
-"""Test messages, for `sundog alert test` and the coordinator's operation."""
+"""Sends test messages, for `sundog alert test` and the coordinator's operation."""
 
 import contextlib
 import os
@@ -21,15 +21,18 @@ from sundog.incident.story import Incident, incidents, instant
 from sundog.kinds import ALERTS
 from sundog.resource import parameters
 
-#: A light shows the test for so long, then the state again.
+#: A light shows the test for this long, and then the cluster's state again.
 SHOWN_S = 2.0
 
 
 def send_tests(file: str, wanted: str, folder: str, control: str) -> dict[str, Any]:
-    """By one alert of the configuration in `file`, or by all side by side. Raises ConfigProblem."""
+    """Send a test through one alert of the configuration in `file`, or through all in parallel.
+
+    Raises ConfigProblem.
+    """
     cluster = required(examine_file(file, parameters()))
 
-    def tried(one: Alert) -> dict[str, Any]:
+    def send_test(one: Alert) -> dict[str, Any]:
         error = ""
         hint = ALERTS.hook(one.type, "hint")
         try:
@@ -47,14 +50,14 @@ def send_tests(file: str, wanted: str, folder: str, control: str) -> dict[str, A
             "hint": hint(one.params, cluster.name) if hint else "",
         }
 
-    meant = _meant(cluster, wanted, file)
+    selected = _meant(cluster, wanted, file)
     with ThreadPoolExecutor(16) as pool:
         senders = pool.submit(_senders, control)
-        return with_senders(list(pool.map(tried, meant)), senders.result())
+        return with_senders(list(pool.map(send_test, selected)), senders.result())
 
 
 def _senders(control: str) -> Optional[Mapping[str, str]]:
-    """The state of each node's alertd; None if no coordinator answers."""
+    """Return the state of each node's alertd, or None if no coordinator responds."""
     try:
         return dict(Control(control).ask(op="alerts", fresh=True).get("senders", {}))
     except SundogError:
@@ -62,7 +65,10 @@ def _senders(control: str) -> Optional[Mapping[str, str]]:
 
 
 def with_senders(results: list[dict[str, Any]], senders: Optional[Mapping[str, str]]) -> dict[str, Any]:
-    """A test is sent by the command itself. It is only good if an alertd would send a real alert, too."""
+    """Combine the test results with the state of each node's alertd.
+
+    The command sends a test itself, so the test passes only if an alertd would send a real alert too.
+    """
     if senders is None:
         return {"alerts": results, "warnings": ["no coordinator answers on this host, so it sends no real alerts"]}
     down = [node for node, state in senders.items() if state in (report.SILENT, report.FAILING)]
@@ -76,27 +82,27 @@ def with_senders(results: list[dict[str, Any]], senders: Optional[Mapping[str, s
 
 def trial(cluster: str, name: str, now: float) -> alert.Message:
     at = instant(now)
-    test = Incident(f"test-{int(now)}", at, at, at, True, "somebody tries the alerts", (), (), "", False, True, ())
-    said = f"this is a test of alert {name}, from {os.uname().nodename}"
+    test = Incident(f"test-{int(now)}", at, at, at, True, "an operator tests the alerts", (), (), "", False, True, ())
+    headline = f"this is a test of alert {name}, from {os.uname().nodename}"
     return alert.Message(
         cluster,
         test.id,
         0,
         (),
         "notice",
-        said,
-        f"{said}. Nothing has happened.\n",
-        {**words.as_json(test), "headline": said},
+        headline,
+        f"{headline}. No action is needed.\n",
+        {**words.as_json(test), "headline": headline},
     )
 
 
-def _present(cluster: Cluster, one: Alert, folder: str, control: str) -> alert.Message:
-    found = []
+def _present(cluster: Cluster, config: Alert, folder: str, control: str) -> alert.Message:
+    all_incidents = []
     status = {}
-    with contextlib.suppress(SundogError):  # An alert may be tried before the cluster runs.
-        found = incidents(read.entries(folder), time.time())
+    with contextlib.suppress(SundogError):  # An alert may be tested before the cluster runs.
+        all_incidents = incidents(read.entries(folder), time.time())
         status = Control(control).status()
-    return state(cluster.name, found, status, one.groups)
+    return state(cluster.name, all_incidents, status, config.groups)
 
 
 def _meant(cluster: Cluster, wanted: str, file: str) -> list[Alert]:

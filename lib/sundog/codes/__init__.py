@@ -1,7 +1,7 @@
-"""Every code of the journal, once: what it says, who says it, and what an operator does about it.
+"""The catalogue of journal codes: the meaning of each, the node that logs it, and the operator's next step.
 
-Monitors of other makes match codes, so neither a code nor its number ever changes its meaning; a new one gets the next
-number. docs/reference/events.md is written from here (pkg/generate). L is the cluster's `timing.timeout`.
+External monitoring tools match these codes, so neither a code nor its number ever changes its meaning. A new code gets
+the next free number. pkg/generate writes docs/reference/events.md from this package.
 """
 
 from sundog.codes.access import ACCESS
@@ -21,14 +21,14 @@ __all__ = ["CODES", "ERROR", "NOTICE", "SECTIONS", "WARNING", "Code"]
 #: Heading of docs/reference/events.md -> its codes.
 SECTIONS = {
     "The cluster": CLUSTER,
-    "A group's way": GROUPS,
+    "Groups": GROUPS,
     "Fencing": FENCING,
-    "A host and its coordinator": HOSTS,
+    "Nodes and coordinators": HOSTS,
     "Changes and preflight": CHANGES,
-    "Messages between hosts and clusters": MESSAGES,
-    "A host's own monitors": HOST_MONITORS,
+    "Messages between nodes and clusters": MESSAGES,
+    "Host monitors": HOST_MONITORS,
     "Rights and the console": ACCESS,
-    "Time-outs and stopped coordinators": UPKEEP,
+    "Timeouts and detached nodes": UPKEEP,
     "Placement": PLACEMENT,
 }
 CODES: dict[str, Code] = {name: code for codes in SECTIONS.values() for name, code in codes.items()}

@@ -1,4 +1,4 @@
-"""Codes of rights and of the console's own journal."""
+"""Journal codes of access rights, secrets, backups and the console."""
 
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
@@ -6,37 +6,49 @@ ACCESS: dict[str, Code] = {
     "DENIED": Code(
         310,
         NOTICE,
-        "the node that was asked",
-        "a user asked for a change without the right to it, or too often; at most ten entries a minute for each user",
-        "if the user is to have it: `sundog allow USER GROUP`",
+        "the node that got the request",
+        "a user requested a change without the required right, or too often; logged at most ten times a minute for "
+        "each user",
+        "to grant the right, run `sundog allow USER GROUP`",
     ),
     "REQUEST-FAILED": Code(
         311,
         ERROR,
-        "the node that was asked",
-        "a defect of Sundog ended a user's request; the coordinator goes on",
-        "report it, with the archive of `sundog collect`",
+        "the node that got the request",
+        "a user's request failed because of an internal error in Sundog; the coordinator keeps running",
+        "report the error, and attach the support bundle from `sundog collect`",
     ),
-    "LOGIN": Code(312, NOTICE, "console", "a user has logged in, and from where"),
+    "LOGIN": Code(312, NOTICE, "console", "a user logged in; the entry gives the client's address"),
     "LOGIN-FAILED": Code(
         313,
         WARNING,
         "console",
-        "a login or a token was refused, and why",
-        "if they are many, close port 3123 to that address",
+        "a login or a token was refused; the entry gives the reason",
+        "if this happens often, block that address from port 3123",
     ),
-    "LOGOUT": Code(314, NOTICE, "console", "a user has logged out"),
-    "CONSOLE-ACTION": Code(315, NOTICE, "console", "who asked which cluster for what, from where, and how it ended"),
+    "LOGOUT": Code(314, NOTICE, "console", "a user logged out"),
+    "CONSOLE-ACTION": Code(
+        315,
+        NOTICE,
+        "console",
+        "a user requested an action; the entry names the user, the cluster, the action, the client's address and "
+        "the result",
+    ),
     "SECRET-CHANGED": Code(
-        316, NOTICE, "the node", "it has stored or removed a secret that another node has sent; never with the value"
+        316, NOTICE, "the node", "the node stored or removed a secret that another node sent; the value is never logged"
     ),
     "SECRET-FAILED": Code(
         317,
         ERROR,
         "the node",
-        "it cannot store a secret, so its password file is missing or outdated",
-        "correct what the text names; the other nodes send the secret again, as `sundog secret list` shows",
+        "the node cannot store a secret, so its password file is missing or outdated",
+        "fix the reported problem; the other nodes send the secret again, as `sundog secret list` shows",
     ),
-    "BACKUP-WRITTEN": Code(318, NOTICE, "the node", "who has written a backup, and to which file"),
-    "RESTORED": Code(319, NOTICE, "the node", "who has restored this host from which backup, and what that cleared"),
+    "BACKUP-WRITTEN": Code(318, NOTICE, "the node", "a backup was written; the entry names the user and the file"),
+    "RESTORED": Code(
+        319,
+        NOTICE,
+        "the node",
+        "this host was restored from a backup; the entry names the user, the backup and the state that was cleared",
+    ),
 }

@@ -1,4 +1,4 @@
-"""Codes of changes to the configuration, and of the nightly preflight."""
+"""Journal codes of configuration changes and of the nightly preflight."""
 
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
@@ -8,39 +8,40 @@ CHANGES: dict[str, Code] = {
         291,
         ERROR,
         "owner",
-        "a resource that was added to a running group does not start; the group runs on, but its next start may fail",
+        "a resource that was added to a running group failed to start; the group keeps running, but its next start "
+        "may fail",
         "remove the cause and run `svcadm clear` on the instance, or run `sundog rollback`",
     ),
     "PREFLIGHT-FAILED": Code(
         292,
         WARNING,
         "the node",
-        "the nightly preflight has found that this standby could not take a group",
-        "remove the cause that the line names, then run `sundog preflight`",
+        "the nightly preflight found that this standby could not take over a group",
+        "fix the reported problem, then run `sundog preflight`",
     ),
-    "PREFLIGHT-DONE": Code(293, NOTICE, "the node", "the nightly preflight has ended on this standby"),
+    "PREFLIGHT-DONE": Code(293, NOTICE, "the node", "the nightly preflight finished on this standby"),
     "RESOURCE-CHANGED": Code(
-        294, NOTICE, "owner", "a change has restarted or removed some resources of a running group"
+        294, NOTICE, "owner", "a configuration change restarted or removed some resources of a running group"
     ),
     "RESOURCE-NOT-CHANGED": Code(
         295,
         ERROR,
         "owner",
-        "a resource of a running group did not stop for a change, or did not start after it",
-        "remove the cause that the line names, or run `sundog rollback`",
+        "a resource of a running group failed to stop for a configuration change, or failed to start after it",
+        "fix the reported problem, or run `sundog rollback`",
     ),
     "CHANGE-UNDONE": Code(
         296,
         WARNING,
         "the node",
-        "a group was not healthy after a change, and the previous configuration is back",
+        "a group was unhealthy after a configuration change, and the change was rolled back",
         "correct the file, and apply it again",
     ),
     "CHANGE-NOT-UNDONE": Code(
         297,
         ERROR,
         "the node",
-        "a group was not healthy after a change, and the change could not be rolled back",
+        "a group was unhealthy after a configuration change, and the change could not be rolled back",
         "see `sundog status`; correct the configuration, or run `sundog rollback VERSION`",
     ),
 }

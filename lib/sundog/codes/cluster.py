@@ -1,183 +1,191 @@
-"""Codes of the cluster as a whole: who leads, who is in it, who votes."""
+"""Journal codes of the cluster as a whole: leader election, membership and quorum."""
 
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
 CLUSTER: dict[str, Code] = {
-    "LEADER-ELECTED": Code(1, NOTICE, "the new leader", "a majority of vote holders has acknowledged it"),
+    "LEADER-ELECTED": Code(1, NOTICE, "the new leader", "a majority of the voters elected this node as leader"),
     "LEADER-LOST": Code(
         2,
         WARNING,
         "the old leader",
-        "no majority has acknowledged it in time: it decides nothing any more, what runs there goes on while its "
-        "lease lasts",
-        "see why with `sundog quorum status`: holders or links that do not answer",
+        "the leader lost quorum: a majority of the voters did not acknowledge it in time. It makes no more decisions, "
+        "and its groups keep running until its lease expires",
+        "run `sundog quorum status` to find the voters or heartbeat links that do not respond",
     ),
     "LEASE-LOST": Code(
         3,
         WARNING,
         "the node",
-        "it has not heard a leader in time and may not run anything; if something ran, failfast resets the host",
-        "look for its links (`sundog link list`) and for load on the host (LOOP-LATE)",
+        "the node's lease expired because no leader renewed it in time, so the node may not run groups. If a group was "
+        "running, failfast resets the host (self-fencing)",
+        "check the heartbeat links (`sundog link list`) and the load on the host (LOOP-LATE)",
     ),
     "CLOCK-JUMPED": Code(
         4,
         WARNING,
         "the node",
-        "its wall clock went forward or back at once: it was set, or the host was paused (rule 12). It leads no "
-        "longer and starts nothing until the cluster has granted it a new lease",
-        "have NTP slew the clock, and never suspend or pause a host of the cluster",
+        "the node's wall clock jumped forward or back: the clock was set, or the host was paused (safety rule 12). The "
+        "node stops being leader, and starts nothing until the cluster grants it a new lease",
+        "configure NTP to slew the clock, and never suspend or pause a cluster host",
     ),
-    "JOINED": Code(5, NOTICE, "leader", "a node is in the cluster with this boot"),
+    "JOINED": Code(5, NOTICE, "leader", "a node joined the cluster with its current boot"),
     "NODE-DOWN": Code(
         6,
         WARNING,
         "leader",
-        "a node has been silent on all links for L, or is heard and does not hear the leader, and its lease has "
-        "run out; says when it was last heard",
-        "look at the host's console; when it is back it joins by itself",
+        "a node is down and its lease has expired: it sent no heartbeat on any link for `timing.timeout`, or it sends "
+        "heartbeats but does not receive the leader's. The entry gives the age of its last heartbeat",
+        "check the console of the lost host; the node rejoins automatically when it is back",
     ),
     "REFUSED": Code(
         7,
         ERROR,
         "the node",
-        "the cluster does not admit it: the name or hostid is another host's (it leaves), something is active "
-        "there without right (it stops that first), or another boot has taken the place of this one (reboot it)",
-        "do what the text says; `sundog explain` on that node has it, too",
+        "the cluster refuses this node for one of three reasons: another host has its name or hostid (the node "
+        "leaves); a resource is active on it without a permit (the node stops that first); or another boot has "
+        "replaced this one (reboot the host)",
+        "follow the advice in the message; `sundog explain` on that node shows it too",
     ),
     "LINK-LOST": Code(
         8,
         WARNING,
-        "who listens",
-        "nothing has come from a node over this link for longer than L, while another link shows that it lives; on"
-        " a shared partition (`disk:NAME`): its pulse stands still, and this node's own path is good",
-        "look at cable, switch port or partition of that link: `sundog link list`",
+        "the receiving node",
+        "a heartbeat link to a node has been silent for longer than `timing.timeout`, while another link shows that "
+        "the node is alive. On a shared partition (`disk:NAME`), the node's disk heartbeat has stopped although this "
+        "node's own path works",
+        "check the cable, switch port or partition of that link; see `sundog link list`",
     ),
     "LINK-BACK": Code(
-        9, NOTICE, "who listens", "frames come over this link again, or the node's pulse on the partition moves again"
+        9,
+        NOTICE,
+        "the receiving node",
+        "heartbeats arrive over this link again, or the node's disk heartbeat has resumed",
     ),
-    "CONFIG-VERSION": Code(10, NOTICE, "leader", "another configuration is in force"),
+    "CONFIG-VERSION": Code(10, NOTICE, "leader", "a new version of the configuration is active"),
     "CONFIG-IN-CLEAR": Code(
         11,
         WARNING,
         "the node",
-        "it could not make a certificate (openssl): the configuration travels from here to other nodes so that "
-        "others on the network can read it",
-        "install openssl, or keep the links on a network of their own",
+        "the node could not create a certificate with openssl, so it sends the configuration to other nodes "
+        "unencrypted",
+        "install openssl, or put the heartbeat links on a private network",
     ),
     "CLIENTS-FULL": Code(
         12,
         ERROR,
         "the node",
-        "half of the coordinator's descriptors are taken by clients of its control socket, so others are sent "
-        "away: methods of groups try again, commands fail",
-        "find who keeps connections open (`pfiles` of sundogd), often a script that follows the log",
+        "clients of the control socket use half of the coordinator's file descriptors, so new clients are refused: "
+        "start and stop methods retry, and commands fail",
+        "find the process that keeps connections open (run `pfiles` on sundogd), often a script that follows the log",
     ),
     "LOG-LOST": Code(
         13,
         WARNING,
-        "who follows",
-        "only in `sundog log -f`: so many entries came while nobody read that the rest is left out",
-        "follow with something that reads faster; `sundog log -n` has the latest lines",
+        "the reader's node",
+        "only in `sundog log -f`: the reader fell too far behind, so entries were dropped",
+        "read the output faster; `sundog log -n` shows the latest entries",
     ),
     "FORMAT": Code(
         14,
         NOTICE,
         "leader",
-        "every node has shown that it reads what this version writes, which it does from now on (architecture.md, "
-        "Formats)",
+        "every node can read the data format of this version, so the cluster uses that format from now on "
+        "(architecture.md, Formats)",
     ),
     "FORMAT-WAITS": Code(
         15,
         NOTICE,
         "leader",
-        "these nodes have not shown that yet: they are away, or run an earlier version",
-        "upgrade the nodes that are named, or take those that are gone out of the configuration",
+        "the cluster keeps the earlier data format, because the listed nodes are down or run an earlier version",
+        "upgrade the listed nodes, or remove retired nodes from the configuration",
     ),
     "VOTERS-CHANGE": Code(
-        16, NOTICE, "leader", "the vote holders are changing: until VOTERS, majorities of both sets must agree"
+        16,
+        NOTICE,
+        "leader",
+        "the set of voters is changing: until VOTERS is logged, quorum needs a majority of both the old and "
+        "the new set",
     ),
-    "VOTERS": Code(17, NOTICE, "leader", "these vote, each with its life (docs/reference/quorum.md)"),
+    "VOTERS": Code(17, NOTICE, "leader", "the current voters, each with its store ID (docs/reference/quorum.md)"),
     "VOTES-PASSED-ON": Code(
         18,
         WARNING,
         "leader",
-        "coordinators are disabled one after the other, and those that serve would lose their majority: the "
-        "others' votes go to them. The cluster does not start without those that are named (docs/reference/quorum.md)",
-        "start the nodes that are named first when the cluster is to come up again",
+        "coordinators are being disabled one after another, and the remaining nodes would lose quorum, so the votes "
+        "were handed over to them. The cluster cannot start again without the listed nodes (docs/reference/quorum.md)",
+        "when you start the cluster again, start the listed nodes first",
     ),
     "VOTERS-WAIT": Code(
         19,
         WARNING,
         "leader",
-        "the voters are not yet those of the configuration; says what is waited for",
-        "bring back the holder that is named, or take it out of the configuration",
+        "the voters do not match the configuration yet; the entry gives the reason",
+        "bring back the listed voter, or remove it from the configuration",
     ),
     "NODE-REPLACED": Code(
-        460,
-        NOTICE,
-        "leader",
-        "`sundog node replace` has revoked the vote of a node; the reinstalled host gets a new one",
+        460, NOTICE, "leader", "`sundog node replace` revoked the vote of a node; the reinstalled host gets a new vote"
     ),
     "VOTE-FORGOTTEN": Code(
         20,
         WARNING,
-        "a node that asked for votes, or the leader",
-        "a holder has another life than the ledger names: it has lost what it kept, and has no vote until it is "
-        "taken in again",
-        "find out why it has lost its files; it is taken in again by itself",
+        "a candidate for leader, or the leader",
+        "a voter's store ID differs from the one in the ledger: the voter has lost its stored data, and has no vote "
+        "until it is admitted again",
+        "find out why the voter lost its files; it is admitted again automatically",
     ),
     "VOTE-COPIED": Code(
         21,
         WARNING,
         "the node",
-        "its vote file came with a copy of the file system that it was made on (a boot environment that was "
-        "cloned, then booted): it is set aside, and the node begins with a new life, as one that has lost it",
-        "give /var/sundog a file system of its own: docs/reference/quorum.md",
+        "the node's vote file is a copy, made when its file system was copied (for example a cloned boot environment "
+        "that was then booted). The file is moved aside, and the node starts with a new store ID, as if it had lost "
+        "the file",
+        "put /var/sundog on a separate file system; see docs/reference/quorum.md",
     ),
     "VOTE-DISTRUSTED": Code(
         22,
         ERROR,
         "the node; leader",
-        "what a holder kept is older than what it acknowledged: this life of it never votes again; the text says "
-        "what to do",
-        "do what the text says; do not put back vote files from a backup",
+        "a voter's stored data is older than the data that it acknowledged, so it never votes again with this store ID",
+        "follow the advice in the message; never restore vote files from a backup",
     ),
     "FORK": Code(
         23,
         ERROR,
-        "both",
-        "two nodes with a ping arbiter had each carried on alone; says who gives way. A warning after it: the "
-        "other does not go on, so the one that gave way does",
-        "mend the networks, and choose ping targets that no more than one side of a cut can reach",
+        "both nodes",
+        "split brain: two nodes with a ping tie-breaker each continued alone. The entry names the losing node. If a "
+        "warning with this code follows, the other node did not continue, so the losing node continues instead",
+        "repair the networks, and choose ping targets that only one side of a network partition can reach",
     ),
     "DOUBLE-OWNER": Code(
         24,
         ERROR,
-        "both",
-        "a group was active on both of them: both stop it (`on_double_owner: stop-both`), and it waits for `sundog"
-        " group online`",
-        "compare the data of both, then `sundog group online GROUP --node` where the right one is",
+        "both nodes",
+        "a group was active on both nodes during a split brain. Both nodes stop it (`on_double_owner: stop-both`), and "
+        "it stays offline until `sundog group online`",
+        "compare the data on both nodes, then run `sundog group online GROUP --node` with the node that has the "
+        "correct data",
     ),
     "QUORUM-FORCED": Code(
         540,
         WARNING,
-        "each survivor",
-        "an operator has run `sundog quorum force`: these nodes go on without the others, and start their groups",
-        "keep the lost nodes off until they can reach a survivor (docs/disaster-recovery.md)",
+        "each surviving node",
+        "an operator ran `sundog quorum force`: the listed nodes continue without the others, and start their groups",
+        "keep the lost nodes powered off until they can reach a surviving node (docs/disaster-recovery.md)",
     ),
     "QUORUM-SUPERSEDED": Code(
         541,
         WARNING,
         "the node",
-        "quorum was forced without this node: it discards its own ledger, and joins the survivors",
-        "if groups ran on it since quorum was forced, check their data",
+        "quorum was forced without this node, so it discards its own ledger and joins the surviving nodes",
+        "if groups ran on this node after quorum was forced, check their data",
     ),
     "MAINTENANCE": Code(
         114,
         WARNING,
         "leader",
-        "an operator has drained a node, or suspended groups; says why, and who",
-        "`sundog resume`, `sundog group resume GROUP` or `sundog node resume NODE` ends it",
+        "an operator drained a node or suspended groups; the entry gives the operator and the reason",
+        "to end the maintenance, run `sundog resume`, `sundog group resume GROUP` or `sundog node resume NODE`",
     ),
-    "MAINTENANCE-OVER": Code(115, NOTICE, "leader", "that has ended, by an operator or since its time was over"),
+    "MAINTENANCE-OVER": Code(115, NOTICE, "leader", "a drain or suspension expired, or an operator ended it"),
 }

@@ -1,4 +1,4 @@
-"""What is said of one code of the journal."""
+"""The definition of one journal code."""
 
 from typing import NamedTuple
 
@@ -8,7 +8,10 @@ ERROR = "error"
 
 
 class Code(NamedTuple):
-    """`who` has it in its journal; `happened` and `remedy` are Markdown; an empty remedy: nothing is to be done."""
+    """One journal code. `who` names the node that logs it.
+
+    `happened` and `remedy` are Markdown. An empty remedy means that no action is needed.
+    """
 
     number: int
     severity: str

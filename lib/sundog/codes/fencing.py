@@ -1,4 +1,4 @@
-"""Codes of fence devices."""
+"""Journal codes of fencing."""
 
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
@@ -7,67 +7,82 @@ FENCING: dict[str, Code] = {
         50,
         WARNING,
         "leader",
-        "a group stays with a node that is gone until it is known to be off; says what the devices answered",
-        "see that the node is off, then say so: `sundog fence confirm NODE`",
+        "the failover of a group waits until its lost node is fenced; the entry gives the replies of the fence devices",
+        "make sure that the node is powered off, then run `sundog fence confirm NODE`",
     ),
     "FENCING": Code(
-        51, WARNING, "leader", "the devices of a node are asked to switch it off, or to keep it from its disks, and why"
+        51,
+        WARNING,
+        "leader",
+        "the leader is fencing a node: its fence devices are asked to power it off, or to block its access to shared "
+        "disks. The entry gives the reason",
     ),
     "FENCE-LEVEL": Code(
         52,
         WARNING,
         "leader",
-        "one of a node's devices did not do it; the next is tried. The same answer for the same boot is said once",
-        "test the device: `sundog fence test NODE`",
+        "one of a node's fence devices failed, and the next one is tried; the same reply is logged once for each boot "
+        "of the node",
+        "test the fence device with `sundog fence test NODE`",
     ),
-    "FENCED": Code(53, WARNING, "leader", "the node is off, or kept from its disks, by the device's word"),
+    "FENCED": Code(
+        53, WARNING, "leader", "a fence device confirmed that the node is powered off, or blocked from its shared disks"
+    ),
     "FENCE-FAILED": Code(
         54,
         WARNING,
         "leader",
-        "none of a node's devices did it; they are asked again after a pause of L, doubled each time up to 30 s",
-        "see that the node is off, then say so: `sundog fence confirm NODE`; test its devices",
+        "all fence devices of a node failed; fencing is retried after `timing.timeout`, and the delay doubles each "
+        "time up to 30 s",
+        "make sure that the node is powered off, then run `sundog fence confirm NODE`; test its fence devices",
     ),
     "FENCE-WRONG": Code(
         55,
         ERROR,
         "leader",
-        'a device said "off" of a node that goes on speaking; its word is not believed',
-        "correct the address or outlet of that device: it is another host's",
+        "a fence device reported a node as powered off, but the node still sends heartbeats; the report is ignored",
+        "correct the address or outlet of that fence device, which belongs to another host",
     ),
     "FENCE-STAYS-OFF": Code(
-        56, WARNING, "leader", "a node that was switched off could not be switched on again", "switch it on by hand"
+        56,
+        WARNING,
+        "leader",
+        "a node that was powered off by fencing could not be powered on again",
+        "power the host on manually",
     ),
-    "SCSI-HELD": Code(57, NOTICE, "the node", "a disk of a device of type scsi has this node's key and is reserved"),
+    "SCSI-HELD": Code(
+        57, NOTICE, "the node", "a disk of a `scsi` fence device has this node's key registered, and is reserved"
+    ),
     "SCSI-OPEN": Code(
         58,
         NOTICE,
         "the node",
-        "this node's key is on the disk, but the disk is not reserved, and proves nothing, until the nodes that "
-        "are named have theirs",
-        "start the coordinators of the nodes that are named",
+        "this node's key is registered on the disk, but the disk is not reserved, and cannot confirm fencing, until "
+        "the listed nodes have registered their keys",
+        "start the coordinators on the listed nodes",
     ),
     "SCSI-KEYLESS": Code(
         59,
         WARNING,
         "the node",
-        "this node's key is not on the disk, and why",
-        "see whether the disk takes reservations: `sundog fence test NODE`",
+        "this node's key is not registered on the disk; the entry gives the reason",
+        "check that the disk supports reservations with `sundog fence test NODE`",
     ),
     "SCSI-BARRED": Code(
         60,
         ERROR,
         "the node",
-        "this node's key was taken away while something ran: it was fenced, and resets itself",
-        "see why the others took it for dead: its links, its load",
+        "this node's SCSI key was removed while a group was running: the node was fenced, and resets its host",
+        "find out why the other nodes declared this node down: check its heartbeat links and its load",
     ),
     "FENCE-UNREACHABLE": Code(
         61,
         WARNING,
         "the node",
-        'the hourly test found a device of another node silent, unable to tell on from off, saying "off" of a node'
-        " that is heard, or not usable here",
-        "mend it before it is needed: its network, power and password; `sundog fence test NODE` tries it",
+        "a fence device of another node failed the hourly test: it does not respond, cannot report the power state, "
+        "reports a running node as off, or cannot be used from this host",
+        "check the network, power and password of the fence device before it is needed, then run `sundog fence "
+        "test NODE`",
     ),
-    "FENCE-REACHABLE": Code(62, NOTICE, "the node", "such a device answers again"),
+    "FENCE-REACHABLE": Code(62, NOTICE, "the node", "a fence device that had failed its test works again"),
 }

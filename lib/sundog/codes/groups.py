@@ -1,177 +1,202 @@
-"""Codes of a group's way."""
+"""Journal codes of groups: start, stop, failover and recovery."""
 
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
 GROUPS: dict[str, Code] = {
     "ASSIGNED": Code(
-        25, NOTICE, "leader", "the ledger gives a group to a node, after a confirmed stop or for the first time"
+        25, NOTICE, "leader", "a group was assigned to a node, after a confirmed stop or for the first time"
     ),
     "TAKEOVER": Code(
         26,
         WARNING,
         "leader",
-        "the ledger gives a group to a node because its owner cannot write any more; the text says what proves it."
-        " The pool may be imported by force",
-        "find out what became of its last owner: its console, /var/adm/messages, `sundog log` there",
+        "failover: a group was assigned to another node because its owner can no longer write; the entry gives the "
+        "evidence. The group's pool may be imported by force",
+        "find out what happened to the previous owner: check its console, /var/adm/messages and `sundog log`",
     ),
-    "MOVE": Code(27, NOTICE, "leader", "a group is stopped where it is, to be started on another node"),
-    "STOPPING": Code(28, NOTICE, "leader", "a group is to stop, for an operator or after a failure"),
+    "MOVE": Code(
+        27,
+        NOTICE,
+        "leader",
+        "a switchover, or a failover after a resource failure, has begun: the group stops on its owner, and then "
+        "starts on another node",
+    ),
+    "STOPPING": Code(28, NOTICE, "leader", "a group is being stopped, at an operator's request or after a failure"),
     "OFFLINE": Code(
         29,
         NOTICE,
         "leader",
-        "a group runs nowhere; the text says why, node by node if none could run it",
-        "if no node could run it: `sundog explain GROUP` has the reason of each",
+        "a group is offline; the entry gives the reason, for each node if no node can run the group",
+        "if no node can run the group, run `sundog explain GROUP` to see why",
     ),
     "BLOCKED": Code(
         30,
         ERROR,
         "leader",
-        "a group does not stop: it starts nowhere else until its owner is gone or an operator has cleared it",
-        "end who holds it up on its owner, then `sundog group clear GROUP`, or reset that host",
+        "a group failed to stop; it starts on no other node until its owner is down or an operator clears the failure",
+        "end the blocking processes on the owner and run `sundog group clear GROUP`, or reset that host",
     ),
     "STRAY-ACTIVE": Code(
         420,
         ERROR,
         "the node",
-        "a resource is active on this host without the cluster's permit; its group starts on no other node",
-        "stop it with the command in the text, unless the group is offline and is to adopt it there",
+        "a resource is active on this node without a permit; its group starts on no other node",
+        "stop the resource with the command in the message, unless the group is offline and should adopt it on "
+        "this node",
     ),
     "STRAY-GONE": Code(421, NOTICE, "the node", "a resource that was active without a permit has stopped"),
-    "STRAY-ADOPTED": Code(422, NOTICE, "the node", "a group starts here and takes over a resource that was active"),
+    "STRAY-ADOPTED": Code(
+        422, NOTICE, "the node", "a group is starting on this node, and adopts a resource that was already active"
+    ),
     "STRAY-EXPIRED": Code(
         423,
         WARNING,
         "leader, the node",
-        "a resource that was active without a permit no longer blocks its group: its node is silent, or cannot check",
-        "make sure that the resource has stopped on that host, or that the host is off",
+        "a resource that was active without a permit no longer blocks its group, because its node is silent or cannot "
+        "check it",
+        "make sure that the resource has stopped on that host, or that the host is powered off",
     ),
     "PROBE-UNTRUSTED": Code(
         424,
         WARNING,
         "the node",
-        "a probe command says yes where its resource is stopped, so it neither finds a second copy nor confirms a stop",
-        "see whether the server does run there; else make the probe ask only its own host, or set"
-        " `watch: {standby: off}`",
+        "a probe command reports its resource as running on a node where it is stopped, so the probe is used neither "
+        "to detect a second copy nor to confirm a stop",
+        "check whether the server really runs on that node; if not, make the probe check only its own host, or set "
+        "`watch: {standby: off}`",
     ),
-    "GROUP-STARTING": Code(31, NOTICE, "owner", "a group's instances are being enabled"),
-    "GROUP-ONLINE": Code(32, NOTICE, "owner", "all instances of a group are online"),
-    "GROUP-ANSWERS": Code(331, NOTICE, "owner", "all monitors of a group have had a good answer since its start"),
+    "GROUP-STARTING": Code(31, NOTICE, "owner", "the SMF instances of a group are being enabled"),
+    "GROUP-ONLINE": Code(32, NOTICE, "owner", "all SMF instances of a group are online"),
+    "GROUP-ANSWERS": Code(
+        331, NOTICE, "owner", "every monitor of a group has passed its first health check since the group started"
+    ),
     "POOL-REGUID": Code(
         33,
         NOTICE,
         "owner",
-        "a pool has got another GUID while it was online, by `zpool reguid`; the cluster knows it by that from now on",
+        "`zpool reguid` changed the GUID of an online pool; the cluster identifies the pool by the new GUID "
+        "from now on",
     ),
     "POOL-STALE": Code(
         450,
         WARNING,
         "owner",
-        "devices of a pool have missed writes, and the ledger has recorded it: the group does not start on them alone",
-        "`zpool status POOL`; repair the device, then `zpool online` or `zpool clear`. It counts again after its"
-        " resilver",
+        "some devices of a pool have missed writes, and the ledger records them as stale: the group does not start on "
+        "these devices alone",
+        "run `zpool status POOL`; repair the device, then run `zpool online` or `zpool clear`. The device is current "
+        "again after its resilver",
     ),
     "POOL-CURRENT": Code(451, NOTICE, "owner", "all devices of a pool are current again"),
     "POOL-UNRECORDED": Code(
         452,
         WARNING,
         "owner",
-        "the ledger's record of a pool's current devices is missing or not kept up to date; says why",
-        "see whether `zpool status POOL` answers. Until then, check the pool's mirrors before you let the group move",
+        "the ledger's record of a pool's current devices is missing or not being updated; the entry gives the reason",
+        "check that `zpool status POOL` responds. Until it does, check the pool's mirrors before you let the "
+        "group move",
     ),
     "LOSS-ACCEPTED": Code(
         453,
         WARNING,
-        "the node that was asked",
-        "an operator has let a group start on stale devices; says who, which devices, and how old their data is",
-        "when a newer device returns, copy from it what you need, then add it with `zpool attach -f`",
+        "the node that got the request",
+        "an operator allowed a group to start on stale devices; the entry names the operator and the devices, and "
+        "gives the age of their data",
+        "when a device with newer data returns, copy the data that you need from it, then add it with `zpool "
+        "attach -f`",
     ),
-    "GROUP-STOPPING": Code(34, NOTICE, "owner", "a group's instances are being disabled"),
-    "GROUP-STOPPED": Code(35, NOTICE, "owner", "every instance of a group was seen disabled"),
+    "GROUP-STOPPING": Code(34, NOTICE, "owner", "the SMF instances of a group are being disabled"),
+    "GROUP-STOPPED": Code(35, NOTICE, "owner", "all SMF instances of a group are confirmed to be disabled"),
     "GROUP-FAILED": Code(
         36,
         ERROR,
         "owner",
-        "a group did not start, or not wholly; it is stopped here and goes elsewhere",
-        "read the log of the resource that failed there: `svcs -xv`, `svcs -L FMRI`",
+        "a group failed to start, or started only in part; it is stopped on this node and fails over",
+        "read the log of the failed resource on that node: `svcs -xv`, `svcs -L FMRI`",
     ),
     "RESOURCE-ILL": Code(
         37,
         WARNING,
         "owner",
-        "a resource runs and does not serve, or SMF has given it up; says why",
-        "nothing, if RESOURCE-WELL follows; else read the resource's log: `svcs -L FMRI`",
+        "a running resource failed its health check, or SMF has stopped restarting it; the entry gives the reason",
+        "unless RESOURCE-WELL follows, read the resource's log: `svcs -L FMRI`",
     ),
-    "RESTARTING": Code(38, NOTICE, "owner", "a resource that is ill is restarted, with what needs it"),
+    "RESTARTING": Code(
+        38, NOTICE, "owner", "an unhealthy resource is being restarted, together with the resources that depend on it"
+    ),
     "STARTED-AGAIN": Code(
         332,
         WARNING,
         "owner",
-        "SMF starts a resource of an online group again by itself, as after the death of its process; said once in"
-        " ten minutes",
-        "find out why it ended: `svcs -L FMRI` names the resource's log",
+        "SMF restarted a resource of an online group on its own, for example after its process died; logged at most "
+        "once in ten minutes",
+        "find out why the resource stopped; `svcs -L FMRI` shows the path of its log",
     ),
     "RESTART-FAILED": Code(
-        39,
-        ERROR,
-        "owner",
-        "a restart of a resource that is ill has not worked",
-        "read the resource's log: `svcs -L FMRI`",
+        39, ERROR, "owner", "the restart of an unhealthy resource failed", "read the resource's log: `svcs -L FMRI`"
     ),
-    "RESOURCE-WELL": Code(40, NOTICE, "owner", "a resource that was ill serves again"),
+    "RESOURCE-WELL": Code(40, NOTICE, "owner", "an unhealthy resource is healthy again"),
     "GROUP-ILL": Code(
         41,
         ERROR,
         "leader",
-        "a group serves not or not wholly, restarts do not help, and it stays where it is; says why",
-        "mend what the text names; `sundog explain GROUP` says why it does not move",
+        "a group is unhealthy, restarts have not helped, and it does not fail over; the entry gives the reason",
+        "fix the reported problem; run `sundog explain GROUP` to see why the group does not fail over",
     ),
-    "GROUP-WELL": Code(42, NOTICE, "leader", "a group that was ill serves again, where it stayed"),
+    "GROUP-WELL": Code(42, NOTICE, "leader", "an unhealthy group is healthy again on the same node"),
     "FAILURE-CLEARED": Code(
         370,
         NOTICE,
         "leader",
-        "a failure no longer keeps a group off a node, because its cause is gone; says what shows that",
+        "a recorded failure no longer keeps a group off a node, because its cause is gone; the entry gives the "
+        "evidence",
     ),
     "GROUP-KEPT": Code(
         43,
         WARNING,
         "owner",
-        "a stop for an operator, or for a better place, was given up: somebody uses the group; all of it goes on",
-        "ask those who use it to leave, or insist: `sundog group move GROUP --anyway`",
+        "a graceful stop, requested by an operator or for a better placement, was aborted because the group is in use; "
+        "all its resources keep running",
+        "end the blocking processes, or force the switchover with `sundog group move GROUP --force`",
     ),
     "STAYS": Code(
         44,
         WARNING,
         "leader",
-        "an operator's move or stop was given up, as somebody uses the group there; says where it stays",
-        "ask those who use it to leave, or insist: `sundog group move GROUP --anyway`",
+        "an operator's switchover or stop was aborted because the group is in use; the entry names the node where "
+        "it stays",
+        "end the blocking processes, or force the switchover with `sundog group move GROUP --force`",
     ),
     "STOP-FAILED": Code(
         45,
         ERROR,
         "owner",
-        "an instance would not stop",
-        "end what holds it up: `svcs -L FMRI` has what the stop method said",
+        "a resource failed to stop",
+        "end the blocking processes; `svcs -L FMRI` shows the path of the stop method's log",
     ),
     "SELF-FENCING": Code(
         46,
         ERROR,
         "owner",
-        "the host resets itself: because something would not stop (`on_stop_failed: fence`), or because it was "
-        "paused and the cluster has gone on without it",
-        "find out what would not stop, or what paused the host; it joins again after its boot",
+        "the node resets its own host, because a resource failed to stop (`on_stop_failed: fence`), or because the "
+        "host was paused and the cluster continued without it",
+        "find out which resource failed to stop, or what paused the host; the node rejoins after it boots",
     ),
-    "ADOPTED": Code(47, NOTICE, "owner", "the daemon has started and found a group running"),
+    "ADOPTED": Code(47, NOTICE, "owner", "the coordinator started, and found a group already running"),
     "PERMIT-REFUSED": Code(
         48,
         WARNING,
         "the node",
-        "a start method asked and was refused; the text says why",
-        "start groups by `sundog group online`, not their instances by svcadm",
+        "a start method was refused a permit; the entry gives the reason",
+        "start groups with `sundog group online`; do not enable their SMF instances with svcadm",
     ),
-    "REQUEST-REFUSED": Code(49, WARNING, "the node", "what svcadm asked for was refused", "do what the text says"),
+    "REQUEST-REFUSED": Code(
+        49, WARNING, "the node", "a request that was made with svcadm was refused", "follow the advice in the message"
+    ),
     "SUSPENDED-DOWN": Code(
-        116, ERROR, "leader", "a suspended group is down with its host, and starts nowhere", "`sundog resume`"
+        116,
+        ERROR,
+        "leader",
+        "the node of a suspended group is down, and the group does not fail over",
+        "to allow the failover, run `sundog resume`",
     ),
 }

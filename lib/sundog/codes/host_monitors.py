@@ -1,4 +1,4 @@
-"""Codes of a host's own monitors."""
+"""Journal codes of host monitors."""
 
 from sundog.codes.code import ERROR, NOTICE, Code
 
@@ -7,9 +7,9 @@ HOST_MONITORS = {
         210,
         ERROR,
         "the node",
-        "one of the host's own monitors has confirmed a bad answer",
-        "repair what it names; `sundog monitor test NAME` asks again",
+        "a host monitor failed its health check, and the failure is confirmed",
+        "fix the reported problem; to repeat the health check, run `sundog monitor test NAME`",
     ),
-    "HOST-MONITOR-GOOD": Code(211, NOTICE, "the node", "that monitor has a good answer again"),
-    "HOST-MONITOR-SCRIPT": Code(212, NOTICE, "the node", "the `recovery.script` of a bad host monitor is run"),
+    "HOST-MONITOR-GOOD": Code(211, NOTICE, "the node", "a failed host monitor passes its health check again"),
+    "HOST-MONITOR-SCRIPT": Code(212, NOTICE, "the node", "the `recovery.script` of a failed host monitor is being run"),
 }

@@ -1,4 +1,4 @@
-"""Codes of a host, its links, vote holders and coordinator."""
+"""Journal codes of one node: its host, heartbeat links, quorum devices and coordinator."""
 
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
@@ -7,209 +7,220 @@ HOSTS: dict[str, Code] = {
         63,
         ERROR,
         "the node",
-        "the device of a serial link cannot be used",
-        "compare the link's `device` with /dev/cua, and see that nothing else has it open (ttymon)",
+        "the device of a serial heartbeat link cannot be used",
+        "compare the link's `device` with /dev/cua, and check that no other process, such as ttymon, has it open",
     ),
     "TARGETS-LOST": Code(
         64,
         WARNING,
         "the node",
-        "too few of the ping arbiter's targets have answered for L",
-        "ping the targets from this host; name others if they are gone for good",
+        "too few ping targets of the tie-breaker have responded for `timing.timeout`",
+        "ping the targets from this host; if they are permanently gone, configure other targets",
     ),
-    "TARGETS-REACHED": Code(65, NOTICE, "the node", "the ping arbiter's targets answer again"),
+    "TARGETS-REACHED": Code(65, NOTICE, "the node", "the ping targets of the tie-breaker respond again"),
     "ARBITER-NO-SOCKET": Code(
         66,
         ERROR,
         "the node",
-        "the raw socket for the pings cannot be opened",
+        "the raw socket for the tie-breaker's pings cannot be opened",
         "run the coordinator as root with the privilege net_icmpaccess",
     ),
     "GAVE-WAY": Code(
         67,
         ERROR,
         "the node",
-        "this node gives way in a fork: its vote file is set aside as /var/sundog/ledger.forked, and its "
-        "coordinator begins again",
+        "this node is the losing node of a split brain: its vote file is moved to /var/sundog/ledger.forked, and its "
+        "coordinator restarts",
         "see FORK",
     ),
     "WRONG-CLUSTER": Code(
         68,
         ERROR,
         "the node",
-        "a node sends frames of another cluster's name, or with another `timing.timeout` (said once of each); they"
-        " are dropped",
-        "give one of two clusters on this network another name or port, or both nodes the same `timing.timeout`",
+        "a node sends heartbeats with another cluster name, or with another `timing.timeout`; they are dropped, and "
+        "each sender is logged once",
+        "if two clusters share this network, change the name or port of one; otherwise set the same `timing.timeout` "
+        "on both nodes",
     ),
     "WRONG-KEY": Code(
         69,
         WARNING,
         "the node",
-        "an address sends frames of this cluster's name with another key (said once of each); they are dropped",
-        "put the cluster's key on that host, or take it out of this network",
+        "an address sends heartbeats with this cluster's name but another key; they are dropped, and each sender is "
+        "logged once",
+        "install the cluster's key on that host, or remove the host from this network",
     ),
     "LINK-NO-ADDRESS": Code(
         70,
         ERROR,
         "the node",
-        "a link's own address is absent from this host",
+        "the local address of a heartbeat link is not configured on this host",
         "bring the address up (`ipadm show-addr`), or correct cluster.yaml",
     ),
-    "LINK-BOUND": Code(71, NOTICE, "the node", "a link that could not be used here can be used now"),
+    "LINK-BOUND": Code(71, NOTICE, "the node", "a heartbeat link that could not be used on this host works now"),
     "DISK-FAILED": Code(
         72,
         ERROR,
         "the node",
-        "a disk holder cannot be written or read",
-        "look at the disk and its paths: `iostat -En`, `fmadm faulty`",
+        "a quorum disk cannot be read or written",
+        "check the disk and its paths: `iostat -En`, `fmadm faulty`",
     ),
-    "DISK-BACK": Code(73, NOTICE, "the node", "a disk holder works again, also after HOLDER-REFUSED"),
+    "DISK-BACK": Code(73, NOTICE, "the node", "a quorum disk works again, after DISK-FAILED or HOLDER-REFUSED"),
     "HOLDER-FAILED": Code(
         74,
         ERROR,
         "the node",
-        "a witness or the ensemble gives no answer in time",
-        "see that the witness or ensemble runs and can be reached from here",
+        "a witness or the ZooKeeper ensemble does not respond in time",
+        "check that the witness or ensemble is running and reachable from this host",
     ),
-    "HOLDER-BACK": Code(75, NOTICE, "the node", "a witness or the ensemble answers again"),
+    "HOLDER-BACK": Code(75, NOTICE, "the node", "a witness or the ZooKeeper ensemble responds again"),
     "HOLDER-REFUSED": Code(
         76,
         ERROR,
         "the node",
-        "a vote holder is there and will not or must not vote for this node: another key, another cluster, another"
-        " version, older files put back, a partition that holds something else or is too small, a second name for "
-        "the same store; with what to do",
-        "do what the text says",
+        "a voter is reachable, but this node cannot use its vote. Possible reasons are a different key, cluster or "
+        "version, restored older files, a partition that holds other data or is too small, or two names for the "
+        "same store",
+        "follow the advice in the message",
     ),
     "HOLDER-FORGOT": Code(
         77,
         WARNING,
         "the node",
-        "a vote holder has another life than before: its files were lost or replaced, and what it acknowledged "
-        "with them",
-        "find out why its files were lost or replaced",
+        "a voter has a new store ID: its files were lost or replaced, and with them the data that it had acknowledged",
+        "find out why the voter's files were lost or replaced",
     ),
     "HOST-SICK": Code(
         78,
         WARNING,
         "the node",
-        "a probe of this host found trouble",
-        "do what the text says: it tells what this host lacks",
+        "a health check of this host failed",
+        "follow the advice in the message, which names the host's problem",
     ),
-    "HOST-WELL": Code(79, NOTICE, "the node", "the host is well again"),
+    "HOST-WELL": Code(79, NOTICE, "the node", "the host is healthy again"),
     "HOST-RESET": Code(
         80,
         ERROR,
         "the node",
-        "trouble has lasted its time on a node that runs something: it resets itself",
-        "find out what the host lacked: HOST-SICK in the lines before",
+        "the host stayed unhealthy beyond its timeout while it ran a group, so the node resets it (self-fencing)",
+        "find the host's problem in the preceding HOST-SICK entries",
     ),
     "ACCEPT-FAILED": Code(
         81,
         ERROR,
         "the node",
-        "no connection can be accepted for want of descriptors or memory; it is tried each second, and said once a"
-        " minute at most",
-        "see who uses up descriptors or memory on this host",
+        "the coordinator cannot accept connections, for lack of file descriptors or memory; it retries every second, "
+        "and logs this at most once a minute",
+        "find the process that uses up file descriptors or memory on this host",
     ),
     "LOOP-LATE": Code(
         82,
         WARNING,
         "the node",
-        "the daemon was held up for more than L/4; said once a minute at most",
-        "look for load, memory that is paged out, or a root disk that hangs",
+        "the coordinator was delayed by more than a quarter of `timing.timeout`; logged at most once a minute",
+        "check for high load, paging or a hung root disk",
     ),
     "WATCHDOG-FAILED": Code(
         83,
         ERROR,
         "the node",
-        "the controller's watchdog does not take its commands",
-        "see whether the BMC answers: `ipmitool mc watchdog get`",
+        "the BMC's watchdog does not accept commands",
+        "check that the BMC responds: `ipmitool mc watchdog get`",
     ),
-    "WATCHDOG-BACK": Code(84, NOTICE, "the node", "the controller's watchdog takes its commands again"),
+    "WATCHDOG-BACK": Code(84, NOTICE, "the node", "the BMC's watchdog accepts commands again"),
     "FAILFAST-OLD": Code(
         85,
         WARNING,
         "the node",
-        "failfast is of an earlier version, which knows no `expiry`, `watchdog` and `shutdown`",
-        "restart it while no group runs here: `svcadm restart system/sundog/failfast`",
+        "failfast runs an earlier version, which does not support `expiry`, `watchdog` and `shutdown`",
+        "restart failfast while no group runs on this node: `svcadm restart system/sundog/failfast`",
     ),
     "FAILFAST-SILENT": Code(
         86,
         ERROR,
         "the node",
         "failfast does not acknowledge deadlines",
-        "see why it does not run: `svcs -xv system/sundog/failfast`",
+        "find out why failfast is not running: `svcs -xv system/sundog/failfast`",
     ),
     "FAILFAST-BACK": Code(87, NOTICE, "the node", "failfast acknowledges deadlines again"),
     "RESOURCE-WARNING": Code(
         88,
         WARNING,
         "the node",
-        "a resource serves, and the monitor has found something that an operator should know; said once",
-        "do what the text says, before it becomes a failure",
+        "a resource works, but its health check passed with a warning; logged once",
+        "fix the reported problem before it causes a failure",
     ),
     "MONITOR-MISSED": Code(
         89,
         WARNING,
         "the node",
-        "groups have run here for a minute and nobody looks at them",
-        "`svcadm enable system/sundog/monitor`",
+        "groups have run on this node for a minute without health checks",
+        "run `svcadm enable system/sundog/monitor`",
     ),
-    "MONITOR-BACK": Code(90, NOTICE, "the node", "the monitor looks at the groups here again"),
+    "MONITOR-BACK": Code(90, NOTICE, "the node", "health checks are running on this node again"),
     "METHOD-FAILED": Code(
         91,
         WARNING,
         "the node",
-        "a start or stop method failed, with its reason",
+        "a start or stop method failed; the entry gives the reason",
         "read the resource's log: `svcs -L FMRI`",
     ),
     "SCRIPT-FAILED": Code(
         92,
         WARNING,
         "the node",
-        "the script before a step of recovery failed, or took longer than a minute; the step was taken",
-        "run the script by hand; it has a minute",
+        "the script that runs before a recovery action failed, or took longer than a minute; the action was still "
+        "carried out",
+        "test the script manually; it must finish within a minute",
     ),
     "SVCADM-FAILED": Code(
-        93, ERROR, "the node", "svcadm failed", "see whether SMF answers: `svcs -xv`, /var/svc/log of svc.startd"
+        93,
+        ERROR,
+        "the node",
+        "svcadm failed",
+        "check that SMF responds: run `svcs -xv`, and read the log of svc.startd in /var/svc/log",
     ),
     "SVCS-FAILED": Code(
-        94, ERROR, "the node", "svcs failed", "see whether SMF answers: `svcs -xv`, /var/svc/log of svc.startd"
+        94,
+        ERROR,
+        "the node",
+        "svcs failed",
+        "check that SMF responds: run `svcs -xv`, and read the log of svc.startd in /var/svc/log",
     ),
     "DISABLED-HERE": Code(
         95,
         NOTICE,
         "the node",
-        "an instance was disabled that somebody had enabled around the cluster",
-        "start groups by `sundog group online`, not their instances by svcadm",
+        "the node disabled an SMF instance that had been enabled outside the cluster's control",
+        "start groups with `sundog group online`; do not enable their SMF instances with svcadm",
     ),
-    "CONFIGURED": Code(96, NOTICE, "the node", "a configuration is in force here"),
+    "CONFIGURED": Code(96, NOTICE, "the node", "a configuration became active on this node"),
     "CONFIG-NOT-TAKEN": Code(
         97,
         ERROR,
         "the node",
-        "a configuration that the cluster has agreed on cannot be used here, or SMF refuses the instances of some of "
-        "its groups, and why. The host keeps trying",
-        "do what the text says, then `sundog apply` again",
+        "this node cannot use the configuration that the cluster has accepted, or SMF refuses the instances of some "
+        "groups; the entry gives the reason. The node keeps retrying",
+        "follow the advice in the message, then run `sundog apply` again",
     ),
     "CONFIG-EDITED": Code(
         98,
         ERROR,
         "the node",
-        "cluster.yaml was changed by hand while groups run here, and the coordinator restarted: they go on by the "
-        "one before, and the changed files are in /etc/sundog/edited",
-        "compare them with what is in force, and apply what you want: `sundog apply /etc/sundog/edited/cluster.yaml`",
+        "cluster.yaml was edited in place while groups ran on this node, and the coordinator then restarted. The "
+        "groups keep the previous configuration, and the edited files are in /etc/sundog/edited",
+        "compare the edited files with the active configuration; to use them, run `sundog apply "
+        "/etc/sundog/edited/cluster.yaml`",
     ),
     "IDENTITY-WRONG": Code(
         99,
         ERROR,
         "the node",
-        "this host's name is no node's, or another's, or its key file cannot be used, holds another key, or is not"
-        " root's: it goes on as it was until its next boot",
-        "put the name or the key file back before this host boots again",
+        "the hostname matches no node or another node, or the key file is unusable, holds another key or is not owned "
+        "by root. The node keeps its previous identity until the next boot",
+        "restore the hostname or the key file before this host reboots",
     ),
-    "IDENTITY-RIGHT": Code(100, NOTICE, "the node", "the host's name and key file are right again"),
+    "IDENTITY-RIGHT": Code(100, NOTICE, "the node", "the hostname and the key file are correct again"),
     "FRAME-TOO-LARGE": Code(
         101,
         ERROR,
@@ -221,67 +232,76 @@ HOSTS: dict[str, Code] = {
         102,
         NOTICE,
         "the node",
-        "the coordinator is disabled here and no leader answers: the group only stops, and the cluster learns of "
-        "it when the lease is over, or the fence device has confirmed it",
+        "the coordinator was disabled on this node while no leader responds, so a group is stopped without a "
+        "switchover. The cluster learns of the stop when the lease expires, or when a fence device confirms it",
     ),
     "END-WAITS": Code(
         103,
         WARNING,
         "the node",
-        "the coordinator is disabled here, and goes on for groups that somebody uses; says who. It looks again "
-        "after 5 s to a minute",
-        "ask those who use the group to leave, or insist: `sundog group offline GROUP --anyway`",
+        "the coordinator was disabled on this node, but its shutdown waits for groups that are in use; the entry lists "
+        "the blocking processes. It checks again after 5 s to a minute",
+        "end the blocking processes, or force the stop with `sundog group offline GROUP --force`",
     ),
     "END-CALLED-OFF": Code(
         104,
         NOTICE,
         "the node",
-        "the coordinator was enabled again before it had ended: what runs here goes on, with the next one",
+        "the coordinator was enabled again before its shutdown had finished; the groups on this node keep running "
+        "under the next coordinator",
     ),
     "VOTE-NEEDED": Code(
         105,
         WARNING,
         "the node",
-        "the coordinator is disabled here and has stopped its groups, but votes on until other nodes that run "
-        "groups can do without it, or have stopped them too: a few seconds. Where the leader is of an earlier "
-        "version it waits for half of `protection.shutdown` at most, and these lose their majority then",
+        "the coordinator was disabled on this node and has stopped its groups. It keeps voting, normally for a few "
+        "seconds, until the nodes that still run groups have quorum without it, or have stopped their groups too. If "
+        "the leader runs an earlier version, it waits for at most half of `protection.shutdown`, and those nodes then "
+        "lose quorum",
     ),
     "LEAVING": Code(
         106,
         ERROR,
         "the node",
-        "the cluster refuses this node, with the reason",
-        "do what the text says, then `svcadm clear system/sundog/coordinator` if it is in maintenance",
+        "the coordinator shuts down because the cluster refuses this node; the entry gives the reason",
+        "follow the advice in the message, then run `svcadm clear system/sundog/coordinator` if the service is in "
+        "maintenance",
     ),
     "SYSLOG-LOST": Code(
         107,
         WARNING,
         "the node",
-        "in syslog only: while syslogd hung, so many lines were left out",
-        "see whether syslogd hangs; `sundog log` has the lines",
+        "only in syslog: lines were dropped while syslogd hung; the entry gives their number",
+        "check whether syslogd hangs; `sundog log` shows the missing lines",
     ),
     "STANDBY-UNFIT": Code(
         108,
         WARNING,
         "the node",
-        "a group that does not run here could not come to this host, as two looks in a row have found; says why",
-        "do what the text says: until then the group has one host less to go to",
+        "this standby is not ready: two consecutive checks found that it could not take over a group. The entry gives "
+        "the reason",
+        "fix the reported problem; until then the group cannot fail over to this node",
     ),
-    "STANDBY-FIT": Code(109, NOTICE, "the node", "the group could come to this host again"),
-    "ASKED": Code(110, NOTICE, "the node", "somebody has asked for something by a command there; says who, and what"),
+    "STANDBY-FIT": Code(109, NOTICE, "the node", "this standby is ready to take over the group again"),
+    "ASKED": Code(
+        110,
+        NOTICE,
+        "the node",
+        "a user requested an action with a command on this node; the entry names the user and the action",
+    ),
     "NOTE": Code(
         111,
         NOTICE,
         "the node",
-        "a line that an operator or a script has written by `sundog log --say`, with the severity that it has chosen",
+        "an operator or a script wrote this entry with `sundog log --say`, and chose its severity",
     ),
     "NO-LEADER": Code(
         112,
         ERROR,
         "the node",
-        "it has heard no leader for 30 s: nothing is started or moved, and what ran there has stopped; "
-        "says what is waited for",
-        "bring back the hosts or holders that are named: `sundog quorum status`",
+        "no quorum: the node has had no leader for 30 s. No group is started or moved, and the node's groups have "
+        "stopped; the entry names what is missing",
+        "bring back the missing nodes or quorum devices; see `sundog quorum status`",
     ),
-    "LEADER-BACK": Code(113, NOTICE, "the node", "it hears a leader again"),
+    "LEADER-BACK": Code(113, NOTICE, "the node", "the node has quorum and a leader again"),
 }

@@ -1,4 +1,4 @@
-"""Codes of what hosts and clusters tell each other."""
+"""Journal codes of messages between nodes, and of events between clusters."""
 
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
@@ -7,33 +7,35 @@ MESSAGES: dict[str, Code] = {
         230,
         ERROR,
         "the other nodes",
-        "a host has said why it resets itself",
-        "`sundog log --host NODE` has its last lines",
+        "a node reported the reason for a reset of its own host (self-fencing)",
+        "run `sundog log --host NODE` to see its final log lines",
     ),
-    "GROUP-BACK": Code(231, NOTICE, "leader", "a group serves again; says how long it was away"),
-    "NODE-LEAVES": Code(580, NOTICE, "the node", "its coordinator ends in an orderly way; only in the chronicle"),
-    "NODE-REMOVED": Code(581, NOTICE, "every node", "a node is no longer a member; only in the chronicle"),
-    "EVENT-SENT": Code(232, NOTICE, "the sender", "a linked cluster has carried out an event"),
+    "GROUP-BACK": Code(231, NOTICE, "leader", "a group is available again; the entry gives its downtime"),
+    "NODE-LEAVES": Code(
+        580, NOTICE, "the node", "the node's coordinator is shutting down cleanly; only in the cluster history"
+    ),
+    "NODE-REMOVED": Code(581, NOTICE, "every node", "a node was removed from the cluster; only in the cluster history"),
+    "EVENT-SENT": Code(232, NOTICE, "the sender", "a remote cluster has carried out an event"),
     "EVENT-WAITS": Code(
         233,
         WARNING,
         "the sender",
-        "a linked cluster has not taken an event; it is sent again for a day",
-        "`sundog event list` says why",
+        "a remote cluster has not accepted an event; the event is retried for a day",
+        "run `sundog event list` to see why",
     ),
-    "EVENT-DONE": Code(234, NOTICE, "owner", "an event of a linked cluster was carried out for a group"),
+    "EVENT-DONE": Code(234, NOTICE, "owner", "an event from a remote cluster was carried out for a group"),
     "EVENT-FAILED": Code(
         235,
         ERROR,
         "the sender, owner",
-        "an event was not carried out, or its action failed; it is not sent again",
-        "mend the cause, then `sundog event send CLUSTER EVENT` on the sender",
+        "an event was not carried out, or its action failed; the event is not retried",
+        "fix the cause, then run `sundog event send CLUSTER EVENT` on the sender",
     ),
     "EVENT-REFUSED": Code(
         236,
         WARNING,
         "the node",
         "an event has a wrong signature or an unknown sender, or the port is in use",
-        "compare `cluster_links` and the link's key on both sides",
+        "compare `cluster_links` and the link's key on both clusters",
     ),
 }

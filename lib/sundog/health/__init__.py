@@ -1,5 +1,5 @@
-"""The health model: one verdict and a list of problems, from the ledger and what all nodes report. Pure.
+"""The health model: derives the overall health and a list of problems from the ledger and the nodes' reports. Pure.
 
-catalogue.py has every problem code, evidence.py what the nodes report, and model.py the function that judges it.
-The coordinator (daemon/reports/) carries the evidence between nodes. Everything else only displays the result.
+catalogue.py lists the problem codes, evidence.py defines the reports, and model.py evaluates them. The coordinator
+(daemon/reports/) exchanges the evidence between nodes. All other code only displays the result.
 """

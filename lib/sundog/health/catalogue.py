@@ -1,8 +1,10 @@
-"""Every problem code, with its severity and how alerts treat it. docs/reference/health.md has the same table."""
+"""The catalogue of problem codes, with the severity and alert delay of each. docs/reference/health.md has the same
+table.
+"""
 
 from typing import NamedTuple
 
-#: The verdict on a cluster. `critical` also names a severity.
+#: The overall health of a cluster. `critical` also names a severity.
 OK = "ok"
 DEGRADED = "degraded"
 CRITICAL = "critical"
@@ -14,10 +16,11 @@ SEVERITIES = (CRITICAL, WARNING, UNKNOWN)
 
 
 class ProblemType(NamedTuple):
-    """`subject` is the kind of thing that has the problem.
+    """The properties of one problem code. `subject` is the kind of object that has the problem.
 
-    A problem is in the status at once. It is worth an alert only when it has lasted `alert_after_s`, so that a start or
-    an election sends none. `incident`: the incident history reports the same event, with its own alert.
+    A problem appears in the status at once, but causes an alert only when it has lasted `alert_after_s`, so that a
+    start or an election sends none. `incident` is true if the incident history reports the same event with its own
+    alert.
     """
 
     severity: str
@@ -38,16 +41,20 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
         "the group's owner is down, and the failover waits for fencing or a timeout",
         incident=True,
     ),
-    "group-down": ProblemType(CRITICAL, "group", 30, "a wanted group runs nowhere", incident=True),
-    "group-stop-failed": ProblemType(CRITICAL, "group", 10, "the group did not stop on its owner", incident=True),
+    "group-down": ProblemType(CRITICAL, "group", 30, "a group that should be online runs on no node", incident=True),
+    "group-stop-failed": ProblemType(CRITICAL, "group", 10, "the group failed to stop on its owner", incident=True),
     "group-unhealthy": ProblemType(
         CRITICAL, "group", 30, "a resource of an online group failed its health check, or is not online", incident=True
     ),
-    "group-recovering": ProblemType(CRITICAL, "group", 60, "the group stops or starts after a failure", incident=True),
+    "group-recovering": ProblemType(
+        CRITICAL, "group", 60, "the group is stopping or starting after a failure", incident=True
+    ),
     "cluster-stopped": ProblemType(WARNING, "cluster", 0, "an operator ran `sundog cluster stop`"),
     "node-down": ProblemType(WARNING, "node", 30, "a node is down or not in the cluster", incident=True),
     "node-detached": ProblemType(WARNING, "node", 0, "a node runs its groups without a coordinator"),
-    "vote-lost": ProblemType(WARNING, "vote", 15, "a witness, quorum disk, arbiter or running node does not vote"),
+    "vote-lost": ProblemType(
+        WARNING, "vote", 15, "a witness, quorum disk, ping tie-breaker or running node does not vote"
+    ),
     "vote-unreachable": ProblemType(WARNING, "vote", 15, "one node cannot reach a quorum device that others reach"),
     "link-lost": ProblemType(WARNING, "link", 15, "a heartbeat link does not work between nodes that are up"),
     "fence-device-failed": ProblemType(WARNING, "fence-device", 15, "a fence device failed its last test"),
@@ -55,26 +62,24 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "stale-mirror": ProblemType(WARNING, "pool", 15, "a device of a redundant pool lacks recent writes"),
     "stray-resource": ProblemType(WARNING, "group", 15, "a resource is active on a node without a permit"),
     "group-needs-start": ProblemType(WARNING, "group", 60, "a group with `start: manual` waits for an operator"),
-    "failure-recorded": ProblemType(
-        WARNING, "group", 60, "a recent failure keeps the group from a node", incident=True
-    ),
+    "failure-recorded": ProblemType(WARNING, "group", 60, "a recent failure keeps the group off a node", incident=True),
     "host-unhealthy": ProblemType(
-        WARNING, "node", 15, "a probe of `protection` fails, or its name, key, watchdog or SCSI key is wrong"
+        WARNING, "node", 15, "a `protection` check of the host fails, or its name, key, watchdog or SCSI key is wrong"
     ),
-    "host-monitor-failed": ProblemType(WARNING, "monitor", 15, "a monitor of the host is bad", incident=True),
+    "host-monitor-failed": ProblemType(WARNING, "monitor", 15, "a host monitor failed its health check", incident=True),
     "state-disk-full": ProblemType(WARNING, "node", 0, "/var/sundog is full"),
     "state-disk-low": ProblemType(WARNING, "node", 60, "/var/sundog is 90 % full, with less than 1 GiB free"),
     "failfast-down": ProblemType(WARNING, "daemon", 30, "failfast does not answer, so the node starts no group"),
-    "monitord-down": ProblemType(WARNING, "daemon", 60, "monitord does not run, so nothing checks what runs there"),
+    "monitord-down": ProblemType(WARNING, "daemon", 60, "monitord is not running, so the node runs no health checks"),
     "alertd-down": ProblemType(WARNING, "daemon", 30, "alerts are configured, and alertd is absent or hangs"),
     "alert-channel-failed": ProblemType(WARNING, "alert", 60, "an alert channel does not accept its alerts"),
     "history-failed": ProblemType(
         WARNING, "daemon", 60, "an internal error keeps a node from writing or merging the incident history"
     ),
     "layout-failed": ProblemType(WARNING, "node", 30, "a node cannot set up the SMF instances of the configuration"),
-    "config-not-in-force": ProblemType(WARNING, "node", 120, "a node runs another configuration than the cluster"),
+    "config-not-in-force": ProblemType(WARNING, "node", 120, "a node does not run the cluster's active configuration"),
     "check-failed": ProblemType(
-        WARNING, "check", 60, "a health check is bad, but frozen, suspended or only a part of `any` or `all`"
+        WARNING, "check", 60, "a health check fails, but is frozen, suspended or only a member of `any` or `all`"
     ),
     "check-warning": ProblemType(WARNING, "check", 60, "a health check passes with a warning, such as a full pool"),
     "group-misplaced": ProblemType(WARNING, "group", 600, "a running group breaks a placement rule"),
@@ -82,13 +87,15 @@ PROBLEM_TYPES: dict[str, ProblemType] = {
     "group-in-transition": ProblemType(
         WARNING, "group", 120, "a planned start, restart or switchover is in progress, or a restart by SMF"
     ),
-    "maintenance": ProblemType(WARNING, "maintenance", 0, "something is drained, suspended, frozen or stretched"),
+    "maintenance": ProblemType(
+        WARNING, "maintenance", 0, "a drain, suspension, frozen monitor or timeout multiplier is active"
+    ),
     "leader-election": ProblemType(UNKNOWN, "cluster", 30, "the leader is gone, and this node's lease still holds"),
     "health-failed": ProblemType(
-        UNKNOWN, "daemon", 60, "an internal error keeps a node from working out or exchanging the health"
+        UNKNOWN, "daemon", 60, "an internal error keeps a node from computing or exchanging health reports"
     ),
     "report-missing": ProblemType(UNKNOWN, "node", 60, "a node is up, but its health report is missing or old"),
     "monitord-hung": ProblemType(UNKNOWN, "daemon", 20, "monitord is silent, so its last results count as unknown"),
-    "check-unknown": ProblemType(UNKNOWN, "check", 60, "a health check cannot tell, or its result is overdue"),
+    "check-unknown": ProblemType(UNKNOWN, "check", 60, "a health check has an unknown or overdue result"),
     "fence-device-untested": ProblemType(UNKNOWN, "fence-device", 300, "no node has tested a fence device yet"),
 }

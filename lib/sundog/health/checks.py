@@ -1,4 +1,4 @@
-"""The problems that a node finds in the results of its own health checks. The rows are those of the status."""
+"""Finds problems in the results of a node's own health checks. The rows have the same form as in the status."""
 
 from typing import Any, Iterator, Mapping, Optional, Union
 
@@ -11,16 +11,16 @@ Row = Mapping[str, Any]
 
 #: A first result is overdue this long after the check's interval and timeout have passed.
 _SPARE_S = 15.0
-#: SMF starts an instance in another state again by itself, as after `svcadm restart`.
+#: SMF restarts an instance in any other state on its own, for example after `svcadm restart`.
 _STOPPED_STATES = ("maintenance", "disabled")
 
 
 def of_group(
     group: Group, node: str, ledger: Ledger, states: Mapping[str, str], rows: Mapping[str, Row], online_s: float
 ) -> Iterator[Problem]:
-    """Judge a group that has been online on `node` for `online_s`.
+    """Yield the problems of a group that has been online on `node` for `online_s` seconds.
 
-    `states` are the SMF states of its resources, and `rows` the results of its checks by resource or monitor.
+    `states` has the SMF states of its resources, and `rows` the check results by resource or monitor.
     """
     frozen = upkeep.parts(ledger.upkeep, group.name)
     is_suspended = upkeep.suspended(ledger.upkeep, group.name) is not None
@@ -32,14 +32,17 @@ def of_group(
     for check in (one for one in checks if one.name in rows):
         row = rows[check.name]
         name = f"{group.name}.{check.name}"
-        is_monitor = isinstance(check, Monitor)
         is_paused = is_suspended or check.name in frozen or getattr(check, "resource", "") in frozen
         if row["state"] == "bad" and row.get("acts", True) and not is_paused:
-            said = row["said"] or "it does not serve"
-            failures.append(f"{check.name} says: {said}" if is_monitor else f"{check.name} ill: {said}")
+            reason = row["said"] or "no reason given"
+            failures.append(f"health check {check.name} failed: {reason}")
             continue
         is_starting = online_s < (check.start_wait_s if isinstance(check, Monitor) else check.settles_s)
-        remedy = f"run 'sundog monitor test {name}'" if is_monitor else f"see 'sundog status {group.name}' on {node}"
+        remedy = (
+            f"run 'sundog monitor test {name}'"
+            if isinstance(check, Monitor)
+            else f"see 'sundog status {group.name}' on {node}"
+        )
         problem = _of_row(name, node, check, {**row, "for_s": min(row["for_s"], online_s)}, remedy)
         if problem is not None:
             is_planned = is_paused or (is_starting and problem.code == "check-unknown")
@@ -58,14 +61,14 @@ def of_group(
             "group-in-transition",
             group.name,
             node,
-            f"SMF restarts {', '.join(not_online)} of group {group.name} on {node}",
+            f"SMF is restarting {', '.join(not_online)} of group {group.name} on {node}",
             f"if this lasts, see 'svcs -x' on {node}",
             group.name,
         )
 
 
 def of_host(cluster: Cluster, node: str, ledger: Ledger, rows: Mapping[str, Row]) -> Iterator[Problem]:
-    """Judge the monitors of the host itself."""
+    """Yield the problems that the host monitors report."""
     frozen = upkeep.parts(ledger.upkeep, "")
     members = {name for monitor in cluster.monitors for name in monitor.members}
     for monitor in (one for one in cluster.monitors if one.name in rows):
@@ -73,7 +76,9 @@ def of_host(cluster: Cluster, node: str, ledger: Ledger, rows: Mapping[str, Row]
         row = rows[monitor.name]
         remedy = f"run 'sundog monitor test {name} --node {node}'"
         if row["state"] == "bad" and name not in frozen and name not in members:
-            yield Problem("host-monitor-failed", name, node, f"{node}: {name} says: {row['said']}", remedy)
+            yield Problem(
+                "host-monitor-failed", name, node, f"host monitor {name} failed on {node}: {row['said']}", remedy
+            )
             continue
         problem = _of_row(name, node, monitor, row, remedy)
         if problem is not None:
@@ -81,7 +86,10 @@ def of_host(cluster: Cluster, node: str, ledger: Ledger, rows: Mapping[str, Row]
 
 
 def _of_row(name: str, node: str, check: Union[Resource, Monitor], row: Row, remedy: str) -> Optional[Problem]:
-    """A check that is waiting for its first result has no problem yet: the start has just succeeded."""
+    """Return the problem in one check result, if any.
+
+    A check that is waiting for its first result has no problem yet, because the start has just succeeded.
+    """
     subject = f"health check {name} on {node}"
     state = row["state"]
     if state == "bad":

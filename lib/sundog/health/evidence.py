@@ -1,4 +1,4 @@
-"""What the health model judges besides the ledger: a report of each node, and the leader's view of the cluster."""
+"""The inputs of the health model besides the ledger: each node's report, and the leader's view of the cluster."""
 
 from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
@@ -6,7 +6,7 @@ from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
 from sundog.health.problem import Problem
 
-#: Why a voter does not vote.
+#: Reasons why a voter has no vote.
 SILENT = "silent"
 DISTRUSTED = "distrusted"
 REINITIALISED = "reinitialised"
@@ -23,11 +23,14 @@ class FenceTest(NamedTuple):
 
 
 class NodeReport(NamedTuple):
-    """What only the node itself can know. It changes with the state of the node, and not as time passes."""
+    """The facts that only the node itself knows.
+
+    A report changes with the node's state, not with the passing of time.
+    """
 
     problems: tuple[Problem, ...] = ()  # of its host, daemons and health checks
-    reached: tuple[str, ...] = ()  # quorum devices and disk links that answered lately
-    unreached: tuple[str, ...] = ()  # those that have been silent for long
+    reached: tuple[str, ...] = ()  # quorum devices and disk links that responded recently
+    unreached: tuple[str, ...] = ()  # quorum devices and disk links that have been silent for a long time
     silent_links: tuple[tuple[str, str], ...] = ()  # peer and link
     fence_tests: tuple[FenceTest, ...] = ()
     resources: Mapping[str, Mapping[str, str]] = {}  # group -> resource -> state, where that is not online
@@ -35,19 +38,20 @@ class NodeReport(NamedTuple):
 
 
 class ClusterView(NamedTuple):
-    """What the leader knows from heartbeats and votes. Without a leader, only `silent` is known."""
+    """The facts that the leader derives from heartbeats and votes. Without a leader, only `silent` is known."""
 
-    silent: tuple[str, ...] = ()  # nodes that have not been heard for timing.timeout
+    silent: tuple[str, ...] = ()  # nodes without a heartbeat for timing.timeout
     lost_votes: Mapping[str, str] = {}  # voter -> why it does not vote
-    no_standby: Mapping[str, str] = {}  # group -> what keeps it from its other nodes
+    no_standby: Mapping[str, str] = {}  # group -> why its other nodes cannot run it
     old_configuration: tuple[str, ...] = ()  # nodes
 
 
 class Evidence(NamedTuple):
-    """`reports` has only the current ones, and `view` is None if there is no current one.
+    """All inputs of the health model. `reports` has only current reports, and `view` is None if there is no current
+    view.
 
-    `has_quorum` stays true through an election, as long as this node's lease lasts. `waits` tells what a node without
-    quorum waits for. `older` names the nodes whose version sends no reports.
+    `has_quorum` stays true during an election, as long as this node's lease lasts. `waits` describes the votes that a
+    node without quorum is missing. `older` names the nodes whose version sends no reports.
     """
 
     cluster: Cluster
@@ -61,7 +65,7 @@ class Evidence(NamedTuple):
     layout_failures: Sequence[Mapping[str, Any]] = ()  # as in the status
 
     def is_up(self, node: str) -> bool:
-        """Is the node heard and, where there is a quorum to admit it, in the cluster?"""
+        """Return whether the node sends heartbeats and, if there is quorum to admit it, has joined the cluster."""
         if self.view is not None and node in self.view.silent:
             return False
         member = self.ledger.members.get(node)

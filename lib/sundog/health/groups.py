@@ -1,4 +1,4 @@
-"""The problems of groups that follow from the ledger: is each wanted group serving, and where it should be?"""
+"""Finds the problems of groups in the ledger: outages, broken placement rules and recorded failures."""
 
 from typing import Iterator, Optional, Sequence
 
@@ -11,14 +11,14 @@ from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STOP_FAILED, GroupEn
 from sundog.health.evidence import Evidence
 from sundog.health.problem import Problem, listed
 
-#: What an owner reports of a group holds only while the group is online there.
+#: An owner's report of these problems is valid only while the group is online on that node.
 _OF_ONLINE_GROUPS = ("group-unhealthy", "group-in-transition", "check-failed", "check-warning", "check-unknown")
 _HIDE_THE_CHECKS = ("monitord-down", "monitord-hung", "report-missing", "node-detached")
 _PLANNED = codes.PLANNED | {codes.NONE, codes.FIRST_START, codes.CLUSTER_STARTED, codes.FAILBACK}
 
 
 def is_current(problem: Problem, evidence: Evidence) -> bool:
-    """Does a problem from a node's report still fit the ledger, which may be newer than the report?"""
+    """Return whether a problem from a node's report still matches the ledger, which may be newer than the report."""
     if problem.group is None or problem.code not in _OF_ONLINE_GROUPS:
         return True
     entry = evidence.ledger.groups.get(problem.group, NEW)
@@ -26,18 +26,23 @@ def is_current(problem: Problem, evidence: Evidence) -> bool:
 
 
 def is_owner_down(entry: GroupEntry, evidence: Evidence) -> bool:
-    """The ledger keeps a group with a dead owner until that node is fenced, or until a stretched timeout ends."""
+    """Return whether the ledger assigns the group to a node that is down.
+
+    The assignment stays until that node is fenced, or until a timeout that was lengthened by a multiplier ends.
+    """
     if entry.state == OFFLINE or entry.owner is None:
         return False
     return not evidence.is_up(entry.owner) and not evidence.ledger.is_detached(entry.owner, entry.boot_id)
 
 
-def serving(evidence: Evidence, found: Sequence[Problem]) -> dict[str, Optional[bool]]:
-    """Return for each group whether it serves: None where the evidence is missing or old."""
-    interrupted = {problem.group for problem in found if problem.code in ("group-unhealthy", "group-in-transition")}
-    unchecked = {problem.group for problem in found if problem.code == "check-unknown"}
-    blind_nodes = {problem.node for problem in found if problem.code in _HIDE_THE_CHECKS}
-    is_unjudged = any(problem.code == "health-failed" for problem in found)
+def serving(evidence: Evidence, known_problems: Sequence[Problem]) -> dict[str, Optional[bool]]:
+    """Return for each group whether it is available, or None if the evidence is missing or old."""
+    interrupted = {
+        problem.group for problem in known_problems if problem.code in ("group-unhealthy", "group-in-transition")
+    }
+    unchecked = {problem.group for problem in known_problems if problem.code == "check-unknown"}
+    unchecked_nodes = {problem.node for problem in known_problems if problem.code in _HIDE_THE_CHECKS}
+    is_incomplete = any(problem.code == "health-failed" for problem in known_problems)
     states: dict[str, Optional[bool]] = {}
     for name in evidence.cluster.groups:
         entry = evidence.ledger.groups.get(name, NEW)
@@ -46,11 +51,12 @@ def serving(evidence: Evidence, found: Sequence[Problem]) -> dict[str, Optional[
         elif entry.state != ONLINE or name in interrupted or is_owner_down(entry, evidence):
             states[name] = False
         else:
-            states[name] = None if is_unjudged or name in unchecked or entry.owner in blind_nodes else True
+            states[name] = None if is_incomplete or name in unchecked or entry.owner in unchecked_nodes else True
     return states
 
 
 def problems(evidence: Evidence) -> Iterator[Problem]:
+    """Yield the problems of all groups."""
     load = Load(evidence.cluster).follow(evidence.ledger.groups)
     for name, group in evidence.cluster.groups.items():
         entry = evidence.ledger.groups.get(name, NEW)
@@ -62,7 +68,7 @@ def problems(evidence: Evidence) -> Iterator[Problem]:
 
 
 def _outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Problem]:
-    """Return why the group does not serve, if it should."""
+    """Return the problem of a group that should be available and is not."""
     owner = entry.owner
     explain = f"see 'sundog explain {name}'"
     if is_owner_down(entry, evidence):
@@ -70,8 +76,8 @@ def _outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Proble
             "group-owner-down",
             name,
             owner,
-            f"group {name} may not be serving: its owner {owner} is down, and the failover has to wait",
-            f"{explain}; if {owner} is surely off, run 'sundog fence confirm {owner}'",
+            f"group {name} may be down: its owner {owner} is down, and the failover is waiting",
+            f"{explain}; if you have verified that {owner} is powered off, run 'sundog fence confirm {owner}'",
             name,
         )
     if entry.state == STOP_FAILED:
@@ -79,7 +85,7 @@ def _outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Proble
             "group-stop-failed",
             name,
             owner,
-            f"group {name} did not stop on {owner}: {entry.why}",
+            f"group {name} failed to stop on {owner}: {entry.why}",
             f"remove the cause, then run 'sundog group clear {name}'",
             name,
         )
@@ -100,7 +106,7 @@ def _outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Proble
 
 
 def _unwanted(name: str, entry: GroupEntry) -> Optional[Problem]:
-    """A group that an operator took offline has no problem. One that the cluster has switched off does."""
+    """Return a problem if the cluster keeps the group offline. A group that an operator took offline has none."""
     message = f"group {name} is {entry.state}: {entry.why}"
     remedy = f"run 'sundog group online {name}'"
     if entry.cause.code in (codes.FINAL_STOP, codes.SPLIT_BRAIN):
@@ -111,7 +117,7 @@ def _unwanted(name: str, entry: GroupEntry) -> Optional[Problem]:
 
 
 def _is_planned(entry: GroupEntry, ledger: Ledger) -> bool:
-    """Is a wanted group away for planned work? One that only follows another group is judged as that one is."""
+    """Return whether a group is down for planned work. A group that only follows another is treated like that group."""
     if entry.cause.code in (codes.DEPENDENCY_OFFLINE, codes.FOLLOWS_PARTNER):
         other = ledger.groups.get(entry.cause.group, NEW)
         return other.state == ONLINE or other.cause.code in _PLANNED
@@ -168,9 +174,9 @@ def _recorded_problems(name: str, entry: GroupEntry) -> Iterator[Problem]:
             f"stop the resource on {stray.node}; until then the group starts on no other node",
             name,
         )
-    for thing, devices in entry.devices.items():
+    for identity, devices in entry.devices.items():
         if devices.stale_since:
-            pool = thing.partition(" ")[2]
+            pool = identity.partition(" ")[2]
             remedy = f"bring the device back or replace it: 'zpool status {pool}'"
             if devices.accepted:
                 remedy += "; an operator has accepted the loss for the next start"

@@ -80,7 +80,7 @@ def _node_problems(evidence: Evidence) -> Iterator[Problem]:
                 "node-detached",
                 node,
                 node,
-                f"{node} runs its groups without a coordinator, and nothing watches or moves them",
+                f"{node} runs its groups without a coordinator, so they have no health checks and no failover",
                 f"run 'svcadm enable -r sundog' on {node}; if it is off, 'sundog fence confirm {node}'",
                 planned=True,
             )
@@ -172,7 +172,7 @@ def _maintenance(evidence: Evidence) -> Iterator[Problem]:
             "maintenance",
             subject,
             None,
-            f"{subject} is stretched {stretch.factor:g} times: {stretch.reason} ({stretch.by})",
+            f"{subject} is multiplied by {stretch.factor:g}: {stretch.reason} ({stretch.by})",
             "to end it, use 'sundog timeouts reset'",
             group or None,
             planned=True,

@@ -1,4 +1,4 @@
-"""Reads the evidence that a node's core has. The coordinator and the simulator both use it."""
+"""Collects health evidence from a node's core. Both the coordinator and the simulator use this module."""
 
 from typing import Callable, Mapping
 
@@ -12,14 +12,14 @@ from sundog.core.node import Node
 from sundog.core.vote import voters, watching
 from sundog.health.evidence import DISTRUSTED, NOT_ADMITTED, REINITIALISED, SILENT, ClusterView, NodeReport
 
-# In parts of timing.timeout, after which the leader counts a vote as lost. By then no report says that a dead device
-# is reached, and none says yet that it is not: so no single node is blamed for it in between.
+# Multiples of timing.timeout, the time after which the leader counts a vote as lost. At that moment no report lists a
+# dead device as reached, and none lists it as unreached yet, so no single node is blamed for the failure.
 _REACHED_WITHIN = 0.5
 _UNREACHED_AFTER = 1.5
 
 
 def has_quorum(node: Node, now: float) -> bool:
-    """Is there a leader, or does the lease from the last one still hold?"""
+    """Return whether there is a leader, or the lease from the last leader is still valid."""
     return node.leader is not None or (node.lease_until is not None and now < node.lease_until)
 
 
@@ -34,14 +34,14 @@ def heard_nodes(node: Node, now: float) -> list[str]:
 
 
 def groups_without_standby(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> Mapping[str, str]:
-    """Return the running groups that no other node could take, each with the reasons."""
+    """Return the running groups that no other node could take over, each with the reasons."""
     return placement.alone(cluster.groups.values(), nodes, ledger)
 
 
 def cluster_view(
     node: Node, now: float, search: Callable[[Cluster, Nodes, Ledger], Mapping[str, str]] = groups_without_standby
 ) -> ClusterView:
-    """Return the leader's view, or what a node that does not lead can tell of it."""
+    """Return the leader's view of the cluster, or the part of it that another node knows."""
     cluster = node.cluster
     ledger = node.ledger
     view = node.leader_view(now)
@@ -52,7 +52,7 @@ def cluster_view(
     old_configuration = []
     for name, member in ledger.members.items():
         if not member.joined:
-            continue  # the ledger tells that, and tells sooner when the node is back
+            continue  # the ledger already shows this, and shows the node's return sooner
         heard_at = max(view.peers.heard_at(name, member.boot_id), view.elected_at)
         beat = view.peers.peers[name].beat
         if name != node.name and now - heard_at > cluster.timing.timeout_s:
@@ -71,7 +71,7 @@ def _lost_votes(node: Node, now: float) -> dict[str, str]:
         named = ledger.voters.get(name)
         seen = node.voting.life if name == node.name else node.voting.memories.lives.get(name, "")
         if name == voters.ARBITER and named is not None:
-            continue  # each node asks the ping targets itself, and reports the result
+            continue  # each node pings the targets itself, and reports the result
         if name in ledger.distrusted and ledger.distrusted[name] == (seen or named):
             lost[name] = DISTRUSTED
         elif name != voters.ARBITER and ages.get(name, float("inf")) > node.cluster.timing.timeout_s:
@@ -90,7 +90,7 @@ def core_report(node: Node, now: float) -> NodeReport:
     unreached = []
     for name, disk in node.voting.disks.by_name.items():
         if node.voting.roll.idle.get(name) == watching.WAIT and node.leader != node.name:
-            continue  # this node does not look at it while another leads
+            continue  # this node does not read the device while another node is the leader
         age_s = now - (NEVER if disk.read_at is None else disk.read_at)
         if age_s <= _REACHED_WITHIN * timeout_s:
             reached.append(name)

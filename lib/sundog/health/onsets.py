@@ -1,4 +1,7 @@
-"""When each problem began. The collector's times replace a node's own, so that all nodes give the same."""
+"""Tracks when each problem began.
+
+The collecting node's times replace a node's own, so that all nodes show the same times.
+"""
 
 from typing import Iterable, Mapping, NamedTuple
 
@@ -15,7 +18,9 @@ class Onsets:
         self.by_key: dict[Key, Onset] = {}
 
     def follow(self, keys: Iterable[Key], now: Onset, is_complete: bool) -> None:
-        """Note the present problems. Others are over, unless the evidence is incomplete, as during an election."""
+        """Record the current problems, and forget the others unless the evidence is incomplete, as during
+        an election.
+        """
         present = {key: self.by_key.get(key, now) for key in keys}
         self.by_key = present if is_complete else {**self.by_key, **present}
 

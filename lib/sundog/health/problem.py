@@ -1,4 +1,4 @@
-"""A problem, the order of problems, and the verdict that follows from them."""
+"""A health problem, the order of problems, and the overall health that follows from them."""
 
 from typing import Any, Iterable, NamedTuple, Optional, Sequence
 
@@ -12,7 +12,7 @@ Key = tuple[str, str, str]
 
 
 class Problem(NamedTuple):
-    """`name` is that of the subject. `planned`: the problem follows from what an operator asked for."""
+    """One problem. `name` names its subject, and `planned` is true if it follows from an operator's request."""
 
     code: str
     name: str
@@ -31,7 +31,10 @@ class Problem(NamedTuple):
         return PROBLEM_TYPES[self.code].severity
 
     def as_json(self, since: float, since_s: float) -> dict[str, Any]:
-        """`since` is in seconds since the epoch, and `since_s` the age by a monotonic clock."""
+        """Return the problem as the status has it.
+
+        `since` is in seconds since the epoch; `since_s` is the monotonic age.
+        """
         kind = PROBLEM_TYPES[self.code]
         return {
             "code": self.code,
@@ -50,7 +53,7 @@ class Problem(NamedTuple):
 
 
 def worst_first(problems: Iterable[Problem]) -> list[Problem]:
-    """Sort the problems in the order of the catalogue. Of those with one key, the first is kept."""
+    """Sort the problems in the order of the catalogue. Of several with the same key, only the first is kept."""
     unique: dict[Key, Problem] = {}
     for problem in problems:
         unique.setdefault(problem.key, problem)
@@ -67,7 +70,7 @@ def verdict(problems: Sequence[Problem]) -> str:
 
 
 def listed(names: Sequence[str]) -> str:
-    """Join names for a message. A long list ends with the number of the rest."""
+    """Join names for a message. A long list is cut off, and ends with the number of omitted names."""
     if len(names) <= _MOST_NAMES:
         return ", ".join(names)
     return f"{', '.join(names[: _MOST_NAMES - 1])} and {len(names) - _MOST_NAMES + 1} more"

@@ -1,4 +1,4 @@
-"""Lost redundancy: everything serves, but the next failure would not be survived as configured."""
+"""Finds lost redundancy: all groups are available, but the cluster might not survive the next failure as configured."""
 
 from typing import Iterator, Mapping
 
@@ -20,7 +20,7 @@ from sundog.health.problem import Problem, listed
 
 Reports = Mapping[str, NodeReport]
 
-_DISK = "disk:"  # a partition, in the names of links
+_DISK = "disk:"  # the prefix of a shared partition in the names of links
 _VOTE_REASONS = {
     SILENT: "does not answer",
     DISTRUSTED: "has lost data that it had acknowledged",
@@ -42,7 +42,11 @@ def problems(evidence: Evidence) -> Iterator[Problem]:
 
 
 def _votes(evidence: Evidence, view: ClusterView, reports: Reports) -> Iterator[Problem]:
-    """A node that is down has its own problem. A device that some nodes reach is not blamed, but the others are."""
+    """Yield the problems of voters.
+
+    A node that is down has its own problem. If only some nodes reach a device, the problem is assigned to the other
+    nodes and not to the device.
+    """
     cluster = evidence.cluster
     for name in sorted({*voters.wanted(cluster), *view.lost_votes}):
         reason = view.lost_votes.get(name)
@@ -82,14 +86,17 @@ def _vote_lost(evidence: Evidence, name: str, reason: str) -> Problem:
 
 def _voter(evidence: Evidence, name: str) -> str:
     if name == voters.ARBITER:
-        return "the ping arbiter"
+        return "the ping tie-breaker"
     if name in evidence.cluster.holders:
         return f"{_KINDS[evidence.cluster.holders[name].kind]} {name}"
     return f"node {name}" if name in evidence.cluster.nodes else f"voter {name}"
 
 
 def _links(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
-    """One problem for each link. It names a node if all broken pairs have that one node in common."""
+    """Yield one problem for each broken link.
+
+    The problem names a node if all broken pairs have only that node in common.
+    """
     pairs: dict[str, set[frozenset[str]]] = {}
     for node, report in reports.items():
         for name in report.unreached:
@@ -113,13 +120,19 @@ def _links(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
 
 
 def _is_disk_unreached(link: str, reports: Reports, *nodes: str) -> bool:
-    """A node that cannot use a partition sees no other node there, and is seen by none."""
+    """Return whether the link is a partition that one of the nodes cannot use.
+
+    Such a node sees no other node on the partition, and no other node sees it.
+    """
     name = link.removeprefix(_DISK)
     return link != name and any(node in reports and name not in reports[node].reached for node in nodes)
 
 
 def _fence_devices(reports: Reports) -> Iterator[Problem]:
-    """Any node may be the leader that has to fence, so a device has to work from each."""
+    """Yield the problems of fence devices.
+
+    A device must work from every node, because any node may become the leader.
+    """
     devices: dict[tuple[str, str], dict[str, FenceTest]] = {}
     for node, report in reports.items():
         for test in report.fence_tests:

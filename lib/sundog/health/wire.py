@@ -1,4 +1,7 @@
-"""Evidence as the plain values that nodes exchange. Readers ignore fields that a later version appends."""
+"""Converts health evidence to and from the plain values that nodes exchange.
+
+Readers ignore fields of later versions.
+"""
 
 from typing import Any, Mapping
 
@@ -7,7 +10,7 @@ from sundog.health.evidence import ClusterView, FenceTest, NodeReport
 from sundog.health.onsets import Onset
 from sundog.health.problem import Key, Problem
 
-#: What the readers raise for values of another shape.
+#: The exceptions that the readers raise for malformed values.
 MALFORMED = (AttributeError, IndexError, KeyError, OverflowError, TypeError, ValueError)
 
 
@@ -38,7 +41,7 @@ def _read_problem(fields: list[Any]) -> Problem:
         bool(planned),
     )
     if problem.code not in PROBLEM_TYPES:
-        # A later version has found it. This one cannot judge it, and must not hide it.
+        # A later version reported this code. This version cannot evaluate the problem, but must not hide it.
         return problem._replace(code="report-missing", name=problem.node or problem.name)
     return problem
 
@@ -54,7 +57,7 @@ def read_view(plain: Mapping[str, Any]) -> ClusterView:
 
 
 def write_onsets(onsets: Mapping[Key, Onset], now: float) -> list[list[Any]]:
-    """Monotonic instants mean nothing on another node, so ages travel."""
+    """Encode start times as ages, because a monotonic time means nothing on another node."""
     return [[*key, round(now - onset.at, 2), onset.since] for key, onset in onsets.items()]
 
 

@@ -1,1 +1,1 @@
-"""Incidents: what belongs together of what happened to the cluster, from the history that all nodes share."""
+"""Incidents: related failures and their consequences, built from the cluster history that all nodes share."""

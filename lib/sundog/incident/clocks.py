@@ -9,19 +9,19 @@ from typing import Any, Iterable, Iterator, Mapping, NamedTuple, Sequence
 
 Entry = Mapping[str, Any]
 
-#: The two clocks of a host may differ by this much, and drift by this part of the time, while nobody sets either.
+#: A host's two clocks may differ by this many seconds, and drift by this fraction, without either having been set.
 _TOLERANCE_S = 5.0
 _DRIFT = 0.001
-#: A clock that was further ahead was simply wrong, and nobody continues from such a time.
+#: A clock that was further ahead than this was simply wrong, and its time is not carried forward.
 LARGEST_STEP_S = 25 * 3600.0
-#: Entries whose numbers differ by more are of different journals, which were joined in one file.
+#: Entries whose numbers differ by more than this come from different journals that were joined in one file.
 _LARGEST_GAP = 50
 _MOST_HOSTS = 100
 _EPOCH = datetime(1970, 1, 1)
 
 
 class Reading(NamedTuple):
-    """A host's clocks at one entry. `peak_s`: the latest time that the wall clock had shown by then."""
+    """A host's clocks at one entry. `peak_s` is the latest time that the wall clock had shown by then."""
 
     seq: int
     at: float
@@ -30,7 +30,7 @@ class Reading(NamedTuple):
 
 
 def seconds(time: str) -> float:
-    """Return an entry's time as seconds since the epoch; 0 if it is no time."""
+    """Return an entry's time as seconds since the epoch, or 0 if the time is invalid."""
     try:
         return (datetime.fromisoformat(time[:-1]) - _EPOCH).total_seconds()
     except (ValueError, TypeError):

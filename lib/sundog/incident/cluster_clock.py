@@ -1,7 +1,8 @@
-"""The cluster's clock, by which entries of the history are stamped. Nothing in the cluster's safety depends on it.
+"""The cluster clock, which stamps the entries of the history. The cluster's safety does not depend on it.
 
-Durations come from a monotonic clock that all nodes share: each keeps the offset from its own monotonic clock to the
-leader's reading, and goes on with it if it becomes the leader. Times of day are those of the leader's wall clock.
+Durations come from a monotonic clock that all nodes share. Each node keeps the offset from its own monotonic clock to
+the leader's reading, and continues with that offset if it becomes the leader. Times of day come from the leader's wall
+clock.
 """
 
 import contextlib
@@ -12,14 +13,17 @@ from typing import Callable, Optional
 
 from sundog.incident.times import Reading
 
-#: In the folder that a boot empties, as it does the monotonic clock.
+#: The file is in a directory that is emptied at boot, when the monotonic clock restarts too.
 FILE = "history-clock"
-#: Clocks that are closer than this agree: the rest is the delay of the leader's answer.
+#: Clocks that differ by less than this count as equal: the difference is the delay of the leader's reply.
 _AGREE_S = 1.0
 
 
 class ClusterClock:
-    """`path` keeps the offset for readers, and for the next coordinator of this boot."""
+    """This node's copy of the cluster clock.
+
+    The file `path` stores the offset for readers, and for the next coordinator of this boot.
+    """
 
     def __init__(
         self, path: str = "", monotonic: Callable[[], float] = time.monotonic, wall: Callable[[], float] = time.time
@@ -46,11 +50,11 @@ class ClusterClock:
         self._leader_wall_offset = None
 
     def follow(self, reading: Reading, time_of_day: float) -> None:
-        """Take over what the leader has just answered."""
+        """Adopt the clock readings from the leader's latest reply."""
         now = self._monotonic()
         self._leader_wall_offset = time_of_day - now
         offset = Reading(reading.id, reading.seconds - now)
-        # A slow answer makes the leader's clock look late, so the highest offset is the best one.
+        # A delayed reply makes the leader's clock look slow, so the highest offset is the most accurate.
         was_delayed = offset.id == self._offset.id and -_AGREE_S < offset.seconds - self._offset.seconds < 0.001
         if not was_delayed:
             self._offset = offset
@@ -59,7 +63,7 @@ class ClusterClock:
     def _keep(self) -> None:
         if not self._path:
             return
-        with contextlib.suppress(OSError):  # Without the file, readers go by the wall clock.
+        with contextlib.suppress(OSError):  # Without the file, readers use the wall clock.
             descriptor = os.open(f"{self._path}.new", os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
             with open(descriptor, "w", encoding="ascii") as file:
                 json.dump(self._offset, file)
@@ -67,7 +71,7 @@ class ClusterClock:
 
 
 def present(path: str) -> Optional[Reading]:
-    """Return what the clock shows now, for a process other than the coordinator. None if it is not known."""
+    """Return the current reading for a process other than the coordinator, or None if it is unknown."""
     offset = _kept_offset(path)
     return offset and Reading(offset.id, time.monotonic() + offset.seconds)
 

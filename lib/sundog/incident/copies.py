@@ -1,7 +1,7 @@
-"""The files beside a journal that keep what people did, so that neither kind of line can push the other out.
+"""The audit files beside a journal, which keep users' actions and cluster events from displacing each other.
 
-Audit lines, refusals, notes and logins are written to the journal and to a file of their kind. Each kind may fill only
-its share of a journal file; beyond that its lines go to their own file alone. Readers merge all files by `seq`.
+Audit lines, refusals, notes and logins are written both to the journal and to a file for their category. Each category
+may fill only its share of a journal file; further lines go only to its own file. Readers merge all files by `seq`.
 """
 
 import heapq
@@ -14,7 +14,9 @@ from sundog.incident.reader import stream
 
 
 class Copy(NamedTuple):
-    """`largest`: the bytes at which its file is rotated. `share`: the part of a journal file that it may fill."""
+    """One audit file. It is rotated at `largest` bytes, and its lines may fill the fraction `share` of a
+    journal file.
+    """
 
     name: str
     largest: int
@@ -38,7 +40,10 @@ BY_CODE = {
 
 
 def copy_of(entry: Mapping[str, Any]) -> Optional[Copy]:
-    """Return the file that keeps this entry besides the journal. Anybody can cause a refusal, whatever its code."""
+    """Return the audit file that also stores this entry, if any.
+
+    Any user can cause a refusal, so a refused request goes to the file of refusals whatever its code.
+    """
     copy = BY_CODE.get(entry["code"])
     return REFUSALS if copy and entry.get("fields", {}).get("refused") else copy
 
@@ -48,12 +53,12 @@ def path_of(journal: str, copy: Copy) -> str:
 
 
 def with_copies(journal: str, entries: Iterable[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
-    """Yield the `entries` of the journal at that path, and the entries that only the files beside it still have."""
+    """Yield the `entries` of the journal at that path, merged with the entries that only its audit files still have."""
     return in_order([entries, *(_readable(path_of(journal, copy)) for copy in COPIES)])
 
 
 def in_order(files: Iterable[Iterable[Any]]) -> Iterator[dict[str, Any]]:
-    """Merge the files of one host in the order of writing. An entry that two of them have comes once."""
+    """Merge the files of one host in the order of writing. An entry that is in two files is yielded once."""
     last: Optional[dict[str, Any]] = None
     for _, entry in heapq.merge(*map(_numbered, files), key=lambda pair: pair[0]):
         if entry != last or not seq_of(entry):
@@ -62,7 +67,7 @@ def in_order(files: Iterable[Iterable[Any]]) -> Iterator[dict[str, Any]]:
 
 
 def _numbered(entries: Iterable[dict[str, Any]]) -> Iterator[tuple[tuple[int, bool], dict[str, Any]]]:
-    """An entry without a number comes after the last one that has."""
+    """Yield each entry with its sort key. An entry without a number follows the last entry that has one."""
     seq = 0
     for entry in entries:
         seq = seq_of(entry) or seq

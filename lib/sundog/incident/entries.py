@@ -1,4 +1,4 @@
-"""Entries of journals: read from their files, and chosen by what an operator looks for."""
+"""Reads journal entries from their files, filters them, and merges the journals of several nodes."""
 
 import heapq
 import os
@@ -15,35 +15,38 @@ from sundog.incident.reader import Damage, stream
 from sundog.incident.reader import NoJournal as NoJournal
 from sundog.text import shorten_message
 
-#: As the coordinator writes it; the one before it is journal.1.
+#: The coordinator's journal. The previous file is journal.1.
 JOURNAL = "/var/sundog/journal"
-#: Beside the journal: what other hosts sent before they reset themselves.
+#: The file beside the journal with the final log lines that other nodes sent before they reset their hosts.
 LAST_WORDS = "last-words"
-#: Characters of each of their texts.
+#: The maximum length of each such line, in characters.
 LONGEST_LAST_WORDS = 300
-#: Entries that a coordinator has in memory, and that one answer of it may have.
+#: The number of entries that a coordinator keeps in memory, and the maximum number in one reply.
 RECENT = 1000
 MOST_LINES = 10000
-#: Clocks that differ by less count as the same: hosts may answer this much later than others.
+#: Clocks that differ by less than this count as equal, because one node may reply this much later than another.
 OTHER_CLOCK_S = 60.0
 SEVERITIES = ("notice", "warning", "error")
-TIMES = "2h (so long ago), 14:30 or '2026-12-21 14:30'"
+TIMES = "2h (that long ago), 14:30 or '2026-12-21 14:30'"
 
 Entry = Mapping[str, Any]
 
 
 @dataclass(frozen=True)
 class Choice:
-    """What fits all of these; an empty one lets everything through. `since`, `until`: UTC, as entries have it."""
+    """A filter for journal entries.
+
+    An entry must match every field that is not empty. `since` and `until` are UTC timestamps.
+    """
 
     groups: Sequence[str] = ()
     nodes: Sequence[str] = ()
     codes: Sequence[str] = ()
-    severity: str = ""  # and what is worse
+    severity: str = ""  # this severity or worse
     since: str = ""
     until: str = ""
-    text: str = ""  # a part of the text, in any case
-    hosts: Sequence[str] = ()  # who wrote it
+    text: str = ""  # a substring of the text, ignoring case
+    hosts: Sequence[str] = ()  # the nodes that logged the entry
 
     def __bool__(self) -> bool:
         return self != Choice()
@@ -61,22 +64,26 @@ class Choice:
             and (not self.hosts or entry.get("host") in self.hosts)
         )
 
-    def select(self, found: Iterable[Entry]) -> Iterator[tuple[float, Entry]]:
-        """The entries that fit, each with the latest time that its host's clock had shown by then.
+    def select(self, entries: Iterable[Entry]) -> Iterator[tuple[float, Entry]]:
+        """Yield the matching entries, each with the latest time that its host's clock had shown by then.
 
-        `since` is a place in the journal: what was written after it fits, also if the clock was set back meanwhile.
+        `since` marks a position in the journal: every entry written after it matches, even if the clock was set back
+        meanwhile.
         """
         since_s = clocks.seconds(self.since) if self.since else float("-inf")
         others = replace(self, since="")
         return (
-            (peak_s, entry) for peak_s, entry in clocks.with_peaks(found) if peak_s >= since_s and others.fits(entry)
+            (peak_s, entry) for peak_s, entry in clocks.with_peaks(entries) if peak_s >= since_s and others.fits(entry)
         )
 
-    def last(self, found: Iterable[Entry], lines: int) -> list[Entry]:
-        return list(deque((entry for _, entry in self.select(found)), lines))
+    def last(self, entries: Iterable[Entry], lines: int) -> list[Entry]:
+        return list(deque((entry for _, entry in self.select(entries)), lines))
 
     def last_merged(self, journals: Iterable[Iterable[Entry]], lines: int) -> list[Entry]:
-        """The last entries of several journals by time, each once. No more than `lines` entries are in memory."""
+        """Return the last entries of several journals by time, without duplicates.
+
+        At most `lines` entries are kept in memory.
+        """
         kept: list[tuple[float, str, int, tuple[str, ...], Entry]] = []
         identities = set()
         fitting = (pair for journal in journals for pair in self.select(journal))
@@ -90,18 +97,21 @@ class Choice:
         return [one[4] for one in sorted(kept)]
 
     def request(self, lines: int) -> dict[str, Any]:
-        """The control request for these entries. A single group is named as such, for its administrator's right."""
-        words = {key: value if isinstance(value, str) else ",".join(value) for key, value in vars(self).items()}
+        """Return the control request for these entries.
+
+        A single group is also named in `group`, so that the rights of the group's administrator apply.
+        """
+        fields = {key: value if isinstance(value, str) else ",".join(value) for key, value in vars(self).items()}
         return {
             "op": "journal",
             "lines": lines,
-            **{key: word for key, word in words.items() if word},
+            **{key: field for key, field in fields.items() if field},
             "group": self.groups[0] if len(self.groups) == 1 else "",
         }
 
 
 def instant(text: str, now: datetime) -> str:
-    """An operator's word for a time, as entries have it. `now` has a time zone. Raises BadValue."""
+    """Convert a time that an operator entered to a UTC timestamp. `now` must have a time zone. Raises BadValue."""
     word = " ".join(text.split())
     try:
         at = now - timedelta(seconds=Duration.parse(word).seconds)
@@ -110,11 +120,11 @@ def instant(text: str, now: datetime) -> str:
     try:
         return at.astimezone(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
     except OverflowError:
-        raise BadValue(f"{word!r} is no time: write {TIMES}") from None
+        raise BadValue(f"{word!r} is not a valid time: use {TIMES}") from None
 
 
 def _by_the_clock(word: str, now: datetime) -> datetime:
-    """A time alone is the last one that was so. Raises BadValue."""
+    """Parse a date and time, or a time of day, which means its most recent occurrence. Raises BadValue."""
     for form in ("%H:%M", "%H:%M:%S"):
         try:
             clock = datetime.strptime(word, form)
@@ -125,16 +135,19 @@ def _by_the_clock(word: str, now: datetime) -> datetime:
     try:
         return datetime.fromisoformat(word.replace("Z", "+00:00")).astimezone()
     except (ValueError, OverflowError, OSError):
-        raise BadValue(f"{word!r} is no time: write {TIMES}") from None
+        raise BadValue(f"{word!r} is not a valid time: use {TIMES}") from None
 
 
 def read(path: str) -> list[Entry]:
-    """All entries of a journal, or of what 'sundog log --json' has printed. Raises NoJournal."""
+    """Return all entries of a journal file, or of the output of 'sundog log --json'. Raises NoJournal."""
     return list(each(path))
 
 
 def each(path: str, damage: Optional[Damage] = None) -> Iterator[Entry]:
-    """The entries of a file that an operator has named, one by one. Raises NoJournal, also if it has only others."""
+    """Yield the entries of a file that an operator has named.
+
+    Raises NoJournal if the file is unreadable, or has only other lines.
+    """
     damage = Damage() if damage is None else damage
     is_journal = False
     try:
@@ -145,13 +158,13 @@ def each(path: str, damage: Optional[Damage] = None) -> Iterator[Entry]:
         raise NoJournal(f"{path}: {error.strerror}") from error
     if damage and not is_journal:
         raise NoJournal(
-            f"{path} has no line of a journal ({damage})",
-            "name a copy of /var/sundog/journal, or what 'sundog log --json' has printed",
+            f"{path} contains no journal entries ({damage})",
+            "specify a copy of /var/sundog/journal, or the output of 'sundog log --json'",
         )
 
 
 def merged(journals: Iterable[Sequence[Entry]]) -> list[Entry]:
-    """By time; what several of them have is there once."""
+    """Merge journals by time, without duplicates."""
     seen: dict[tuple[str, ...], Entry] = {}
     for journal in journals:
         for entry in journal:
@@ -160,18 +173,18 @@ def merged(journals: Iterable[Sequence[Entry]]) -> list[Entry]:
 
 
 def identity(entry: Entry) -> tuple[str, ...]:
-    """The same for an entry and for its shortened copy among last words."""
+    """Return a key that is equal for an entry and for its shortened copy among a node's final log lines."""
     text = shorten_message(str(entry.get("text")), LONGEST_LAST_WORDS)
     return str(entry.get("time")), str(entry.get("code")), text, str(entry.get("at"))
 
 
 def of_cluster(answers: Mapping[str, Mapping[str, Any]], lines: int, each: int) -> dict[str, Any]:
-    """One answer from those of the hosts, which were asked for `each` entries."""
+    """Merge the replies of the nodes, each of which was asked for `each` entries, into one reply."""
     reached = {node: answer for node, answer in answers.items() if answer["ok"]}
-    # The latest clock is the common one; which one it is does not change the order.
+    # The most advanced clock serves as the common clock. The choice does not affect the order.
     now_s = max((answer.get("clock", 0.0) for answer in reached.values()), default=0.0)
     journals = [_timed(node, answer, now_s) for node, answer in reached.items()]
-    # Before the first entry of a host that has more, the merged log would have gaps.
+    # If a node has more entries than it sent, the merged log would have gaps before its first one.
     starts = [one[0][:2] for one in journals if lines > len(one) >= each]
     once: dict[tuple[str, ...], tuple[float, str, Entry]] = {}
     for timed in (timed for journal in journals for timed in journal if not starts or timed[:2] >= max(starts)):
@@ -188,11 +201,16 @@ def of_cluster(answers: Mapping[str, Mapping[str, Any]], lines: int, each: int) 
 
 
 def _timed(node: str, answer: Mapping[str, Any], now_s: float) -> list[tuple[float, str, Entry]]:
-    """A host's entries by their times on the common clock, which shows `now_s`. An earlier version tells no clock."""
-    found = answer["entries"]
-    own = [entry for entry in found if entry.get("host") == node] if "clock" in answer else []
+    """Return a node's entries with their times on the common clock, which shows `now_s`.
+
+    Earlier versions send no clock.
+    """
+    entries = answer["entries"]
+    own = [entry for entry in entries if entry.get("host") == node] if "clock" in answer else []
     timed = [
-        (clocks.seconds(entry["time"]), entry["time"], entry) for entry in found if not own or entry.get("host") != node
+        (clocks.seconds(entry["time"]), entry["time"], entry)
+        for entry in entries
+        if not own or entry.get("host") != node
     ]
     if own:
         behind_s = now_s - answer["clock"]
@@ -205,7 +223,10 @@ def _timed(node: str, answer: Mapping[str, Any], now_s: float) -> list[tuple[flo
 
 
 def advised(entry: Entry) -> Entry:
-    """With `remedy` as plain text; "" where nothing is to be done, or the code is of a later version."""
+    """Return the entry with `remedy` as plain text.
+
+    The remedy is empty if no action is needed, or if the code is unknown.
+    """
     from sundog.codes import CODES
 
     code = CODES.get(str(entry.get("code")))
@@ -213,18 +234,21 @@ def advised(entry: Entry) -> Entry:
 
 
 def last_words() -> list[Entry]:
-    """Raises NoJournal."""
+    """Return the final log lines that other nodes sent before they reset their hosts. Raises NoJournal."""
     path = os.path.join(os.path.dirname(JOURNAL), LAST_WORDS)
     return here(path) if os.path.exists(path) else []
 
 
 def here(path: str = "") -> list[Entry]:
-    """This host's journal, or the one at `path`, with the one before it. Raises NoJournal."""
+    """Return the entries of this node's journal, or of the journal at `path`, including the previous file.
+
+    Raises NoJournal.
+    """
     return list(each_here(path))
 
 
 def each_here(path: str = "") -> Iterator[Entry]:
-    """Like `here`, one by one. Damaged lines are skipped, and so is an older file that cannot be read."""
+    """Yield the entries that `here` returns. Damaged lines and an unreadable previous file are skipped."""
     path = path or JOURNAL
     with suppress(OSError):
         yield from stream(path + ".1")
@@ -235,5 +259,8 @@ def each_here(path: str = "") -> Iterator[Entry]:
 
 
 def with_audit(path: str = "") -> Iterator[Entry]:
-    """Like `each_here`, with the audit lines, refusals and notes that the journal has no more. Raises NoJournal."""
+    """Like `each_here`, but add the audit lines, refusals and notes that are no longer in the journal.
+
+    Raises NoJournal.
+    """
     return with_copies(path or JOURNAL, each_here(path))

@@ -1,16 +1,19 @@
-"""How long each group took to start and to stop, by the chronicle. Durations are seconds."""
+"""Measures how long each group took to start and to stop, from the cluster history. Durations are in seconds."""
 
 from typing import Iterable, NamedTuple, Optional, Sequence
 
 from sundog.incident import read
 from sundog.incident.moves import NOTICED, PASSED_ON, STARTED, STOPPED, Entry, moves
 
-#: Older moves say little about today's group.
+#: The number of recent moves to use. Older ones say little about the group as it is now.
 RECENT = 20
 
 
 class Times(NamedTuple):
-    """`fencings`: from giving up a silent owner until the group was assigned to another node."""
+    """The measured durations of one group.
+
+    `fencings` run from declaring the owner down until the group was reassigned.
+    """
 
     starts: Sequence[float] = ()
     stops: Sequence[float] = ()
@@ -26,7 +29,10 @@ class Times(NamedTuple):
 
     @property
     def away_s(self) -> Optional[float]:
-        """Of a stop and a start. A group that has never stopped is taken to stop as fast as it starts."""
+        """The expected downtime of a stop and a start.
+
+        A group that has never stopped is assumed to stop as fast as it starts.
+        """
         if self.start_s is None:
             return None
         return round(self.start_s + (self.start_s if self.stop_s is None else self.stop_s), 3)
@@ -37,7 +43,7 @@ def median(values: Sequence[float]) -> Optional[float]:
 
 
 def of_folder(folder: str, groups: Iterable[str]) -> dict[str, Times]:
-    """Raises ConfigProblem where it has no chronicle."""
+    """Measure the durations from the history in a directory. Raises ConfigProblem if there is no history."""
     return experience(read.entries(folder), groups)
 
 

@@ -1,4 +1,4 @@
-"""What an entry of a chronicle or journal says, as data. The text is only consulted for entries without fields."""
+"""Extracts the data of a journal or history entry. The text is parsed only for older entries, which have no fields."""
 
 from typing import Any, Mapping
 
@@ -7,7 +7,8 @@ from sundog.core.cause.codes import Cause
 
 Entry = Mapping[str, Any]
 
-#: Codes that alerts send as warnings, and who warns; "": the resource or monitor that the entry is about.
+#: The codes that alerts send as warnings, each with the source of the warning. "" means the entry's own resource or
+#: monitor.
 WARNINGS = {
     "RESOURCE-WARNING": "",
     "STANDBY-UNFIT": "standby",
@@ -18,7 +19,7 @@ WARNINGS = {
     "STRAY-ACTIVE": "standby",
     "STRAY-EXPIRED": "standby",
 }
-#: The owner's health checks. A resource that is restarted where it runs changes nothing in the ledger.
+#: The codes of the owner's health checks. A local restart of a resource changes nothing in the ledger.
 CHECKS = ("RESOURCE-ILL", "RESTARTING", "RESOURCE-WELL")
 
 
@@ -31,20 +32,20 @@ def cause(entry: Entry) -> Cause:
 
 
 def finding(entry: Entry) -> Cause:
-    """Return the resource and monitor that an owner's entry is about, and what was found."""
+    """Return the resource and monitor that an owner's entry is about, and the check result."""
     if isinstance(entry.get("fields", {}).get("cause"), dict):
         return cause(entry)
     return legacy.finding_of_entry(str(entry["code"]), str(entry["text"]))
 
 
 def finding_fields(detail: str, resource: str = "", monitor: str = "") -> dict[str, Any]:
-    """Return the `fields` of a journal entry from which `finding` reads this."""
+    """Return the `fields` of a journal entry that records this check result. `finding` reads them back."""
     found = Cause(codes.RESOURCE_FAILED, resource=resource, monitor=monitor, detail=detail).as_json()
     return {"cause": found, **{name: found[name] for name in ("resource", "monitor") if name in found}}
 
 
 def reason(entry: Entry) -> str:
-    """Return the reason of an entry about a group, for people."""
+    """Return the reason in an entry about a group, as text for people."""
     if entry["code"] in CHECKS:
         return sentences.check_result(finding(entry))
     fields = entry.get("fields", {})
@@ -55,7 +56,7 @@ def reason(entry: Entry) -> str:
 
 
 def silent_s(entry: Entry) -> float:
-    """Return how long before the entry the node was last heard, or the health check was last good."""
+    """Return the seconds from the node's last heartbeat, or from the last good health check, until the entry."""
     if "silent_s" in entry:
         return float(entry["silent_s"])
     return legacy.silence_of_entry(str(entry["text"])) if entry["code"] == "NODE-DOWN" else 0.0

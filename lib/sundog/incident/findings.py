@@ -1,7 +1,7 @@
-"""Incidents of one node that involve no group: a bad host monitor, a warning, a node without quorum. Pure.
+"""Builds the incidents of a single node: a failed host monitor, a warning, or the loss of quorum. Pure.
 
-Each is an incident of its own: a full disk must not keep the incident of a failover open. A node that is cut off opens
-its incident alone, so the id depends on nothing that the other nodes do meanwhile.
+Each of these is a separate incident, so that a full disk does not keep the incident of a failover open. A node that is
+cut off opens its incident alone, so the ID does not depend on anything that the other nodes do meanwhile.
 """
 
 from typing import Optional
@@ -12,38 +12,41 @@ from sundog.incident.facts import WARNINGS
 from sundog.incident.model import Entry, Finding, Incident
 from sundog.incident.times import instant, seconds
 
-#: Two times of day may disagree with their distance by this much before a clock counts as set back.
+#: An end time may be this much earlier than expected before the clock counts as set back.
 _CLOCK_SLACK_S = 1.0
 
 
 def end_time(began: str, lasted_s: float, recorded: str) -> str:
-    """Return when something ended: as it was recorded, unless the clock was set back since it began."""
+    """Return the recorded end time, or the start plus the duration if the clock was set back in between."""
     expected = seconds(began) + lasted_s
     return instant(expected) if seconds(recorded) < expected - _CLOCK_SLACK_S else recorded
 
 
 class NodeIncidents:
-    """`found` has each incident with the place of its first entry in the history."""
+    """Collects the incidents of single nodes.
+
+    `found` has each incident with the position of its first entry in the history.
+    """
 
     def __init__(self) -> None:
         self.found: list[tuple[int, Incident]] = []
         self._began_at: list[float] = []
         self._monitors: dict[str, dict[str, int]] = {}  # node -> monitor -> its open incident, as an index of `found`
-        self._no_quorum: dict[str, int] = {}  # node -> the same
-        self._taken: dict[tuple[str, int], int] = {}  # node and number of an id -> a higher number to try
+        self._no_quorum: dict[str, int] = {}  # node -> its open loss of quorum, as an index of `found`
+        self._taken: dict[tuple[str, int], int] = {}  # node and number of a used ID -> the next number to try
         self._repeats: dict[str, int] = {}
 
-    def take(self, place: int, at: float, entry: Entry) -> None:
+    def take(self, position: int, at: float, entry: Entry) -> None:
         code = str(entry["code"])
         node = str(entry["node"])
         if code in WARNINGS or code in ("HOST-MONITOR-BAD", "HOST-MONITOR-GOOD"):
-            self._take_finding(place, at, entry)
+            self._take_finding(position, at, entry)
         elif code == "NO-LEADER" and entry.get("own"):
-            self._lose_quorum(place, at, entry)
+            self._lose_quorum(position, at, entry)
         elif code in ("LEADER-BACK", "NODE-LEAVES", "NODE-REMOVED"):
             self._close(self._no_quorum.pop(node, None), at, entry)
         for index in self._no_quorum.values() if code in ("NODE-DOWN", "LEADER-BACK") else ():
-            # The others have quorum again. If the node is alive, it will tell later when it had quorum itself.
+            # The other nodes have quorum again. If this node is alive, it reports later when it regained quorum itself.
             if at > self._began_at[index] and not self.found[index][1].ended:
                 self._close(index, at, entry)
         still_bad = [] if code == "NODE-REMOVED" else entry.get("fields", {}).get("bad_monitors")
@@ -52,13 +55,13 @@ class NodeIncidents:
             for name in [name for name in monitors if name not in still_bad]:
                 self._close(monitors.pop(name), at, entry)
 
-    def _take_finding(self, place: int, at: float, entry: Entry) -> None:
+    def _take_finding(self, position: int, at: float, entry: Entry) -> None:
         code = str(entry["code"])
         node = str(entry["node"])
         time = str(entry["time"])
-        found = facts.finding(entry)
+        result = facts.finding(entry)
         monitors = self._monitors.setdefault(node, {})
-        monitor = found.monitor or found.resource
+        monitor = result.monitor or result.resource
         if code == "HOST-MONITOR-GOOD":
             self._close(monitors.pop(monitor, None), at, entry)
             return
@@ -67,17 +70,17 @@ class NodeIncidents:
             return
         if WARNINGS.get(code):
             name = WARNINGS[code]
-            said = str(entry["text"])
-        elif found.resource:
-            name = found.resource
-            said = sentences.check_result(found)
+            reason = str(entry["text"])
+        elif result.resource:
+            name = result.resource
+            reason = sentences.check_result(result)
         else:
-            name = f"monitor {found.monitor}"
-            said = found.detail
+            name = f"monitor {result.monitor}"
+            reason = result.detail
         if not is_warning:
             monitors[monitor] = len(self.found)
         self._open(
-            place,
+            position,
             at,
             Incident(
                 self._free_id(node, int(seconds(time))),
@@ -85,7 +88,7 @@ class NodeIncidents:
                 time if is_warning else "",
                 time,
                 False,
-                said,
+                reason,
                 (),
                 (),
                 "",
@@ -98,7 +101,7 @@ class NodeIncidents:
             ),
         )
 
-    def _lose_quorum(self, place: int, at: float, entry: Entry) -> None:
+    def _lose_quorum(self, position: int, at: float, entry: Entry) -> None:
         node = str(entry["node"])
         time = str(entry["time"])
         if node in self._no_quorum and not self.found[self._no_quorum[node]][1].ended:
@@ -107,7 +110,7 @@ class NodeIncidents:
         repeats = self._repeats[name] = self._repeats.get(name, -1) + 1
         self._no_quorum[node] = len(self.found)
         self._open(
-            place,
+            position,
             at,
             Incident(
                 f"{name}+{repeats}" if repeats else name,
@@ -126,18 +129,18 @@ class NodeIncidents:
             ),
         )
 
-    def _open(self, place: int, at: float, incident: Incident) -> None:
-        self.found.append((place, incident))
+    def _open(self, position: int, at: float, incident: Incident) -> None:
+        self.found.append((position, incident))
         self._began_at.append(at)
 
     def _close(self, index: Optional[int], at: float, entry: Entry) -> None:
         if index is None:
             return
-        place, old = self.found[index]
+        position, old = self.found[index]
         time = str(entry["time"])
         lasted_s = max(at - self._began_at[index], 0.0)
         self.found[index] = (
-            place,
+            position,
             old._replace(
                 ended=end_time(old.began, lasted_s, time),
                 changed=time,
@@ -148,7 +151,7 @@ class NodeIncidents:
         )
 
     def _free_id(self, node: str, number: int) -> str:
-        """Name a finding after its second, or the next one that is free."""
+        """Return an ID made of the node and the second of the event, or the next unused second."""
         passed = []
         while (node, number) in self._taken:
             passed.append(number)

@@ -1,18 +1,18 @@
-"""Finds an incident by an id that a node has given it, perhaps in a mail, before the nodes had merged their views."""
+"""Finds an incident by an ID that one node gave it, perhaps in a mail, before the nodes merged their histories."""
 
 import re
 from typing import Optional, Sequence
 
 from sundog.incident.model import Entry, Incident
 
-#: The ledger version; the node, if the first entry was its own; a number, if the version had given an id before.
+#: An ID has the ledger version, the node if the first entry was local to that node, and a counter if the ID was in use.
 _ID = re.compile(r"(?P<version>[0-9]{1,20})(?:-(?P<node>[^+]+))?(?:\+(?P<repeat>[0-9]{1,9}))?")
-#: Entries that come at the end of an incident, and never name one.
+#: Entries with these codes end an incident, and never give one its ID.
 _ENDINGS = ("JOINED", "NODE-REMOVED", "LEADER-BACK", "RESOURCE-WELL", "ADOPTED")
 
 
 def find(incidents: Sequence[Incident], wanted: str) -> Optional[Incident]:
-    """Return the incident with this id, else the one that has the entry after which the id was made."""
+    """Return the incident with this ID, or else the incident that contains the entry from which the ID was made."""
     exact = next((one for one in incidents if one.id == wanted), None)
     parts = _ID.fullmatch(wanted)
     if exact is not None or parts is None:

@@ -1,10 +1,10 @@
-"""An incident, as commands, the console and alerts get it."""
+"""The data model of an incident, which commands, the console and alerts share."""
 
 from typing import Any, Mapping, NamedTuple, Optional
 
 Entry = Mapping[str, Any]
 
-#: How a group is. All but the first and the last: nobody can use it, or not all of it.
+#: The states of a group in an incident. In all but SERVES and OFF, the group is wholly or partly unavailable.
 SERVES = "serves"
 STARTING = "starting"
 STOPPING = "stopping"
@@ -17,30 +17,32 @@ OFF = "off"
 
 
 class Fared(NamedTuple):
-    """How a group fared in an incident.
+    """The outcome of an incident for one group.
 
-    `away_s`: its downtime, up to now if it is still down; None: no node has seen the outage begin and end.
+    `away_s` is the downtime, up to now if the group is still down. It is None if no node saw the outage begin and end.
     """
 
     group: str
     state: str
-    was: str  # where it served before; "": nowhere
-    node: str  # where it is, or is going to
-    since: str  # in this state, UTC
+    was: str  # the node where it was online before; "" if none
+    node: str  # the node where it is, or to which it is moving
+    since: str  # when it entered this state, in UTC
     away_s: Optional[float]
-    why: str  # of what it is in now
-    code: str  # which said so
+    why: str  # the reason for this state
+    code: str  # the journal code that reported this state
 
 
 class Lost(NamedTuple):
+    """A node that left the cluster during an incident."""
+
     node: str
     since: str
-    back: str  # when it joined again or was removed; "": not yet
+    back: str  # when it rejoined or was removed; "" until then
     removed: bool = False
 
 
 class Finding(NamedTuple):
-    """What moves no group: a bad answer to a host's own monitor, or a warning of any monitor or resource."""
+    """An event that moves no group: a failed host monitor, or a warning from any monitor or resource."""
 
     node: str
     group: str
@@ -49,20 +51,23 @@ class Finding(NamedTuple):
 
 
 class Incident(NamedTuple):
-    """`ended` is empty while it lasts. A host may come back later, which is the last of it."""
+    """A failure and its consequences.
+
+    `ended` is empty while the incident is open. A lost node may rejoin after the end.
+    """
 
     id: str
     began: str
     ended: str
-    changed: str  # when the last of it happened
-    asked: bool  # planned work, and all of it went well
+    changed: str  # the time of the last entry
+    asked: bool  # it is planned work, and nothing went wrong
     cause: str
     groups: tuple[Fared, ...]
     nodes: tuple[Lost, ...]
-    leaderless: str  # the host that hears no leader; "": it hears one
-    late: bool  # no node has seen it happen, only its result
-    own: bool  # it has changed nothing in the ledger, so `by` reports it, not the leader
+    leaderless: str  # the node that has no quorum; "" if none
+    late: bool  # no node saw it happen, only its result
+    own: bool  # it changed nothing in the ledger, so the node `by` reports it instead of the leader
     entries: tuple[Entry, ...]
-    finding: Optional[Finding] = None  # it is about this alone
+    finding: Optional[Finding] = None  # set if the incident is only about this finding
     by: str = ""  # the node that has opened an `own` incident
     lasted_s: Optional[float] = None  # by a monotonic clock; None while it lasts

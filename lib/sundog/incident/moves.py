@@ -1,6 +1,6 @@
-"""A group's moves, phase by phase, from entries of a chronicle and of journals. Pure.
+"""Reconstructs a group's failovers and switchovers, phase by phase, from history and journal entries. Pure.
 
-Every host's chronicle has the decisions, the journal of an owner how it carried them out.
+Every node's history has the leader's decisions. The owner's journal shows how the owner carried them out.
 """
 
 from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
@@ -14,11 +14,11 @@ PASSED_ON = "passed on"
 STARTED = "started"
 ANSWERED = "first answer"
 KINDS = (NOTICED, STOPPED, PASSED_ON, STARTED, ANSWERED)
-#: What a node that fell silent has to do with a group that starts elsewhere so much later, seconds.
+#: A node's failure explains a group's start on another node for at most this many seconds.
 _RECENT_S = 600.0
-#: How far the clocks of two hosts may differ for one's steps to be matched with the other's phase.
+#: The clocks of two nodes may differ by this much when the steps of one are matched with a phase of the other.
 _SKEW_S = 5.0
-#: What an owner's journal tells, and no chronicle.
+#: The codes that are only in the owner's journal, and not in the cluster history.
 DONE = frozenset(
     (
         "GROUP-STOPPING",
@@ -36,7 +36,7 @@ Entry = Mapping[str, Any]
 
 
 class Step(NamedTuple):
-    """Seconds since 1970."""
+    """One step within a phase, such as the start of a resource. Times are in seconds since 1970."""
 
     text: str
     begin: float
@@ -69,7 +69,11 @@ class Phase(NamedTuple):
 
 
 class Move(NamedTuple):
-    """`source`, `target`: empty where it ran nowhere before, or does afterwards. `away_s`: None: it is not known."""
+    """One failover, switchover, start or stop of a group.
+
+    `source` is empty if the group was offline before, and `target` if it is offline afterwards. `away_s` is the
+    downtime, or None if that is unknown.
+    """
 
     source: str
     target: str
@@ -82,7 +86,7 @@ class Move(NamedTuple):
         return sum(found) if found else None
 
     def plain(self) -> dict[str, Any]:
-        """For --json."""
+        """Return the move as `--json` prints it."""
         begin = self.phases[0].begin
 
         def span(one: Any) -> dict[str, Any]:
@@ -101,25 +105,28 @@ class Move(NamedTuple):
         }
 
 
-def from_plain(told: Mapping[str, Any]) -> Move:
-    """The inverse of Move.plain."""
+def from_plain(data: Mapping[str, Any]) -> Move:
+    """Rebuild a move from the result of `Move.plain`."""
 
     def span(one: Mapping[str, Any]) -> Step:
-        return Step(one["text"], told["begin"] + one["at_s"], told["begin"] + one["at_s"] + one["took_s"])
+        return Step(one["text"], data["begin"] + one["at_s"], data["begin"] + one["at_s"] + one["took_s"])
 
-    phases = tuple(Phase(one["kind"], *span(one), tuple(map(span, one["steps"]))) for one in told["phases"])
-    return Move(told["from"] or "", told["to"] or "", told["why"], phases, told["away_s"])
+    phases = tuple(Phase(one["kind"], *span(one), tuple(map(span, one["steps"]))) for one in data["phases"])
+    return Move(data["from"] or "", data["to"] or "", data["why"], phases, data["away_s"])
 
 
-def with_steps(move: Move, foreign: Sequence[Entry]) -> Move:
-    """Add the steps that other hosts took. The phases keep this host's times, so clocks need not agree exactly."""
+def with_steps(move: Move, node_entries: Sequence[Entry]) -> Move:
+    """Add the steps that other nodes logged.
+
+    The phases keep this node's times, so the clocks need not agree exactly.
+    """
 
     def filled(phase: Phase) -> Phase:
         code = {STARTED: "GROUP-ONLINE", STOPPED: "GROUP-STOPPED"}.get(phase.kind)
         node = move.target if phase.kind == STARTED else move.source
         near = [
             (abs(seconds(one) - phase.end), one)
-            for one in foreign
+            for one in node_entries
             if one["code"] == code and one.get("steps") and one["node"] == node
         ]
         if phase.steps or not near:
@@ -130,14 +137,14 @@ def with_steps(move: Move, foreign: Sequence[Entry]) -> Move:
     return move._replace(phases=tuple(map(filled, move.phases)))
 
 
-def with_handover(move: Move, foreign: Sequence[Entry]) -> Move:
+def with_handover(move: Move, node_entries: Sequence[Entry]) -> Move:
     """End the stop when the old owner's journal does, if its clock agrees. The rest of that phase is the handover."""
     phases: list[Phase] = []
     for phase in move.phases:
         stopped = (
             [
                 at
-                for one in foreign
+                for one in node_entries
                 if one["code"] == "GROUP-STOPPED"
                 and one["node"] == move.source
                 and phase.begin < (at := seconds(one)) < phase.end
@@ -146,15 +153,15 @@ def with_handover(move: Move, foreign: Sequence[Entry]) -> Move:
             else []
         )
         if stopped:
-            phases += [phase._replace(end=stopped[-1]), Phase(PASSED_ON, "is passed on", stopped[-1], phase.end)]
+            phases += [phase._replace(end=stopped[-1]), Phase(PASSED_ON, "handover", stopped[-1], phase.end)]
         else:
             phases.append(phase)
     return move._replace(phases=tuple(phases))
 
 
-def with_answers(found: Sequence[Move], entries: Iterable[Entry]) -> list[Move]:
-    """End each move with the time until its monitors were answered. `entries`: of its group, from any hosts."""
-    answered = list(found)
+def with_answers(group_moves: Sequence[Move], entries: Iterable[Entry]) -> list[Move]:
+    """Append to each move the time until its monitors first passed. `entries` are the group's entries from any node."""
+    answered = list(group_moves)
     for entry in entries:
         waits = steps(0.0, entry) if entry["code"] == "GROUP-ANSWERS" else ()
         if not waits:
@@ -164,20 +171,20 @@ def with_answers(found: Sequence[Move], entries: Iterable[Entry]) -> list[Move]:
         off_s, at = min(
             (
                 (abs(move.phases[-1].end - online_at), at)
-                for at, move in enumerate(found)
+                for at, move in enumerate(group_moves)
                 if move.target == entry["node"]
             ),
             default=(_SKEW_S, 0),
         )
         if off_s < _SKEW_S:
-            begin = found[at].phases[-1].end
+            begin = group_moves[at].phases[-1].end
             phase = Phase(ANSWERED, ANSWERED, begin, begin + took_s, steps(begin + took_s, entry))
-            answered[at] = found[at]._replace(phases=(*found[at].phases, phase))
+            answered[at] = group_moves[at]._replace(phases=(*group_moves[at].phases, phase))
     return answered
 
 
 def moves(entries: Iterable[Entry], group: str) -> list[Move]:
-    """Return the moves since the group was last created, the oldest first. One that is under way is not among them."""
+    """Return the completed moves since the group was last created, oldest first."""
     reader = _Reader()
     stopwatch = times.Stopwatch()
     for entry in entries:
@@ -188,14 +195,14 @@ def moves(entries: Iterable[Entry], group: str) -> list[Move]:
 
 
 class _Reader:
-    """Each entry ends the phase that is open, and may begin the next."""
+    """Builds moves from entries. Each entry ends the open phase, and may begin the next."""
 
     def __init__(self) -> None:
         self.moves: list[Move] = []
         self._phases: list[Phase] = []
         self._why = self._source = self._owner = ""
-        self._lost_at: Optional[float] = None  # since when it serves nobody
-        self._silent: dict[str, tuple[float, float]] = {}  # node -> when it was last heard, and given up
+        self._lost_at: Optional[float] = None  # when the downtime began
+        self._silent: dict[str, tuple[float, float]] = {}  # node -> its last heartbeat, and when it was declared down
         self._ill: Optional[Step] = None
         self._failed_at: Optional[float] = None  # the last good result of a health check that fails
         self._starts_on = ""
@@ -212,13 +219,13 @@ class _Reader:
         if not self._phases and entry.get("was"):
             self._owner = str(entry["was"])
         handler(self, at, str(entry.get("node") or ""), entry)
-        if entry.get("late"):  # it was over when this host learned of it: nothing is known of its length
+        if entry.get("late"):  # this node learned of the move after its end, so the duration is unknown
             self._phases = []
             self._silent = {}
             self._lost_at = None
 
     def _follow_existence(self, cause: str) -> None:
-        """A group that is created under the name of a removed one has nothing of its past."""
+        """Forget the moves of a removed group when a new group is created under its name."""
         if not self._phases and cause != codes.REMOVED and self._is_removed:
             self.moves = []
             self._lost_at = None
@@ -226,10 +233,10 @@ class _Reader:
             self._silent = {}
         self._is_removed = cause == codes.REMOVED
 
-    def _open(self, kind: str, text: str, at: float, why: str = "") -> None:
+    def _open(self, kind: str, text: str, at: float, reason: str = "") -> None:
         self._close(at)
         if not self._phases:
-            self._why, self._source = why, self._owner
+            self._why, self._source = reason, self._owner
         self._phases.append(Phase(kind, text, at, at))
 
     def _close(self, at: float, entry: Optional[Entry] = None) -> None:
@@ -240,7 +247,10 @@ class _Reader:
         return bool(self._phases) and self._phases[-1].kind == kind
 
     def _finish(self, at: float, target: str, served: bool) -> None:
-        """Only what was open ends: of a group that came online the leader tells after its owner."""
+        """Complete the move, if one is open.
+
+        The leader reports a group as online after its owner has already done so.
+        """
         if self._phases:
             away_s = at - self._lost_at if served and self._lost_at is not None else None
             phases = tuple(phase.shifted(self._to_wall_s) for phase in self._phases)
@@ -253,7 +263,7 @@ class _Reader:
         if served:
             self._lost_at = None
 
-    # ---- entries: when, about which node
+    # ---- entry handlers, which get the time, the entry's node and the entry
 
     def node_down(self, at: float, node: str, entry: Entry) -> None:
         self._silent.pop(node, None)  # the latest comes last
@@ -262,13 +272,13 @@ class _Reader:
     def ill(self, at: float, node: str, entry: Entry) -> None:
         if self._ill is None:
             self._failed_at = at - facts.silent_s(entry)
-            self._ill = Step(f"ill on {node}", self._failed_at, at)
+            self._ill = Step(f"unhealthy on {node}", self._failed_at, at)
 
     def well(self, at: float, node: str, entry: Entry) -> None:
         self._ill = self._failed_at = None
 
     def stops(self, at: float, node: str, entry: Entry) -> None:
-        """The leader has decided it, or its owner begins."""
+        """Handle the leader's decision to stop the group, or the start of the stop on its owner."""
         if self._ill is not None and not self._phases:
             self._open(NOTICED, self._ill.text, self._ill.begin, facts.reason(entry))
         if not self._is(STOPPED):
@@ -280,12 +290,12 @@ class _Reader:
     def stopped(self, at: float, node: str, entry: Entry) -> None:
         if self._is(STOPPED):
             self._close(at, entry)
-            self._phases.append(Phase(PASSED_ON, "is passed on", at, at))
+            self._phases.append(Phase(PASSED_ON, "handover", at, at))
 
     def assigned(self, at: float, node: str, entry: Entry) -> None:
-        """The leader has given it to a node."""
+        """Handle the leader's assignment of the group to a node."""
         if self._is(STARTED) and self._starts_on == node:
-            return  # several journals tell of it
+            return  # several journals report the same start
         if facts.cause(entry).code == codes.FIRST_START and not self._phases:
             self.moves = []
             self._lost_at = None
@@ -296,14 +306,14 @@ class _Reader:
         if gone in self._silent and not self._phases and at - self._silent[gone][1] < _RECENT_S:
             heard_at, given_up_at = self._silent[gone]
             self._owner = gone
-            self._open(NOTICED, f"{gone} is silent", heard_at, facts.reason(entry))
-            self._open(PASSED_ON, f"is taken from {gone}", given_up_at)
+            self._open(NOTICED, f"no heartbeat from {gone}", heard_at, facts.reason(entry))
+            self._open(PASSED_ON, f"failover from {gone}", given_up_at)
             self._lost_at = heard_at if self._lost_at is None else self._lost_at
             self._lost_at = self._lost_at if self._failed_at is None else min(self._failed_at, self._lost_at)
         self.starts(at, node, entry)
 
     def starts(self, at: float, node: str, entry: Entry) -> None:
-        """Its new owner has heard of it, and begins."""
+        """Handle the beginning of the start on the new owner."""
         if self._is(STARTED) and self._starts_on == node:
             self._phases.pop()
         self._starts_on = node
@@ -323,7 +333,7 @@ class _Reader:
         self._finish(at, "", served=False)
 
     def stays(self, at: float, node: str, entry: Entry) -> None:
-        """A stop that was given up is no move."""
+        """Discard the open phases, because an aborted stop is not a move."""
         self._phases = []
         self._lost_at = None
         self._owner = node
@@ -350,18 +360,22 @@ _HANDLERS = {
 
 
 def seconds(entry: Entry) -> float:
-    """Since 1970."""
+    """Return the entry's time in seconds since 1970."""
     return times.seconds(str(entry["time"]))
 
 
 def steps(at: float, entry: Optional[Entry]) -> tuple[Step, ...]:
-    """`steps` of an entry: "zpool data" -> so many seconds before the entry it began, and ended."""
-    told = (entry or {}).get("steps")
-    if not isinstance(told, dict):
+    """Return the steps of an entry, ordered by their start.
+
+    The field `steps` maps a name such as "zpool data" to the seconds before the entry at which the step began and
+    ended.
+    """
+    recorded = (entry or {}).get("steps")
+    if not isinstance(recorded, dict):
         return ()
     return tuple(
         sorted(
-            (Step(str(name), at - began, at - ended) for name, (began, ended) in told.items()),
+            (Step(str(name), at - began, at - ended) for name, (began, ended) in recorded.items()),
             key=lambda step: step.begin,
         )
     )

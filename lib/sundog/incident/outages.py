@@ -1,4 +1,4 @@
-"""How often and how long groups were away, by the cluster's history."""
+"""Counts the failovers and the downtime of each group, from the cluster history."""
 
 import time
 from collections import Counter
@@ -12,16 +12,16 @@ WINDOWS_S = {"1d": 86400, "30d": 30 * 86400}
 
 
 def summed(found: Iterable[Incident], now: float) -> dict[str, Answer]:
-    """Window -> group -> figures. An outage counts whole in each window that it reaches into. Pure."""
+    """Return the figures by window and group. An outage counts in full in every window that it overlaps. Pure."""
     sums: dict[str, Answer] = {window: {} for window in WINDOWS_S}
     for incident in found:
         failovers = Counter() if incident.asked else _changes_of_host(incident)
-        for fared in incident.groups:
-            age_s = now - seconds(fared.since) if fared.state in (SERVES, OFF) else 0
+        for outcome in incident.groups:
+            age_s = now - seconds(outcome.since) if outcome.state in (SERVES, OFF) else 0
             for window in (name for name, length_s in WINDOWS_S.items() if age_s <= length_s):
-                row = sums[window].setdefault(fared.group, {"failovers": 0, "planned_s": 0.0, "unplanned_s": 0.0})
-                row["failovers"] += failovers[fared.group]
-                row["planned_s" if incident.asked else "unplanned_s"] += fared.away_s or 0.0
+                row = sums[window].setdefault(outcome.group, {"failovers": 0, "planned_s": 0.0, "unplanned_s": 0.0})
+                row["failovers"] += failovers[outcome.group]
+                row["planned_s" if incident.asked else "unplanned_s"] += outcome.away_s or 0.0
     return sums
 
 
@@ -36,7 +36,10 @@ def _changes_of_host(incident: Incident) -> "Counter[str]":
 
 
 def outages(folder: str) -> Answer:
-    """`gaps`: the history has the result of an outage but not its length. Raises ConfigProblem."""
+    """Return the outage figures from the history in a directory. Raises ConfigProblem.
+
+    `gaps` is true if the history has the result of an outage, but not its duration.
+    """
     now = time.time()
     found = incidents(read.entries(folder), now)
     return {

@@ -1,4 +1,7 @@
-"""Answers from the journal and chronicle in a folder, as plain values: for commands and for the coordinator."""
+"""Queries on the journal and the history in a directory.
+
+Commands and the coordinator use the results as plain values.
+"""
 
 import os
 import time
@@ -14,7 +17,7 @@ from sundog.incident.moves import DONE, moves, with_answers, with_handover, with
 from sundog.incident.reader import NoJournal
 from sundog.json_types import Answer
 
-#: Of one journal file, a timeline uses the last so many entries about its group.
+#: A timeline uses at most this many of the latest entries about its group from each journal file.
 _MOST_ENTRIES = 100_000
 
 
@@ -23,7 +26,10 @@ def journal(path: str, lines: int, choice: Mapping[str, Any]) -> Answer:
 
 
 def incidents(folder: str, lines: int, wanted: str = "", group: str = "", planned: bool = False) -> Answer:
-    """The last ones, or the one with the id `wanted`. `skipped`: what is damaged. Raises ConfigProblem."""
+    """Return the latest incidents, or the one with the ID `wanted`.
+
+    `skipped` describes damaged data. Raises ConfigProblem.
+    """
     history = read.entries(folder)
     now = time.time()
     every = story.incidents(history, now, warnings=bool(wanted))
@@ -32,7 +38,9 @@ def incidents(folder: str, lines: int, wanted: str = "", group: str = "", planne
     found = [_named(wanted, every, listed, history, now)] if wanted else listed
     found = [one for one in found if not group or any(fared.group == group for fared in one.groups)]
     if wanted and not found:
-        raise ConfigProblem(f"incident {quoted(wanted)} is not about group {group}", "'sundog incident list' has all")
+        raise ConfigProblem(
+            f"incident {quoted(wanted)} is not about group {group}", "'sundog incident list' shows all incidents"
+        )
     return {
         "incidents": [
             {**words.as_json(one), "lasted": words.lasted(one), "text": words.text(one), "late": one.late}
@@ -43,22 +51,29 @@ def incidents(folder: str, lines: int, wanted: str = "", group: str = "", planne
 
 
 def _is_hidden(incident: Incident) -> bool:
-    """Planned work is no incident. What an earlier release has listed stays listed."""
+    """Return whether the incident is planned work, which is not listed.
+
+    Work that an earlier release listed stays listed.
+    """
     return incident.asked and "clock" in incident.entries[0]
 
 
 def _named(wanted: str, every: list[Incident], listed: list[Incident], history: read.History, now: float) -> Incident:
-    """An id that the cluster's history has no more may still be in this node's own chronicle."""
+    """Return the incident with this ID. An ID that has left the cluster history may still be in this node's own
+    history.
+    """
     found = ids.find(every, wanted) or ids.find(story.incidents(history.local, now, warnings=True), wanted)
     if found is None:
         latest = f"the latest is {listed[-1].id}; " if listed else ""
         damage = "".join(f"; {one}" for one in history.skipped)
-        raise ConfigProblem(f"there is no incident {quoted(wanted)}", f"{latest}'sundog incident list' has all{damage}")
+        raise ConfigProblem(
+            f"there is no incident {quoted(wanted)}", f"{latest}'sundog incident list' shows all incidents{damage}"
+        )
     return found
 
 
 def _of_earlier_ledger(history: read.History, now: float, taken: set[str]) -> list[Incident]:
-    """Return the incidents from before the ledger began anew, which has ended those that were open."""
+    """Return the incidents from before the ledger was started again. That restart ended any open incidents."""
     if not history.earlier:
         return []
     ended = history.local[len(history.earlier)]["time"]
@@ -69,10 +84,14 @@ def _of_earlier_ledger(history: read.History, now: float, taken: set[str]) -> li
 
 
 def timeline(folder: str, group: str, count: int, files: Sequence[str] = (), foreign: Sequence[Entry] = ()) -> Answer:
-    """`foreign`: entries of the nodes' journals, which add the steps of resources. `gaps`: no node has seen a move."""
+    """Return the latest moves of a group.
+
+    `foreign` has entries of the nodes' journals, which add the steps of resources. `gaps` in the result is true if
+    there was a move that no node saw.
+    """
     try:
         history = read.entries(folder)
-    except ConfigProblem:  # The first release wrote no chronicle.
+    except ConfigProblem:  # The first release wrote no history.
         history = read.History()
         if not os.path.lexists(os.path.join(folder, "journal")):
             raise

@@ -1,4 +1,4 @@
-"""The cluster's history as the files of a node have it, whether its coordinator runs or not."""
+"""Reads the cluster history from a node's files, whether or not its coordinator is running."""
 
 import os
 import stat
@@ -9,7 +9,8 @@ from sundog.incident import cluster_clock, reader, records
 from sundog.incident.facts import WARNINGS as WARNINGS
 from sundog.incident.times import Reading
 
-#: What this node has seen itself. Its time of modification also changes when HISTORY gets a record from another node.
+#: The changes that this node saw itself. The file's modification time also changes when HISTORY gets a record from
+#: another node.
 FILE = "chronicle"
 #: The records of all nodes.
 HISTORY = "history"
@@ -22,15 +23,15 @@ class History(list[dict[str, Any]]):
 
     def __init__(self) -> None:
         super().__init__()
-        self.skipped: list[str] = []  # what was left out of each damaged file
+        self.skipped: list[str] = []  # a description of the skipped data in each damaged file
         self.is_shared = False  # False: only this node's view, as earlier releases kept it
         self.now: Optional[Reading] = None
         self.local: list[dict[str, Any]] = []  # this node's own view
-        self.earlier: list[dict[str, Any]] = []  # of that, the part before the present ledger began
+        self.earlier: list[dict[str, Any]] = []  # the part of `local` from before the current ledger began
 
 
 def entries(folder: str = DIRECTORY) -> History:
-    """Read the history in a folder. Raises ConfigProblem if there is none, or it may not be read."""
+    """Read the history in a directory. Raises ConfigProblem if there is none, or if permission is denied."""
     history = History()
     path = os.path.join(folder, FILE)
     shared = os.path.join(folder, HISTORY)
@@ -43,7 +44,7 @@ def entries(folder: str = DIRECTORY) -> History:
     elif history.local or os.path.lexists(path):
         history += history.local
     else:
-        raise ConfigProblem(f"there is no {path}", "a coordinator writes it from its first start on")
+        raise ConfigProblem(f"there is no {path}", "the coordinator creates it at its first start")
     return history
 
 
@@ -69,7 +70,7 @@ def of_file(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]:
 
 
 def usable(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]:
-    """Yield the entries of a file or pipe, and add to `skipped` what is left out. Raises OSError."""
+    """Yield the valid entries of a file or pipe, and describe the rest in `skipped`. Raises OSError."""
     damage = reader.Damage()
     invalid = 0
     for entry in reader.stream(path, damage):

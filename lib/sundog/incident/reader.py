@@ -1,7 +1,7 @@
-"""Reads a journal or chronicle file entry by entry, in bounded memory, whatever the file holds.
+"""Parses a journal or history file entry by entry, in bounded memory, whatever the file contains.
 
-A line that is no entry is skipped and counted: the last line before a power cut may be torn, and a file that an
-operator names may be anything. Every entry that comes out has a valid time, and text in all of TEXT_KEYS.
+A line that is not an entry is skipped and counted: the last line before a power cut may be torn, and an operator may
+name any file. Every returned entry has a valid time, and a string in each of TEXT_KEYS.
 """
 
 import json
@@ -16,7 +16,7 @@ from sundog.errors import SundogError
 
 LONGEST_LINE = 256 << 10
 DEEPEST = 32
-#: Reading ends after this much in a row that is no entry.
+#: Reading stops after this many consecutive bytes or lines without an entry.
 MOST_SKIPPED_BYTES = 64 << 20
 MOST_SKIPPED_LINES = 100_000
 #: A pipe or a device has no size, and may never end.
@@ -26,14 +26,14 @@ _BYTE_ORDER_MARK = b"\xef\xbb\xbf"
 
 
 class NoJournal(SundogError):
-    """A file that cannot be read, or has no line of a journal."""
+    """A file cannot be read, or contains no journal entries."""
 
     code = "no-journal"
 
 
 @dataclass
 class Damage:
-    """What was left out of one file. `cut_off` names the limit at which reading ended, if it did."""
+    """Describes the skipped parts of one file. `cut_off` names the limit at which reading stopped, if any."""
 
     lines: int = 0
     first_line: int = 0
@@ -43,20 +43,20 @@ class Damage:
         return bool(self.lines or self.cut_off)
 
     def __str__(self) -> str:
-        said = []
+        parts = []
         if self.lines:
             which = (
                 f"line {self.first_line} is"
                 if self.lines == 1
                 else f"{self.lines} lines, from line {self.first_line} on, are"
             )
-            said.append(
+            parts.append(
                 f"{which} skipped: no journal entry, longer than {LONGEST_LINE >> 10} KiB, or nested deeper "
                 f"than {DEEPEST} levels"
             )
         if self.cut_off:
-            said.append(f"reading ends after {self.cut_off}")
-        return "; ".join(said)
+            parts.append(f"reading ends after {self.cut_off}")
+        return "; ".join(parts)
 
 
 def stream(path: str, damage: Optional[Damage] = None) -> Iterator[dict[str, Any]]:
@@ -96,7 +96,7 @@ def _entries(file: BinaryIO, damage: Damage) -> Iterator[dict[str, Any]]:
 
 
 def last_lines(path: str, most_bytes: int) -> tuple[list[bytes], bool]:
-    """Return the lines in the last bytes of a file, and whether those are all. Raises OSError."""
+    """Return the lines in the last bytes of a file, and whether they are the whole file. Raises OSError."""
     with open(os.open(path, os.O_RDONLY | os.O_NONBLOCK), "rb") as file:
         size = os.fstat(file.fileno()).st_size
         start = max(size - most_bytes, 0)
@@ -107,7 +107,7 @@ def last_lines(path: str, most_bytes: int) -> tuple[list[bytes], bool]:
 def _finite(number: str) -> float:
     value = float(number)
     if not math.isfinite(value):
-        raise ValueError(f"{number} is no finite number")
+        raise ValueError(f"{number} is not a finite number")
     return value
 
 

@@ -1,21 +1,22 @@
-"""The cluster's history as a set of records that any two nodes can merge. Pure.
+"""The cluster history as a set of records that any two nodes can merge. Pure.
 
-Every node writes down the changes that it sees in the ledger, so the history survives the loss of any node. The entries
-of several nodes about one change have the same key, and the one with the best rank is the record: the leader's, else
-that of a node which saw that very version, and last that of a node which learned of it after an absence. What only one
-node can know (`own`) has a key of its own. Merging keeps the best entry for each key, and the newest MOST records. The
-result does not depend on the order of merging, so nodes that exchange their records end up with the same history.
+Every node records the changes that it sees in the ledger, so the history survives the loss of any node. The entries of
+several nodes about one change have the same key, and the entry with the best rank becomes the record. The leader's
+entry ranks first, then that of a node which saw that exact version, and last that of a node which learned of the change
+after an absence. An event that only one node can know (`own`) has its own key. Merging keeps the best entry for each
+key, and the newest MOST records. The result does not depend on the order of merging, so nodes that exchange their
+records end up with the same history.
 
 Records are ordered by the ledger's version, never by a clock.
 
 | field | meaning |
 | --- | --- |
-| `ledger`, `generation` | the version that made the change; of an `own` entry, the newest version that its node knew |
+| `ledger`, `generation` | the version that made the change; in an `own` entry, the newest version that its node knew |
 | `by`, `cluster` | the node that wrote the entry, and its cluster |
-| `clock` | id and reading of the cluster's monotonic clock |
-| `leads`, `skipped`, `late` | that node was the leader; had missed the version before; had been away |
-| `was`, `epoch` | where the group served until then; its epoch |
-| `silent_s` | how long before the node was last heard, or the health check was last good |
+| `clock` | ID and reading of the cluster's monotonic clock |
+| `leads`, `skipped`, `late` | that node was the leader; had missed the previous version; had been absent |
+| `was`, `epoch` | the node where the group was online until then; the group's epoch |
+| `silent_s` | the seconds since the node's last heartbeat, or since the last good health check |
 | `own`, `order` | the entry is not about the ledger; a number that grows with each such entry of a node |
 | `seen` | the newest `order` that the writer knew of the node that the entry is about |
 | `planned` | the cluster was stopped, or all its nodes were shutting down |
@@ -48,14 +49,16 @@ _GROUP_CODES = (
     "GROUP-ONLINE",
 )
 _SAME_STATE = {"STAYS": "GROUP-ONLINE", "GROUP-WELL": "GROUP-ONLINE", "TAKEOVER": "ASSIGNED"}
-#: The group changes because another one does.
+#: Causes which mean that a group changes because another group does.
 CONSEQUENCES = (codes.FOLLOWS_PARTNER, codes.DISPLACED)
 _NUMBERS = ("silent_s", "order", "seen")
 _LARGEST = 1e11
 
 
 def is_valid(entry: Entry) -> bool:
-    """Can the fields that incidents and timelines use be used? reader.py has checked those of any journal."""
+    """Return whether the fields that incidents and timelines need are valid. reader.py has checked the
+    common fields.
+    """
     clock = entry.get("clock", ["", 0])
     steps = entry.get("steps", {})
     return (
@@ -94,7 +97,7 @@ def key(record: Entry) -> Order:
 
 
 def rank(record: Entry) -> Order:
-    """Of two entries with the same key, the lower rank is the record."""
+    """Return the rank of an entry. Of two entries with the same key, the one with the lower rank becomes the record."""
     return (
         bool(record.get("late")),
         not _is_exact(record),
@@ -108,7 +111,7 @@ def rank(record: Entry) -> Order:
 
 
 def _is_exact(record: Entry) -> bool:
-    """Is it certain that the change was made in this version? An earlier release did not write that down."""
+    """Return whether the change was certainly made in this version. Earlier releases did not record that."""
     return "by" in record and not record.get("skipped") and not record.get("late")
 
 
@@ -123,7 +126,9 @@ def position(record: Entry) -> Order:
 
 
 def split(chronicle: list[dict[str, Any]]) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
-    """Split a node's own entries where its present ledger begins: versions start again, or the cluster is another."""
+    """Split a node's own entries where its current ledger begins: the versions restart, or the cluster is a different
+    one.
+    """
     start = 0
     last_version = (0, 0)
     last_cluster = ""
@@ -160,9 +165,9 @@ def merged(entries: Iterable[Entry]) -> list[dict[str, Any]]:
 
 
 def _without_repeats(records: list[Entry]) -> list[dict[str, Any]]:
-    """Drop what a node has written under a later version because it had missed the one that made the change.
+    """Drop the entries that a node wrote under a later version because it had missed the version with the change.
 
-    The record that says the same gets that version in `seen_as`: the node may have named an incident after it.
+    The equivalent record gets that later version in `seen_as`, because the node may have named an incident after it.
     """
     exact = {(version(one), _subject(one)) for one in records if _is_exact(one) and not one.get("own")}
     kept: list[dict[str, Any]] = []

@@ -1,11 +1,12 @@
-"""Makes incidents of the entries of the cluster's history. Pure: the same entries give the same incidents on any node.
+"""Correlates the entries of the cluster history into incidents. Pure: the same entries give the same incidents on any
+node.
 
-Trouble opens an incident: a node is lost, or a group stops serving. The incident follows each of its groups until the
-group serves again, or is off because somebody wants that. New trouble within a minute of its last entry joins it.
-Planned work is followed in the same way but apart from trouble, and becomes an incident only if it goes wrong.
+A failure opens an incident: a node is lost, or a group becomes unavailable. The incident tracks each of its groups
+until the group is available again, or is offline on request. A new failure within a minute of the last entry joins the
+incident. Planned work is tracked in the same way but separately, and becomes an incident only if it goes wrong.
 
-An incident is named after the ledger version of its first entry, with the node's name if that entry is the node's own.
-Instants (`at`) are on the scale of times.Stopwatch.
+An incident's ID is the ledger version of its first entry, with the node's name if that entry is local to the node.
+Instants (`at`) are on the scale of `times.Stopwatch`.
 """
 
 from heapq import merge
@@ -34,7 +35,7 @@ from sundog.incident.times import instant as instant
 from sundog.incident.times import seconds as seconds
 
 TOGETHER_S = 60.0
-#: A node whose groups have left because it shuts down is expected to fall silent within this time.
+#: A node whose groups have left for its shutdown is expected to stop its heartbeats within this time.
 _LEFT_S = 600.0
 #: A first start that waits this long may have been reported by an alert, so it stays an incident.
 _REPORTED_AFTER_S = 55.0
@@ -60,25 +61,27 @@ _STATES = {
 
 
 def incidents(entries: Iterable[Entry], now: float, warnings: bool = False) -> list[Incident]:
-    """Return all incidents and planned work, the oldest first.
+    """Return all incidents and planned work, oldest first.
 
-    `now`: seconds since 1970. `warnings`: add an incident for each warning.
+    `now` is in seconds since 1970. With `warnings`, each warning is returned as an incident too.
     """
-    story = _Story()
+    correlator = _Story()
     of_nodes = NodeIncidents()
     stopwatch = Stopwatch()
-    for place, entry in enumerate(entries):
+    for position, entry in enumerate(entries):
         at = stopwatch.read(entry)
-        story.take(place, at, entry)
-        of_nodes.take(place, at, entry)
+        correlator.take(position, at, entry)
+        of_nodes.take(position, at, entry)
     now_at = stopwatch.now(now, entries.now if isinstance(entries, History) else None)
-    of_groups = [(one.place, one.told(now_at)) for one in story.incidents if one.counts()]
-    others = [(place, one) for place, one in of_nodes.found if warnings or not (one.finding and one.finding.warning)]
+    of_groups = [(one.place, one.told(now_at)) for one in correlator.incidents if one.counts()]
+    others = [
+        (position, one) for position, one in of_nodes.found if warnings or not (one.finding and one.finding.warning)
+    ]
     return [one for _, one in merge(of_groups, others, key=lambda pair: pair[0])]
 
 
 class _Group:
-    """`away_at`: since when nobody can use it, while that is so."""
+    """Tracks one group within an incident. While the group is unavailable, `away_at` is the start of its downtime."""
 
     def __init__(self, name: str, was: str) -> None:
         self.name = name
@@ -110,7 +113,7 @@ class _Group:
         return self.state in (SERVES, OFF)
 
     def becomes(self, state: str, at: float, gone_at: float, entry: Entry, why: str) -> None:
-        """`gone_at`: since when nobody could use it, if it served until then."""
+        """Record a new state. `gone_at` is the start of the downtime, if the group was available until now."""
         if self.over and state not in (SERVES, OFF):
             self.away_at = gone_at
         elif not self.over and state in (SERVES, OFF):
@@ -125,8 +128,8 @@ class _Group:
 
 
 class _Incident:
-    def __init__(self, place: int, at: float, entry: Entry, name: str, asked: bool, cause: str) -> None:
-        self.place = place
+    def __init__(self, position: int, at: float, entry: Entry, name: str, asked: bool, cause: str) -> None:
+        self.place = position
         self.id = name
         self.asked = asked
         self.cause = cause
@@ -143,7 +146,7 @@ class _Incident:
         self.entries: list[Entry] = []
 
     def counts(self) -> bool:
-        """Not the first start of a group, which waits until the nodes have come up."""
+        """Return whether this is a real incident, and not a group's first start that waited for the nodes to boot."""
         return (
             bool(self.nodes or self.leaderless)
             or not self.ended
@@ -152,7 +155,7 @@ class _Incident:
         )
 
     def settle(self, at: float, entry: Entry) -> None:
-        """End the incident with this entry if nothing is left, else have it open."""
+        """End the incident with this entry if nothing is unresolved; otherwise keep it open or reopen it."""
         self.active_at = self.ended_at = at
         self.ended = "" if self.away or self.leaderless else str(entry["time"])
 
@@ -180,26 +183,27 @@ class _Story:
     def __init__(self) -> None:
         self.incidents: list[_Incident] = []
         self._place = 0
-        self._names: dict[str, int] = {}  # how often each id was given
-        self._trouble: Optional[_Incident] = None  # the latest that has changed the ledger
+        self._names: dict[str, int] = {}  # how often each ID was used
+        self._trouble: Optional[_Incident] = None  # the latest unplanned incident that changed the ledger
         self._planned: Optional[_Incident] = None
-        self._own: dict[str, _Incident] = {}  # node -> the latest that it has opened
-        self._of_group: dict[str, _Incident] = {}  # the latest of each group
-        self._served_at: dict[str, float] = {}  # when each group began to serve, the last time
-        self._lost: dict[str, tuple[_Incident, float]] = {}  # node -> its incident, and when it was last heard
+        self._own: dict[str, _Incident] = {}  # node -> the latest incident that it opened
+        self._of_group: dict[str, _Incident] = {}  # group -> its latest incident
+        self._served_at: dict[str, float] = {}  # group -> when it last became available
+        self._lost: dict[str, tuple[_Incident, float]] = {}  # node -> its incident, and its last heartbeat
         self._expected_until: dict[str, float] = {}  # node -> until when its silence is planned
         self._shut_down: set[str] = set()  # groups that have stopped without the ledger's knowledge
         self._last_words: dict[str, tuple[float, Entry]] = {}
-        self._leaderless: Optional[_Incident] = None  # only in a chronicle of an earlier release
-        self._no_quorum: Optional[tuple[float, float]] = None  # since when, and when noticed; no version has followed
-        self._unled = (_NEVER, _NEVER)  # from when to when nobody led, the last time
+        self._leaderless: Optional[_Incident] = None  # only in the history of an earlier release
+        self._no_quorum: Optional[tuple[float, float]] = None  # when lost and when noticed, until the next version
+        self._unled = (_NEVER, _NEVER)  # the start and end of the last period without a leader
 
-    def take(self, place: int, at: float, entry: Entry) -> None:
+    def take(self, position: int, at: float, entry: Entry) -> None:
         code = str(entry["code"])
         node = str(entry["node"])
-        self._place = place
+        self._place = position
         if self._no_quorum is not None and not entry.get("own") and code != "NO-LEADER":
-            # If the next version is older than the complaint, the others had a leader, and that node was cut off.
+            # If the next version is older than the report, the other nodes had a leader, and only that node was cut
+            # off.
             since, noticed_at = self._no_quorum
             self._unled = (since, at) if at > noticed_at else self._unled
             self._no_quorum = None
@@ -224,7 +228,10 @@ class _Story:
     # ---- nodes
 
     def _leave(self, node: str, at: float, entry: Entry) -> None:
-        """The last node to shut down has no quorum, so the ledger learns only later that its groups have stopped."""
+        """Handle a clean shutdown.
+
+        The last node to shut down has no quorum, so the ledger records its stopped groups only later.
+        """
         self._expected_until[node] = float("inf")
         if self._planned is not None and self._planned.asked:
             # A group that waits for a node after another's shutdown stays off until the cluster boots.
@@ -246,11 +253,11 @@ class _Story:
         cause = str(entry["text"])
         if at < self._expected_until.pop(node, _NEVER) and not planned:
             planned = True
-            cause = f"{node} has left the cluster: its coordinator was ended"
-        said_at, last_words = self._last_words.pop(node, (_NEVER, entry))
-        if abs(at - said_at) < TOGETHER_S:
+            cause = f"{node} left the cluster: its coordinator was shut down"
+        logged_at, final_line = self._last_words.pop(node, (_NEVER, entry))
+        if abs(at - logged_at) < TOGETHER_S:
             planned = False
-            cause = f"{entry['text']}; its last words: {last_words['text']}"
+            cause = f"{entry['text']}; its last log line: {final_line['text']}"
         incident = self._incident_for(node, at, entry, planned, cause)
         silent_s = facts.silent_s(entry)
         incident.nodes[node] = Lost(node, instant(seconds(str(entry["time"])) - silent_s), "")
@@ -289,7 +296,7 @@ class _Story:
         cause = facts.cause(entry) if entry["code"] not in facts.CHECKS else codes.NO_CAUSE
         state = _state(entry, cause.code)
         was = str(entry.get("was", ""))
-        why = facts.reason(entry)
+        reason = facts.reason(entry)
         if cause.code in codes.SHUTDOWNS and was:
             self._expected_until.setdefault(was, at + _LEFT_S)
         if name in self._shut_down:  # It was off, wherever the ledger had it.
@@ -301,15 +308,15 @@ class _Story:
         incident = self._of_group.get(name)
         if incident is not None and name in incident.away:
             if entry["code"] in facts.CHECKS and incident.groups[name].state != ILL:
-                return  # it is on its way, which says more than a check of its former owner
+                return  # the group is already moving, which supersedes a health check on its former owner
             if state not in (SERVES, OFF) and not planned:
-                self._blame(incident, why)
+                self._blame(incident, reason)
         elif _is_interrupted(state, was, str(entry["node"])):
-            incident = self._incident_for(was, at, entry, planned, why or str(entry["text"]))
+            incident = self._incident_for(was, at, entry, planned, reason or str(entry["text"]))
         else:
             incident = None
         if incident is not None:
-            self._change(incident, name, state, at, entry, why)
+            self._change(incident, name, state, at, entry, reason)
         if state == SERVES:
             self._served_at[name] = at
 
@@ -317,23 +324,25 @@ class _Story:
         if cause.code in CONSEQUENCES and cause.group in self._of_group:
             first = self._of_group[cause.group]
             return first.asked and (not first.ended or first is self._of_group.get(name))
-        if cause.code == codes.FAILBACK:  # It ends whatever took the group from its node.
+        if cause.code == codes.FAILBACK:  # A failback concludes the incident that took the group off its node.
             return name not in self._of_group or self._of_group[name].asked
         return cause.code in codes.PLANNED
 
-    def _change(self, incident: _Incident, name: str, state: str, at: float, entry: Entry, why: str) -> None:
+    def _change(self, incident: _Incident, name: str, state: str, at: float, entry: Entry, reason: str) -> None:
         group = incident.groups.setdefault(name, _Group(name, str(entry.get("was", ""))))
         gone_at = self._gone_at(name, at, entry)
         if not incident.entries and facts.silent_s(entry):
             incident.began = instant(seconds(incident.began) - (at - gone_at))
             incident.began_at = gone_at
-        group.becomes(state, at, gone_at, entry, why)
+        group.becomes(state, at, gone_at, entry, reason)
         (incident.away.discard if group.over else incident.away.add)(name)
         self._of_group[name] = incident
         self._add(incident, at, entry)
 
     def _gone_at(self, name: str, at: float, entry: Entry) -> float:
-        """Return when a group last served: at its last good health check, or when its node or the leader went."""
+        """Return when a group was last available: at its last good health check, or when its node or the leader was
+        lost.
+        """
         times = [at - facts.silent_s(entry)]
         if entry.get("was") in self._lost:
             times.append(self._lost[entry["was"]][1])
@@ -342,7 +351,10 @@ class _Story:
         return min(max(min(times), self._served_at.get(name, _NEVER)), at)
 
     def _forget_checks(self, node: str, at: float, entry: Entry) -> None:
-        """A new coordinator knows no failed check. It reports again what still fails."""
+        """Mark the node's unhealthy groups as recovered.
+
+        A new coordinator knows no failed checks, and reports them again.
+        """
         for name, incident in list(self._of_group.items()):
             group = incident.groups[name]
             if not group.over and group.node == node and group.code in facts.CHECKS:
@@ -352,13 +364,13 @@ class _Story:
     # ---- incidents
 
     def _incident_for(self, node: str, at: float, entry: Entry, planned: bool, cause: str) -> _Incident:
-        """Return the incident that new trouble or planned work on `node` belongs to, or a new one."""
+        """Return the incident to which a new failure or planned work on `node` belongs, opening one if necessary."""
         if planned:
             last = self._planned
             if last is None or last.ended or not last.asked or at - last.active_at > TOGETHER_S:
                 last = self._planned = self._open(at, entry, True, cause)
                 if self._trouble is not None and self._trouble.ended:
-                    self._trouble = None  # what follows an operator's action is another matter
+                    self._trouble = None  # a failure after an operator's action is a separate incident
             return last
         with_node = self._lost[node][0] if node in self._lost else None
         for known in (with_node, self._leaderless):
@@ -388,7 +400,8 @@ class _Story:
     def _add(self, incident: _Incident, at: float, entry: Entry) -> None:
         if incident.own and not entry.get("own"):
             incident.own = False
-            # The leader may have reported it before the node's own entries arrived. The id that it used has to stay.
+            # The leader may have reported the incident before the node's own entries arrived. The ID that it used must
+            # stay.
             if entry.get("seen", _NEVER) < incident.entries[0].get("order", 0):
                 incident.id = self._name(entry)
         if not incident.own and not incident.asked:
@@ -398,7 +411,7 @@ class _Story:
 
     @staticmethod
     def _blame(incident: _Incident, cause: str) -> None:
-        """Planned work has gone wrong, for this reason."""
+        """Turn planned work into an unplanned incident with this cause."""
         if incident.asked:
             incident.asked = False
             incident.cause = cause
@@ -414,7 +427,7 @@ def _state(entry: Entry, cause: str) -> str:
 
 
 def _is_interrupted(state: str, was: str, node: str) -> bool:
-    """Does this change of a group that served, or was off, mean downtime?"""
+    """Return whether this change of a group that was available or offline means downtime."""
     if state == SERVES:
         return was not in ("", node)
     return bool(was) or state in (NOWHERE, BLOCKED, ILL)

@@ -1,4 +1,6 @@
-"""The times of entries: as UTC text, and on one scale that is right for durations when clocks differ or are set."""
+"""Converts the times of entries: to and from UTC text, and to one scale that gives correct durations when clocks differ
+or are set.
+"""
 
 from datetime import datetime, timezone
 from typing import Any, Mapping, NamedTuple, Optional
@@ -7,14 +9,14 @@ Entry = Mapping[str, Any]
 
 
 class Reading(NamedTuple):
-    """What the cluster's monotonic clock shows (cluster_clock.py). Readings with different ids cannot be compared."""
+    """A reading of the cluster's monotonic clock (cluster_clock.py). Readings with different IDs cannot be compared."""
 
     id: str
     seconds: float
 
 
 def seconds(instant: str) -> float:
-    """Return the seconds since 1970 of a time in UTC, as entries have it; 0 for anything else."""
+    """Return a UTC timestamp as seconds since 1970, or 0 if it is invalid."""
     try:
         return datetime.fromisoformat(instant.replace("Z", "+00:00")).timestamp()
     except ValueError:
@@ -33,7 +35,7 @@ class Stopwatch:
     """
 
     def __init__(self) -> None:
-        self._offsets: dict[str, float] = {}  # clock -> what turns its readings into our scale
+        self._offsets: dict[str, float] = {}  # clock ID -> the offset from its readings to the common scale
         self._last_at: Optional[float] = None
         self._last_wall = 0.0
 
@@ -48,7 +50,7 @@ class Stopwatch:
         return at
 
     def now(self, wall: float, reading: Optional[Reading]) -> float:
-        """Return the present on the same scale."""
+        """Return the current time on the same scale."""
         if reading is not None and reading.id in self._offsets:
             return reading.seconds + self._offsets[reading.id]
         return self._by_wall_clock(wall)

@@ -1,4 +1,4 @@
-"""What an operator is told of an incident: the answer first, then the cause, and what to do. Pure."""
+"""Renders an incident for operators: the current state first, then the cause and the next steps. Pure."""
 
 from datetime import datetime
 from typing import Any, Callable, Iterator, Mapping, Optional
@@ -25,46 +25,51 @@ from sundog.incident.model import (
 )
 from sundog.incident.times import seconds
 
-#: What an alert can be asked for.
+#: The kinds of message that an alert can select with `when`.
 MOVED, AWAY, WELL, HOST_LOST, NO_HOST, WARNING = KINDS = ("moved", "down", "well", "host-lost", "no-host", "warning")
 _NAMED = 4
 _LINES = 40
 _HOW = {
-    STARTING: "starts on {node}",
-    STOPPING: "stops on {node}",
+    STARTING: "is starting on {node}",
+    STOPPING: "is stopping on {node}",
     DOWN: "is down",
-    NOWHERE: "is down: no host can run it",
-    WAITS: "is down until {node} is known to be off",
-    BLOCKED: "does not stop on {node}",
-    ILL: "is ill on {node}",
-    OFF: "is off, as was asked",
+    NOWHERE: "is down: no node can run it",
+    WAITS: "is down: failover waits for fencing of {node}",
+    BLOCKED: "failed to stop on {node}",
+    ILL: "is unhealthy on {node}",
+    OFF: "is offline as requested",
 }
-#: The group has left a node, or is leaving it, because it has failed there.
+#: Causes which mean that a group has left a node, or is leaving it, because it failed there.
 _FAILURES = (codes.FAILED, codes.FAILOVER, codes.FINAL_STOP, codes.FINAL_RESET)
 _WORST_FIRST = (NOWHERE, DOWN, WAITS, BLOCKED, ILL, STARTING, STOPPING, SERVES, OFF)
 
 
 def kinds(incident: Incident, followed: bool = False) -> frozenset[str]:
-    """What it is now, for those who want to hear of some only. `followed`: something has been told of it before."""
+    """Return the kinds that describe the incident now, by which alerts filter their messages.
+
+    `followed` is true if a message about the incident was sent before.
+    """
     if incident.finding:
-        return frozenset({WARNING if incident.finding.warning else WELL if incident.ended else AWAY})
-    found = {MOVED if one.was and one.node != one.was else WELL for one in incident.groups if one.state == SERVES}
-    if incident.leaderless or any(one.state not in (SERVES, OFF) for one in incident.groups):
-        found.add(AWAY)
-    if any(one.state == NOWHERE for one in incident.groups):
-        found.add(NO_HOST)
-    if any(not one.back for one in incident.nodes):
-        found.add(HOST_LOST)
-    elif incident.nodes or followed and AWAY not in found:
-        found.add(WELL)
-    return frozenset(found)
+        if incident.finding.warning:
+            return frozenset({WARNING})
+        return frozenset({WELL if incident.ended else AWAY})
+    result = {MOVED if item.was and item.node != item.was else WELL for item in incident.groups if item.state == SERVES}
+    if incident.leaderless or any(item.state not in (SERVES, OFF) for item in incident.groups):
+        result.add(AWAY)
+    if any(item.state == NOWHERE for item in incident.groups):
+        result.add(NO_HOST)
+    if any(not item.back for item in incident.nodes):
+        result.add(HOST_LOST)
+    elif incident.nodes or followed and AWAY not in result:
+        result.add(WELL)
+    return frozenset(result)
 
 
 def news(incident: Incident) -> tuple[Any, ...]:
-    """What tells one state of an incident from the next, without its times."""
+    """Return a value that changes when the incident's state changes, but not when only its times do."""
     if incident.finding:
         return (bool(incident.ended),)
-    # Whether a group that is away is being stopped, started or placed is no news by itself.
+    # A group that is down counts as unchanged while it is being stopped, placed or started.
     return (
         sorted(
             (
@@ -80,34 +85,45 @@ def news(incident: Incident) -> tuple[Any, ...]:
 
 
 def severity(incident: Incident) -> str:
-    found = kinds(incident)
-    return "error" if AWAY in found else "warning" if found & {MOVED, HOST_LOST, WARNING} else "notice"
+    """Return the severity of the incident: error, warning or notice."""
+    present = kinds(incident)
+    if AWAY in present:
+        return "error"
+    return "warning" if present & {MOVED, HOST_LOST, WARNING} else "notice"
 
 
 def headline(incident: Incident) -> str:
-    """One line: what has failed, then the groups that are worst off, then the nodes."""
+    """Return a one-line summary: the first failure, then the groups in order of severity, then the nodes."""
     if incident.finding:
         node, group, name, warning = incident.finding
-        how = "warns" if warning else "is good again, after" if incident.ended else "is bad"
-        return f"{name}{' of ' if group else ''}{group} on {node} {how}: {incident.cause}"
+        if warning:
+            outcome = "warns"
+        elif incident.ended:
+            outcome = "recovered from"
+        else:
+            outcome = "failed"
+        return f"{name}{' of ' if group else ''}{group} on {node} {outcome}: {incident.cause}"
     if incident.by and not incident.groups:
-        return f"{incident.by} has no quorum" if incident.leaderless else f"{incident.by} had no quorum"
-    parts = [f"{incident.leaderless} hears no leader"] if incident.leaderless else _first_failure(incident)
+        return f"{incident.by} has no quorum" if incident.leaderless else f"{incident.by} had lost quorum"
+    parts = [f"{incident.leaderless} has no quorum"] if incident.leaderless else _first_failure(incident)
     for state in () if incident.leaderless else _WORST_FIRST:
-        alike: dict[str, list[str]] = {}
-        for one in incident.groups:
-            if one.state == state:
-                alike.setdefault(_fared(one), []).append(one.group)
-        parts += [f"{_listed(names)} {said if len(names) == 1 else _plural(said)}" for said, names in alike.items()]
+        names_by_phrase: dict[str, list[str]] = {}
+        for item in incident.groups:
+            if item.state == state:
+                names_by_phrase.setdefault(_fared(item, incident.asked), []).append(item.group)
+        parts += [
+            f"{_listed(names)} {phrase if len(names) == 1 else _plural(phrase)}"
+            for phrase, names in names_by_phrase.items()
+        ]
     nodes: dict[str, list[str]] = {}
-    for lost in sorted(incident.nodes, key=lambda one: bool(one.back)):
+    for lost in sorted(incident.nodes, key=lambda item: bool(item.back)):
         nodes.setdefault(_node_state(lost, incident.asked), []).append(lost.node)
     parts += [f"{_listed(names)} {'is' if len(names) == 1 else 'are'} {state}" for state, names in nodes.items()]
     return "; ".join(parts)
 
 
 def _first_failure(incident: Incident) -> list[str]:
-    """Name the first monitor or resource that has failed, else a group that has left its node for a failure."""
+    """Describe the first health check or resource that failed, or else a group that left its node after a failure."""
     places = {one.group: one.node for one in incident.groups}
     for entry in incident.entries:
         failure = _failure(entry)
@@ -115,8 +131,9 @@ def _first_failure(incident: Incident) -> list[str]:
         if failure is None:
             continue
         if failure.monitor or failure.resource:
-            part = f"monitor {failure.monitor}" if failure.monitor else f"resource {failure.resource}"
-            return [f"{part} of {group} failed on {failure.node}"]
+            if failure.monitor:
+                return [f"health check {group}.{failure.monitor} failed on {failure.node}"]
+            return [f"resource {failure.resource} of {group} failed on {failure.node}"]
         if places.get(str(group)) != failure.node:
             return [f"{group} failed on {failure.node}"]
     return []
@@ -139,26 +156,32 @@ def _node_state(lost: Lost, planned: bool) -> str:
 
 
 def text(incident: Incident) -> str:
-    """The whole of it, but for the headline."""
+    """Return the full report on an incident, without the headline."""
     return told(as_json(incident), str)
 
 
-def told(plain: Mapping[str, Any], worded: Callable[[str], str]) -> str:
-    """The same of what `as_json` gives. `worded` translates, and gets each phrase alone, as a catalogue has them."""
+def told(incident_json: Mapping[str, Any], translate: Callable[[str], str]) -> str:
+    """Return the full report from the result of `as_json`.
+
+    `translate` is called with each phrase separately, because the catalogues have separate phrases.
+    """
+    planned = incident_json["asked"]
     lines = (
-        [worded(f"{plain['leaderless']} hears no leader: what ran there has stopped. Before that:")]
-        if plain["leaderless"]
+        [translate(f"{incident_json['leaderless']} has no quorum, and its groups have stopped. Last known state:")]
+        if incident_json["leaderless"]
         else []
     )
     lines += [
-        f"{worded(f'{one.group} {_fared(one)}')}, {worded(_away(one))}"
-        + (f": {worded(one.why)}" if one.why and one.state != SERVES else "")
-        for one in (Fared(**group) for group in plain["groups"])
+        f"{translate(f'{item.group} {_fared(one, planned)}')}, {translate(_away(item))}"
+        + (f": {translate(item.why)}" if item.why and item.state != SERVES else "")
+        for item in (Fared(**group) for group in incident_json["groups"])
     ]
-    lines += [worded(_absence(Lost(**one), plain["asked"])) for one in plain["nodes"]]
-    lines += ["", f"{worded('Cause')}: {worded(plain['cause'])}"]
-    lines += [f"{worded('To do')}: {worded(one)}" for one in plain["todo"]]
-    entries = [f"{clock(str(one['time']))}  {one['code']:<16}  {one['text']}" for one in plain["entries"][-_LINES:]]
+    lines += [translate(_absence(Lost(**item), planned)) for item in incident_json["nodes"]]
+    lines += ["", f"{translate('Cause')}: {translate(incident_json['cause'])}"]
+    lines += [f"{translate('To do')}: {translate(item)}" for item in incident_json["todo"]]
+    entries = [
+        f"{clock(str(item['time']))}  {item['code']:<16}  {item['text']}" for item in incident_json["entries"][-_LINES:]
+    ]
     return "\n".join([*lines, "", *entries]).lstrip()
 
 
@@ -166,11 +189,11 @@ def _absence(lost: Lost, planned: bool) -> str:
     gone = f"{lost.node} was {'shut down' if planned else 'lost'} at {clock(lost.since)}"
     if lost.removed:
         return f"{gone}; {lost.node} is removed"
-    return f"{gone}, and is back since {clock(lost.back)}" if lost.back else gone
+    return f"{gone} and rejoined at {clock(lost.back)}" if lost.back else gone
 
 
 def todo(incident: Incident) -> list[str]:
-    """What is left to be done, each once."""
+    """Return the operator's next steps, without duplicates."""
     return list(dict.fromkeys(_todo(incident)))
 
 
@@ -186,35 +209,38 @@ def _todo(incident: Incident) -> Iterator[str]:
         if not incident.finding and (failure := _failure(entry))
     ]
     unhealthy = {group: failure for group, failure in failures if failure.code == codes.UNHEALTHY}
-    for one in incident.groups:
-        if one.state == NOWHERE:
-            yield f"'sundog explain {one.group}' has the reason of each host"
-        elif one.state == WAITS:
-            yield f"see that {one.node} is off, then say so: 'sundog fence confirm {one.node}'"
-        elif one.state not in (SERVES, OFF, STARTING, STOPPING):
-            yield from _ailing(one, unhealthy.get(one.group) if one.state == ILL else None)
-    if any(not one.back for one in incident.nodes) and not incident.asked:
+    for outcome in incident.groups:
+        if outcome.state == NOWHERE:
+            yield f"run 'sundog explain {outcome.group}' to see why no node can run it"
+        elif outcome.state == WAITS:
+            yield f"make sure that {outcome.node} is powered off, then run 'sundog fence confirm {outcome.node}'"
+        elif outcome.state not in (SERVES, OFF, STARTING, STOPPING):
+            yield from _ailing(outcome, unhealthy.get(outcome.group) if outcome.state == ILL else None)
+    if any(not outcome.back for outcome in incident.nodes) and not incident.asked:
         yield _remedy("NODE-DOWN")
     yield from (_look(group, failure) for group, failure in failures if failure.code in _FAILURES)
 
 
-def _ailing(one: Fared, failure: Optional[Cause]) -> Iterator[str]:
-    """Of a group that does not serve. A code's own remedy knows no FMRI, and no monitor."""
-    if failure is None or not failure.resource or one.code == "GROUP-ILL":
-        yield _remedy(one.code).replace("GROUP", one.group)
+def _ailing(outcome: Fared, failure: Optional[Cause]) -> Iterator[str]:
+    """Yield the advice for a group that is down or unhealthy.
+
+    The remedy of a journal code names neither an FMRI nor a monitor, so a known failure gets more specific advice.
+    """
+    if failure is None or not failure.resource or outcome.code == "GROUP-ILL":
+        yield _remedy(outcome.code).replace("GROUP", outcome.group)
     if failure is not None:
-        yield _look(one.group, failure)
+        yield _look(outcome.group, failure)
 
 
 def _look(group: str, failure: Cause) -> str:
-    """Where more is to be learned of a failure. What a monitor has found is in no log of SMF."""
+    """Return the command that shows more about a failure. The results of monitors are not in any SMF log."""
     if failure.monitor:
         return (
-            f"ask the monitor again: 'sundog monitor test {group}.{failure.monitor} --node {failure.node}'; "
-            f"see its earlier answers: 'sundog monitor answers {group}.{failure.monitor}'"
+            f"repeat the health check: 'sundog monitor test {group}.{failure.monitor} --node {failure.node}'; see "
+            f"its earlier results: 'sundog monitor answers {group}.{failure.monitor}'"
         )
     instances = fmris.of_resource("*", group, failure.resource or "*", fmris.EITHER)
-    return f"on {failure.node}, read the log that this names: 'svcs -L \"{instances}\"'"
+    return f"on {failure.node}, read the resource's log, whose path this shows: 'svcs -L \"{instances}\"'"
 
 
 def _remedy(code: str) -> str:
@@ -222,7 +248,7 @@ def _remedy(code: str) -> str:
 
 
 def as_json(incident: Incident) -> dict[str, Any]:
-    """What --json and a webhook tell."""
+    """Return the incident as `--json` prints it and as webhooks receive it."""
     return {
         "id": incident.id,
         "began": incident.began,
@@ -244,37 +270,44 @@ def as_json(incident: Incident) -> dict[str, Any]:
 
 
 def clock(instant: str) -> str:
-    """As this host's clock shows it."""
+    """Format a UTC timestamp in this host's local time."""
     return f"{datetime.fromtimestamp(seconds(instant)):%Y-%m-%d %H:%M:%S}"
 
 
-def _fared(one: Fared) -> str:
-    if one.state != SERVES:
-        return _HOW[one.state].format(node=one.node)
-    return f"{'runs' if one.node != one.was else 'serves again'} on {one.node}"
+def _fared(outcome: Fared, planned: bool) -> str:
+    if outcome.state != SERVES:
+        return _HOW[outcome.state].format(node=outcome.node)
+    if not outcome.was:
+        return f"is online on {outcome.node}"
+    if outcome.node != outcome.was:
+        return f"switched over to {outcome.node}" if planned else f"failed over to {outcome.node}"
+    return f"is online again on {outcome.node}" if planned else f"recovered on {outcome.node}"
 
 
-def _away(one: Fared) -> str:
-    if one.state == OFF:
-        return f"since {clock(one.since)}"
-    if one.away_s is None:
-        return f"seen at {clock(one.since)}, when this host was back"
-    if one.state == SERVES:
-        return f"since {clock(one.since)}, was away {length(one.away_s)}"
-    return f"away for {length(one.away_s)}"
+def _away(outcome: Fared) -> str:
+    if outcome.state == OFF:
+        return f"since {clock(outcome.since)}"
+    if outcome.away_s is None:
+        return f"noticed at {clock(outcome.since)}, when this node rejoined"
+    if outcome.state == SERVES:
+        return f"available since {clock(outcome.since)}, downtime {length(outcome.away_s)}"
+    return f"downtime {length(outcome.away_s)} so far"
 
 
 def lasted(incident: Incident) -> str:
-    """From its beginning until every group served again. The loss of a node without groups has no such time."""
+    """Describe the time from the start of the incident until every group was available again.
+
+    The loss of a node without groups has no such duration.
+    """
     if incident.late or (incident.ended and incident.nodes and not incident.groups):
         return "-"
-    return length(incident.lasted_s or 0.0) if incident.ended else "goes on"
+    return length(incident.lasted_s or 0.0) if incident.ended else "ongoing"
 
 
-def length(away_s: float) -> str:
-    whole = int(away_s)
+def length(duration_s: float) -> str:
+    whole = int(duration_s)
     if whole < 120:
-        return f"{away_s:.1f} s" if away_s < 10 else f"{whole} s"
+        return f"{duration_s:.1f} s" if duration_s < 10 else f"{whole} s"
     return f"{whole // 60} min" if whole < 7200 else f"{whole // 3600} h {whole % 3600 // 60} min"
 
 
@@ -283,6 +316,7 @@ def _listed(names: list[str]) -> str:
     return ", ".join(names) if more <= 1 else f"{', '.join(names[:_NAMED])} and {more} more"
 
 
-def _plural(said: str) -> str:
-    verb, _, rest = said.partition(" ")
-    return {"is": "are", "does": "do"}.get(verb, verb[:-1]) + " " + rest.replace("run it", "run them")
+def _plural(phrase: str) -> str:
+    if not phrase.startswith("is "):
+        return phrase  # The other phrases are in the past tense.
+    return "are " + phrase.removeprefix("is ").replace("run it", "run them")

@@ -67,7 +67,7 @@ def test_a_probe_command_that_hangs_could_not_tell_and_one_that_fails_says_no(si
     site.sh("n1", "rm /var/tmp/ill")
     assert said in site.sh("n1", "sundog log --local -n 50")
     site.until("it is well", lambda: watch(site).get("server") == "good")
-    site.until("somebody is told", lambda: "tcp serves again on n1" in site.sh("n1", "cat /var/tmp/told", False), 60)
+    site.until("somebody is told", lambda: "tcp recovered on n1" in site.sh("n1", "cat /var/tmp/told", False), 60)
     assert '"cause": "refused"' in site.sh("n1", "sundog incident show --json")
 
 

@@ -13,10 +13,10 @@ from unit.alert.test_incident import BEGAN, db, entry, lost
 
 BY_MONITOR = "sql: monitor page: refused"
 ASK = (
-    "ask the monitor again: 'sundog monitor test db.page --node n3'; "
-    "see its earlier answers: 'sundog monitor answers db.page'"
+    "repeat the health check: 'sundog monitor test db.page --node n3'; "
+    "see its earlier results: 'sundog monitor answers db.page'"
 )
-LOG = """on n3, read the log that this names: 'svcs -L "svc:/system/sundog/resource/*:db[,.]%s"'"""
+LOG = """on n3, read the resource's log, whose path this shows: 'svcs -L "svc:/system/sundog/resource/*:db[,.]%s"'"""
 
 
 def moved(why):

@@ -44,7 +44,10 @@ def test_an_incident_is_sent_when_it_is_over_and_what_follows_once_more(site):
     site.until(310)
     site["n2"].restart()
     site.until(500, step=20)
-    assert site.subjects() == ["WARNING: [shop] db runs on n2; n1 is lost", "WARNING: [shop] db runs on n2; n1 is back"]
+    assert site.subjects() == [
+        "WARNING: [shop] db failed over to n2; n1 is lost",
+        "WARNING: [shop] db failed over to n2; n1 is back",
+    ]
     assert [(one.key, one.number, one.resolved) for _, one in site.sent] == [("100", 0, False), ("100", 1, True)]
 
 
@@ -55,7 +58,7 @@ def test_one_that_goes_on_is_sent_after_a_minute_although_alertd_restarts(site):
     site.until(60)
     assert not site.sent
     site.until(62)
-    assert site.subjects() == ["CRITICAL: [shop] db stops on n2"]
+    assert site.subjects() == ["CRITICAL: [shop] db is stopping on n2"]
 
 
 def test_what_was_asked_for_or_is_long_past_is_not_sent(tmp_path, monkeypatch):
@@ -85,8 +88,8 @@ def test_a_mail_server_that_is_away_gets_the_latest_of_each_incident_in_order(tm
     with server(mails, port=port):
         site.until(300, step=20)
     assert [mail["Subject"].partition("] ")[2] for mail in mails.mails] == [
-        "db runs on n2; n1 is lost",
-        "web serves again on n2",
+        "db failed over to n2; n1 is lost",
+        "web recovered on n2",
     ]
     assert site["n2"].channel() == {
         "alert": "ops",
@@ -110,7 +113,7 @@ def test_a_repetition_is_sent_once_an_hour_whatever_the_clock_does(site, clock_e
     site.until(AGAIN_S, step=100)
     assert len(site.sent) == 1 and site["n2"].channel()["held"] == 1
     site.until(AGAIN_S + 400, step=100)
-    assert site.subjects()[1:] == ["OK: [shop] db serves again on n2 (and 8 times more since it was told last)"]
+    assert site.subjects()[1:] == ["OK: [shop] db recovered on n2 (8 more times since the last alert)"]
 
 
 @pytest.mark.parametrize("clock_error", [0, -HOURS, HOURS])
@@ -162,7 +165,7 @@ def test_an_alert_gets_what_it_is_for(tmp_path, monkeypatch, keys, count):
 @pytest.mark.parametrize(
     ("when", "headlines"),
     [
-        ("", ["monitor swap on n2 is bad: 99 % used", "monitor swap on n2 is good again, after: 99 % used"]),
+        ("", ["monitor swap on n2 failed: 99 % used", "monitor swap on n2 recovered from: 99 % used"]),
         (", when: [warning]", ["data of db on n2 warns: full on Thursday"]),
     ],
 )

@@ -110,7 +110,7 @@ def test_a_password_that_a_mail_server_repeats_is_not_quoted(tmp_path, encoding)
             user="ann",
             password_file=secret(tmp_path, SECRET),
         )
-    assert "does not take user ann" in error.what and error.remedy.startswith("its answer is not shown")
+    assert "rejects user ann" in error.what and error.remedy.startswith("its answer is not shown")
 
 
 def test_a_login_challenge_that_is_no_base64_is_an_error(tmp_path):

@@ -32,7 +32,7 @@ def post(tmp_path):
 
 def test_slack_gets_plain_text_that_mentions_nobody(post):
     [body] = post("slack", DOWN)
-    assert body["text"] == "CRITICAL: [shop] db is down: no host can run it"
+    assert body["text"] == "CRITICAL: [shop] db is down: no node can run it"
     assert [(block["type"], block["text"]["text"]) for block in body["blocks"]] == [
         ("header", body["text"]),
         ("section", "db is down\n\nCause: …"),

@@ -49,13 +49,17 @@ def db(after_s: float, code: str, node: str, why: str, was: str = "") -> dict[st
 
 def test_a_host_that_is_lost_and_its_group_that_goes_elsewhere_are_one_incident() -> None:
     moved, taken, offline = recorded("moved")
-    assert (moved.asked, moved.cause, words.headline(moved)) == (True, "an operator moves it to n2", "web runs on n2")
-    assert (taken.asked, words.headline(taken)) == (False, "web runs on n1; n2 is back")
+    assert (moved.asked, moved.cause, words.headline(moved)) == (
+        True,
+        "an operator moves it to n2",
+        "web switched over to n2",
+    )
+    assert (taken.asked, words.headline(taken)) == (False, "web failed over to n1; n2 is back")
     assert taken.cause == "n2 is down, or cut off from the others"
     (group,) = taken.groups
     assert (group.was, group.node, group.state) == ("n2", "n1", "serves") and 1 <= (group.away_s or 0) < 3
     assert words.kinds(taken) == {"moved", "well"} and not words.todo(taken)
-    assert (offline.asked, words.headline(offline)) == (True, "web is off, as was asked")
+    assert (offline.asked, words.headline(offline)) == (True, "web is offline as requested")
 
 
 def test_the_host_that_was_away_tells_what_it_has_missed_without_times_that_it_cannot_know() -> None:
@@ -72,21 +76,21 @@ def test_a_group_that_no_host_can_run_and_a_cluster_without_a_leader_are_told_wh
         return incidents(lines[:end], seconds(lines[end - 1]["time"]) + 10)[0]
 
     nowhere = until("OFFLINE")
-    assert words.headline(nowhere) == "web is down: no host can run it; n1 is lost" and not nowhere.ended
+    assert words.headline(nowhere) == "web is down: no node can run it; n1 is lost" and not nowhere.ended
     assert words.kinds(nowhere) == {"down", "no-host", "host-lost"}
     assert words.todo(nowhere)[0] == "'sundog explain web' has the reason of each host"
     assert (nowhere.groups[0].away_s or 0) > 10
     two = nowhere._replace(groups=(*nowhere.groups, nowhere.groups[0]._replace(group="db")))
-    assert words.headline(two) == "web, db are down: no host can run them; n1 is lost"
-    assert words.headline(until("NO-LEADER")) == "n2 hears no leader; n1 is lost"
+    assert words.headline(two) == "web, db are down: no node can run them; n1 is lost"
+    assert words.headline(until("NO-LEADER")) == "n2 has no quorum; n1 is lost"
     (whole,) = recorded("nowhere")
-    assert words.headline(whole) == "web runs on n3; n1 is lost" and whole.ended and whole.id == nowhere.id
+    assert words.headline(whole) == "web failed over to n3; n1 is lost" and whole.ended and whole.id == nowhere.id
 
 
 def test_a_group_that_waits_for_a_fence_device_says_what_an_operator_has_to_do() -> None:
     story = [lost(0), db(0, "WAITS-FOR-FENCE", "n1", "waits for fencing of n1: ipmi is silent", "n1")]
     (one,) = incidents(story, BEGAN + 30)
-    assert words.headline(one) == "db is down until n1 is known to be off; n1 is lost"
+    assert words.headline(one) == "db is down: failover waits for fencing of n1; n1 is lost"
     assert "see that n1 is off, then say so: 'sundog fence confirm n1'" in words.todo(one)
     story += [db(40, "TAKEOVER", "n2", "an operator confirms that n1 is off"), db(41, "GROUP-ONLINE", "n2", "")]
     (one,) = incidents(story, BEGAN + 9999)
@@ -96,8 +100,8 @@ def test_a_group_that_waits_for_a_fence_device_says_what_an_operator_has_to_do()
 @pytest.mark.parametrize(
     "last, headline",
     [
-        (("GROUP-ONLINE", "n1", "an operator asked for it"), "db serves again on n1"),
-        (("OFFLINE", "n1", "it is not in the configuration"), "db is off, as was asked"),
+        (("GROUP-ONLINE", "n1", "an operator asked for it"), "db recovered on n1"),
+        (("OFFLINE", "n1", "it is not in the configuration"), "db is offline as requested"),
     ],
 )
 def test_a_restart_lasts_until_the_group_is_back_or_removed(last: tuple[str, str, str], headline: str) -> None:
@@ -125,15 +129,15 @@ def test_trouble_soon_after_trouble_belongs_to_it_and_later_trouble_does_not() -
 
     soon, later = incidents([*falls(0), *falls(30), *falls(200)], BEGAN + 300)
     assert (soon.groups[0].away_s, later.groups[0].away_s, soon.id, later.id) == (10, 5, "100", "300")
-    assert words.headline(later) == "resource db of db failed on n1; db serves again on n1"
+    assert words.headline(later) == "resource db of db failed on n1; db recovered on n1"
     assert words.kinds(later) == {"well"}
-    assert words.todo(later)[0].startswith("on n1, read the log that this names")
+    assert words.todo(later)[0].startswith("on n1, read the resource's log, whose path this shows")
 
 
 def test_an_ill_group_that_stays_is_open_until_it_is_well() -> None:
     ill = db(0, "GROUP-ILL", "n1", "db: it does not answer; stays: it has no other node", "n1")
     (one,) = incidents([ill], BEGAN + 5)
-    assert words.headline(one) == "db is ill on n1" and "mend what the text names" in words.todo(one)[0]
+    assert words.headline(one) == "db is unhealthy on n1" and "fix the reported problem" in words.todo(one)[0]
     (one,) = incidents([ill, db(9, "GROUP-WELL", "n1", "")], BEGAN + 20)
     assert one.ended and one.groups[0].away_s == 9
 
@@ -144,12 +148,12 @@ def test_a_restart_where_it_ran_is_an_incident_of_that_host_alone_until_it_does_
     restarts = {**db(1, "RESTARTING", "n1", "refused"), **own}
     well = {**db(6, "RESOURCE-WELL", "n1", ""), **own}
     (one,) = incidents([ill, restarts, well], BEGAN + 20)
-    assert (one.own, one.id, one.cause, words.headline(one)) == (True, "100-n1", "refused", "db serves again on n1")
+    assert (one.own, one.id, one.cause, words.headline(one)) == (True, "100-n1", "refused", "db recovered on n1")
     assert one.ended and one.groups[0].away_s == 6
     moves = [db(20, "MOVE", "n1", "ill on n1: db: refused", "n1"), db(25, "GROUP-ONLINE", "n2", "")]
     (one,) = incidents([ill, restarts, *moves], BEGAN + 30)
     assert (one.own, one.id, one.cause) == (False, "120", "refused")
-    assert words.headline(one) == "db failed on n1; db runs on n2"
+    assert words.headline(one) == "db failed on n1; db failed over to n2"
     adopted = {**entry(40, "ADOPTED", "n1", "n1 adopts what runs: db (online)"), **own}
     assert incidents([ill, adopted], BEGAN + 50)[0].ended  # it is ill again if the monitor says so again
 
@@ -238,12 +242,12 @@ def test_a_host_that_hears_no_leader_says_so_after_a_while_and_once(tmp_path: Pa
 def test_incidents_can_be_read_while_no_coordinator_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tmp_path / FILE).write_bytes((DATA / "moved.jsonl").read_bytes())
     assert run(["incident", "list", "--directory", str(tmp_path)]) == 0
-    assert "web runs on n1; n2 is back" in capsys.readouterr().out
+    assert "web failed over to n1; n2 is back" in capsys.readouterr().out
     assert run(["incident", "show", "9", "--directory", str(tmp_path), "--json"]) == 0
     told = json.loads(capsys.readouterr().out)["incident"]
     assert (told["id"], told["groups"][0]["node"], told["nodes"][0]["node"]) == ("9", "n1", "n2")
     assert run(["incident", "show", "--directory", str(tmp_path)]) == 0
-    assert capsys.readouterr().out.startswith("web is off, as was asked\n")
+    assert capsys.readouterr().out.startswith("web is offline as requested\n")
     assert run(["incident", "show", "5", "--directory", str(tmp_path)]) == 2
     assert "there is no incident '5': the latest is 12" in capsys.readouterr().err.replace(";", ":")
     assert run(["incident", "list", "--directory", str(tmp_path / "nowhere")]) == 2

@@ -61,5 +61,5 @@ def test_the_receivers_certificate_is_checked_behind_a_proxy(proxy, tmp_path):
 
 
 def test_a_proxy_that_is_down_is_named():
-    with pytest.raises(SundogError, match="^proxy 127.0.0.1 cannot be told: Connection refused"):
+    with pytest.raises(SundogError, match="^cannot send to proxy 127.0.0.1: Connection refused"):
         tell("webhook", url="https://127.0.0.1:1/", proxy=f"http://127.0.0.1:{free_port()}")

@@ -94,7 +94,7 @@ def test_the_files_of_the_last_release_are_taken_over(tmp_path, monkeypatch, by,
                 0,
                 ["well"],
                 "notice",
-                "web serves again on n2",
+                "web recovered on n2",
                 "",
                 {"groups": [{"group": "web"}], "nodes": []},
             ],
@@ -105,6 +105,6 @@ def test_the_files_of_the_last_release_are_taken_over(tmp_path, monkeypatch, by,
     site["n2"].restart()
     site.until(100)
     assert [one.headline for _, one in site.sent] == [
-        "web serves again on n2 (and 4 times more since it was told last)",
-        *["db runs on n2; n1 is lost"] * expected,
+        "web recovered on n2 (4 more times since the last alert)",
+        *["db failed over to n2; n1 is lost"] * expected,
     ]

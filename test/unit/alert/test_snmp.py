@@ -106,7 +106,7 @@ def test_snmptrapd_names_a_trap_by_the_mib(receiver, kinds, name):
         f"OID: SUNDOG-MIB::sundog{name}\t",
         "sundogGroups.0 = STRING: db\t",
         "Severity.0 = INTEGER: error(3)",
-        "sundogHeadline.0 = STRING: db is down: no host can run it",
+        "sundogHeadline.0 = STRING: db is down: no node can run it",
     ):
         assert part in line
     assert "Wrong Type" not in line

@@ -56,7 +56,7 @@ def test_what_is_ill_while_suspended_is_an_incident_from_the_end_of_that(tmp_pat
     assert owner.ill() == []
     owner.learns(suspended)
     owner.learns()
-    assert owner.ill() == ["monitor page of web failed on n2; web is ill on n2"]
+    assert owner.ill() == ["health check web.page failed on n2; web is unhealthy on n2"]
     assert [line["code"] for line in entries(owner.folder)].count("RESOURCE-ILL") == 1
 
 
@@ -82,6 +82,6 @@ def test_the_suspension_of_something_else_hides_nothing(tmp_path: Path) -> None:
     owner.finds_ill()
     owner.says("STARTED-AGAIN", "zone: SMF starts it again")
     assert owner.ill() == [
-        "resource zone of web failed on n2; web is ill on n2",
+        "resource zone of web failed on n2; web is unhealthy on n2",
         "zone of web on n2 warns: SMF starts it again",
     ]

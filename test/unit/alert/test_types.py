@@ -26,7 +26,7 @@ DOWN = Message(
     0,
     ("down", "no-host"),
     "error",
-    "db is down: no host can run it",
+    "db is down: no node can run it",
     "db is down\n\nCause: …\n",
     {"id": "417", "groups": [{"group": "db"}], "nodes": []},
 )
@@ -47,10 +47,10 @@ def test_a_mail_has_the_answer_in_its_subject_and_its_followers_are_in_its_threa
     with server(mails) as port:
         where = {"server": "127.0.0.1", "port": str(port), "to": "a@example.com,b@example.com"}
         tell("mail", **where)
-        tell("mail", DOWN._replace(number=2, headline="db runs on n2", severity="warning"), **where)
+        tell("mail", DOWN._replace(number=2, headline="db failed over to n2", severity="warning"), **where)
     first, second = mails.mails
     assert mails.to[0] == ["a@example.com", "b@example.com"]
-    assert first["Subject"] == "CRITICAL: [shop] db is down: no host can run it" and first["Importance"] == "high"
+    assert first["Subject"] == "CRITICAL: [shop] db is down: no node can run it" and first["Importance"] == "high"
     assert "Cause: …" in first.get_content() and first.as_bytes().isascii()
     assert first["Message-ID"].startswith("<shop.417.") and first["References"] is None
     assert second["Message-ID"].startswith("<shop.417.2.") and second["References"] == first["Message-ID"]
@@ -73,7 +73,7 @@ def test_a_mail_server_that_wants_a_login_gets_it_by_tls_only(tmp_path: Path) ->
                 tell("mail", **where)
             tell("mail", certificate="any", **where)
             secret(tmp_path, "wrong")
-            with pytest.raises(SundogError, match="does not take user sundog or the password in .*: who are you") as no:
+            with pytest.raises(SundogError, match="rejects user sundog or the password in .*: who are you") as no:
                 tell("mail", certificate="any", **where)
             assert "wrong" not in str(no.value)
         assert len(mails.mails) == 1
@@ -93,7 +93,9 @@ def test_a_recipient_that_is_not_known_is_named_and_the_others_have_their_mail()
     mails = MailServer(refuses=("x@example.com",))
     with server(mails) as port:
         where = {"server": "127.0.0.1", "port": str(port)}
-        with pytest.raises(Partly, match="does not take mail for x@example.com, only for the others; it says: nobody"):
+        with pytest.raises(
+            Partly, match="does not accept mail for x@example.com, only for the others; it says: nobody"
+        ):
             tell("mail", to="a@example.com,x@example.com", **where)
         with pytest.raises(SundogError, match="x@example.com; it says: nobody of that name"):
             tell("mail", to="x@example.com", **where)
@@ -168,14 +170,14 @@ def test_a_webhook_gets_the_incident_as_json_and_no_redirect_is_followed(tmp_pat
     with server(hook) as port:
         tell("webhook", url=f"http://127.0.0.1:{port}/hooks/s3cret?a=b", token_file=secret(tmp_path))
         assert hook.heads[0][0] == "POST /hooks/s3cret?a=b HTTP/1.1" and "Authorization: Bearer s3cret" in hook.heads[0]
-        assert hook.posted[0]["text"] == "shop: db is down: no host can run it"
+        assert hook.posted[0]["text"] == "shop: db is down: no node can run it"
         assert (hook.posted[0]["kinds"], hook.posted[0]["incident"]["id"]) == (["down", "no-host"], "417")
         hook.status = "302 Found"
         with pytest.raises(SundogError, match="127.0.0.1 answers status 302 .Found.; it says: thank you"):
             tell("webhook", url=f"http://127.0.0.1:{port}/")
     own = certificate()
     with server(hook, own.context) as port:
-        with pytest.raises(SundogError, match="127.0.0.1 cannot be told: .*certificate") as no:
+        with pytest.raises(SundogError, match="cannot send to 127.0.0.1: .*certificate") as no:
             tell("webhook", url=f"https://127.0.0.1:{port}/hooks/s3cret")
         assert "s3cret" not in str(no.value)
         hook.status = "204 No Content"
@@ -186,7 +188,7 @@ def test_a_command_is_told_by_its_environment_and_its_input(tmp_path: Path) -> N
     tell(
         "command", run=f'/bin/echo "$SUNDOG_INCIDENT $SUNDOG_KINDS $SUNDOG_HEADLINE" > {tmp_path}/a; cat > {tmp_path}/b'
     )
-    assert (tmp_path / "a").read_text() == "417 down no-host db is down: no host can run it\n"
+    assert (tmp_path / "a").read_text() == "417 down no-host db is down: no node can run it\n"
     told: dict[str, Any] = json.loads((tmp_path / "b").read_text())
     assert told["incident"]["groups"] == [{"group": "db"}]
     with pytest.raises(SundogError, match=r"the command '/bin/sh …' ended with status 3; no modem"):
@@ -197,7 +199,7 @@ def test_syslog_gets_a_line_for_the_facility(monkeypatch: pytest.MonkeyPatch) ->
     lines: list[Any] = []
     monkeypatch.setattr(syslog, "syslog", lambda *line: lines.append(line))
     tell("syslog", facility="local3")
-    assert lines == [(syslog.LOG_ERR | syslog.LOG_LOCAL3, "INCIDENT 417 db is down: no host can run it")]
+    assert lines == [(syslog.LOG_ERR | syslog.LOG_LOCAL3, "INCIDENT 417 db is down: no node can run it")]
 
 
 def test_a_trial_says_that_it_is_one() -> None:
@@ -273,8 +275,8 @@ def test_mail_to_port_465_begins_with_tls(monkeypatch: pytest.MonkeyPatch) -> No
 
 def test_a_receiver_of_another_protocol_is_named() -> None:
     with server(says(*[b"220 mx ESMTP\r\n"] * 50)) as port:
-        with pytest.raises(SundogError, match=f"port {port} does not agree on TLS.*tls: starttls"):
+        with pytest.raises(SundogError, match=f"TLS handshake with .* port {port} failed.*tls: starttls"):
             tell("mail", to="a@example.com", server="127.0.0.1", port=str(port), tls="direct", certificate="any")
-        for scheme, said in (("http", "does not speak HTTP"), ("https", "does not agree on TLS")):
+        for scheme, said in (("http", "does not speak HTTP"), ("https", "the TLS handshake failed")):
             with pytest.raises(SundogError, match=said):
                 tell("webhook", url=f"{scheme}://127.0.0.1:{port}/", certificate="any")

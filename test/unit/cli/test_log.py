@@ -122,7 +122,7 @@ def test_what_is_no_time_is_refused_with_those_that_are(sundog):  # noqa: F811
     with pytest.raises(BadValue, match="write 2h"):
         entries.instant("soon", NOW)
     code, _, err = sundog("log", "--since", "soon")
-    assert code == 2 and "'soon' is no time" in err
+    assert code == 2 and "'soon' is not a valid time" in err
 
 
 def test_journals_of_several_hosts_are_merged_by_time(journal, tmp_path, capsys):

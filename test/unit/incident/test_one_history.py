@@ -42,7 +42,11 @@ def test_a_node_that_was_down_lists_the_power_cut_as_the_others_do_and_its_own_i
     assert own_view["id"] != before["id"] and own_view["late"]
     (after,) = cluster.incidents()
     assert [after[name] for name in ("id", "began", "ended")] == [before[name] for name in ("id", "began", "ended")]
-    assert (after["groups"][0]["away_s"], after["late"], after["headline"]) == (4.0, False, "db runs on n2; n1 is back")
+    assert (after["groups"][0]["away_s"], after["late"], after["headline"]) == (
+        4.0,
+        False,
+        "db failed over to n2; n1 is back",
+    )
     assert cluster.incidents(wanted=own_view["id"]) == [after]
     assert cluster["n1"].moves() == cluster["n2"].moves() and cluster["n1"].moves()[-1]["away_s"] == 4.0
 
@@ -87,7 +91,7 @@ def test_downtime_counts_from_the_last_good_result_whatever_the_clocks_show(clus
     cluster.move("db", "n3", HANGS, takes_s=3.0)
     (one,) = cluster.incidents()
     assert (one["groups"][0]["away_s"], one["lasted_s"], one["began"] < one["ended"]) == (64.0, 64.0, True)
-    assert one["headline"] == "monitor query of db failed on n2; db runs on n3"
+    assert one["headline"] == "health check db.query failed on n2; db failed over to n3"
     assert {round(cluster[name].moves()[-1]["away_s"], 1) for name in NAMES} == {64.0}
     assert cluster["n1"].told[-1][0] == "GROUP-BACK" and "64.0 s" in cluster["n1"].told[-1][2]
 
@@ -121,7 +125,7 @@ def test_a_power_cut_is_not_blamed_on_a_restart_that_helped_just_before(cluster)
     cluster.cut_power("n2", "n3")
     first, second = cluster.incidents()
     assert first == restart
-    assert (second["headline"], second["groups"][0]["away_s"]) == ("db runs on n3; n2 is lost", 4.0)
+    assert (second["headline"], second["groups"][0]["away_s"]) == ("db failed over to n3; n2 is lost", 4.0)
 
 
 def test_an_incident_keeps_its_id_when_the_lost_owner_brings_earlier_entries(cluster):
@@ -145,7 +149,7 @@ def test_a_standby_that_was_cut_off_closes_its_incident_and_lengthens_no_other(c
     cluster.now += 60
     cluster.bring_back("n3", reboot=False)
     closed, lost, moved = cluster.incidents(planned=True)
-    assert (closed["id"], closed["headline"], closed["lasted_s"]) == (opened["id"], "n3 had no quorum", 61.5)
+    assert (closed["id"], closed["headline"], closed["lasted_s"]) == (opened["id"], "n3 had lost quorum", 61.5)
     assert (lost["headline"], moved["groups"][0]["away_s"]) == ("n3 is back", 1.5)
     assert (closed["lasted"], lost["lasted"]) == ("61 s", "-")
 
@@ -250,14 +254,14 @@ def test_a_planned_reboot_is_no_incident_and_a_power_cut_after_it_is_one(cluster
     cluster.move("db", "n1", Cause(codes.FAILBACK, "n1"))
     assert cluster.incidents() == []
     cluster.cut_power("n1", "n2")
-    assert [one["headline"] for one in cluster.incidents()] == ["db runs on n2; n1 is lost"]
+    assert [one["headline"] for one in cluster.incidents()] == ["db failed over to n2; n1 is lost"]
 
 
 def test_a_planned_reboot_that_leaves_a_group_without_a_node_is_an_incident(cluster):
     cluster.group("db", "stopping", Cause(codes.SHUTDOWN_NO_NODE, "n1"), leaving=["n1"])
     cluster.group("db", "offline", NO_NODE, leaving=["n1"])
     (one,) = cluster.incidents()
-    assert (one["asked"], one["ended"], one["headline"]) == (False, None, "db is down: no host can run it")
+    assert (one["asked"], one["ended"], one["headline"]) == (False, None, "db is down: no node can run it")
 
 
 def test_the_shutdown_of_the_last_node_is_no_incident(cluster):
@@ -282,13 +286,13 @@ def test_a_shutdown_without_quorum_is_no_incident_when_the_cluster_boots_again(c
     cluster.now += 3600
     cluster.start("db", "n2", Cause(codes.NODE_REBOOTED, "n1"), force=True)
     assert cluster.incidents() == []
-    assert [one["headline"] for one in cluster.incidents(planned=True)] == ["db is off, as was asked"]
+    assert [one["headline"] for one in cluster.incidents(planned=True)] == ["db is offline as requested"]
 
 
 def test_a_drained_node_that_dies_with_a_group_is_an_incident(cluster):
     cluster.commit(upkeep=DRAINED)
     cluster.cut_power("n1", "n2")
-    assert [one["headline"] for one in cluster.incidents(planned=True)] == ["db runs on n2; n1 is lost"]
+    assert [one["headline"] for one in cluster.incidents(planned=True)] == ["db failed over to n2; n1 is lost"]
 
 
 def test_a_switchover_beside_an_open_incident_stays_planned(cluster, monkeypatch):

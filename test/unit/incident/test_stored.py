@@ -22,10 +22,10 @@ from unit.incident.nodes import BEGAN, NAMES, fetch
 DATA = Path(__file__).parents[2] / "data/chronicles"
 #: What f176ad1 called them, and a group or node that each is about.
 STORED_IDS = {
-    "6": "web runs on n2",
-    "7": "web runs on n2",
-    "9": "web runs on n3",
-    "11-n3": "monitor page of web",
+    "6": "web failed over to n2",
+    "7": "web failed over to n2",
+    "9": "web failed over to n3",
+    "11-n3": "health check web.page",
     "n3-1798290100": "96 % full",
 }
 
@@ -40,7 +40,7 @@ def upgraded(folder):
 
 def test_after_an_upgrade_the_stored_incidents_are_one_history_and_every_id_resolves_on_every_node(tmp_path):
     one, two, three = upgraded(tmp_path)
-    assert "web runs on n2" in queries.incidents(str(tmp_path / "n1"), 1, "7")["incidents"][0]["headline"]
+    assert "web failed over to n2" in queries.incidents(str(tmp_path / "n1"), 1, "7")["incidents"][0]["headline"]
     for store, other in ((one, two), (one, three), (two, one), (three, one)):
         fetch(store, other)
     first, *others = (queries.incidents(str(tmp_path / name), 20) for name in NAMES)
@@ -71,7 +71,7 @@ def test_the_stored_id_of_a_standby_that_was_cut_off_resolves(tmp_path):
     stores[1].load()
     fetch(stores[0], stores[1])
     (found,) = queries.incidents(str(tmp_path / "n1"), 1, "11")["incidents"]
-    assert (found["headline"], found["lasted_s"]) == ("n2 had no quorum", 60.0)
+    assert (found["headline"], found["lasted_s"]) == ("n2 had lost quorum", 60.0)
 
 
 def test_the_first_release_stored_only_journals_and_they_give_a_timeline():

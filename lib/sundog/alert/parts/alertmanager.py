@@ -1,11 +1,11 @@
-"""The alerts of Prometheus Alertmanager's API v2.
+"""Builds alerts for Prometheus Alertmanager's API v2.
 
 Alertmanager identifies an alert by all of its labels. Routes need a label `severity`, but the severity of an incident
 changes. So before a follow-up the sender asks which alerts of the incident are firing, and ends those that no longer
-apply. That needs no memory, so any node can resolve what another has fired.
+apply. That needs no stored state, so any node can resolve an alert that another node fired.
 
-An alert without `endsAt` ends by itself unless it is repeated every few minutes. Sundog sends only changes, so a firing
-alert gets an end that lies far ahead.
+An alert without `endsAt` expires unless it is repeated every few minutes. Sundog sends only changes, so a firing alert
+gets an end far in the future.
 """
 
 import json
@@ -23,7 +23,7 @@ FIRING_S = 30 * 86400.0
 #: Alertmanager notifies nobody of an alert that arrives resolved. So an incident that was over before its first
 #: message fires for this time, which is longer than the default group_wait.
 BRIEF_S = 120.0
-#: A ping fires until so many more are overdue.
+#: A ping's alert fires until this many further pings are overdue.
 MISSED_PINGS = 3
 #: Alertmanager's Date header has whole seconds.
 _CLOCKS_AGREE_S = 2.0
@@ -70,7 +70,9 @@ def alerts(message: Message, firing: Optional[list[str]], now: float) -> list[di
 
 
 def ends_early(message: Message, behind_s: float) -> bool:
-    """Must a short-lived alert be sent again, because this node's clock is `behind_s` behind Alertmanager's?"""
+    """Return whether a short-lived alert must be sent again, because this node's clock is `behind_s` behind
+    Alertmanager's.
+    """
     is_short_lived = message.is_ping or (message.resolved and not message.number)
     return is_short_lived and behind_s > _CLOCKS_AGREE_S
 
@@ -80,7 +82,12 @@ def _identity(message: Message) -> dict[str, str]:
 
 
 def _alert(message: Message, severity: str, now: float, ends_at: float) -> dict[str, Any]:
-    name = "SundogWatchdog" if message.is_ping else "SundogProblem" if message.problem else "SundogIncident"
+    if message.is_ping:
+        name = "SundogWatchdog"
+    elif message.problem:
+        name = "SundogProblem"
+    else:
+        name = "SundogIncident"
     labels = {"alertname": name, **_identity(message), "severity": severity}
     if message.problem:
         labels["code"] = message.problem["code"]

@@ -1,4 +1,4 @@
-"""The request bodies of chat services. Text from outside stays text there: it formats nothing and mentions nobody."""
+"""Builds the request bodies of chat services. Text is escaped, so that it cannot add formatting or mention users."""
 
 import hashlib
 import re
@@ -19,7 +19,7 @@ _TEAMS_COLOURS = {"critical": "attention", "warning": "warning", "unknown": "war
 
 
 def slack(message: Message) -> dict[str, Any]:
-    """For an incoming webhook. Notifications show `text`, and the channel shows the blocks."""
+    """Build the body for a Slack incoming webhook. Notifications show `text`, and the channel shows the blocks."""
 
     def plain_text(text: str, limit: int) -> dict[str, Any]:
         return {"type": "plain_text", "text": fit(text, limit, _escape_for_slack), "emoji": False}
@@ -36,7 +36,7 @@ def slack(message: Message) -> dict[str, Any]:
 
 
 def teams(message: Message) -> dict[str, Any]:
-    """An Adaptive Card for a workflow's webhook. It has text runs, because a TextBlock would obey Markdown."""
+    """Build an Adaptive Card for a Teams workflow. It uses text runs, because a TextBlock would interpret Markdown."""
 
     def paragraph(text: str, spacing: str, **style: str) -> dict[str, Any]:
         return {"type": "RichTextBlock", "spacing": spacing, "inlines": [{"type": "TextRun", "text": text, **style}]}
@@ -63,7 +63,7 @@ def teams(message: Message) -> dict[str, Any]:
 
 
 def google_chat(message: Message) -> dict[str, Any]:
-    """A text message. Its markup has no escapes, so subject and text are sent as code."""
+    """Build a Google Chat text message. Its markup has no escapes, so the subject and text are sent as code."""
     subject = fit(message.subject, _SUBJECT_BYTES, _escape_for_google_chat, json_size)
     text = fit(message.text.strip(), _TEXT_BYTES, _escape_for_google_chat, json_size)
     thread = hashlib.sha256(f"{message.cluster}/{message.incident}".encode()).hexdigest()[:32]
@@ -71,7 +71,7 @@ def google_chat(message: Message) -> dict[str, Any]:
 
 
 def _without_mentions(text: str) -> str:
-    """Servers that accept Slack's format, such as Mattermost, take a plain @all for a mention."""
+    """Break up mentions. Servers that accept Slack's format, such as Mattermost, treat a plain @all as a mention."""
     return re.sub(r"(?<![A-Za-z0-9])@(?=\w)", f"@{_ZERO_WIDTH_SPACE}", text)
 
 
@@ -85,5 +85,5 @@ def _escape_for_teams(text: str) -> str:
 
 
 def _escape_for_google_chat(text: str) -> str:
-    """A backquote would end the code. Mentions and links begin with an angle bracket."""
+    """Replace backquotes, which would end the code, and angle brackets, which begin mentions and links."""
     return re.sub(r"<(?=\S)", "\N{SINGLE LEFT-POINTING ANGLE QUOTATION MARK}", text).replace("`", "'")

@@ -24,18 +24,21 @@ _SECRETS_IN_OUTPUT = r"(://[^/?\s]*[/?]|\b(?:POST|GET|PUT|URL) /)\S+|(?=[\w+=%-]
 
 
 def run_to_success(name: str, argv: Sequence[str], input: str, timeout_s: float, secrets: Sequence[str] = ()) -> None:
-    """Raises SundogError unless the command exits with status 0. `name` is what the error calls the command."""
-    done = run(argv, timeout_s=timeout_s, input=input, most=_OUTPUT_BYTES)
-    if done.ok:
+    """Run a command, and raise SundogError unless it exits with status 0.
+
+    `name` identifies the command in the error.
+    """
+    result = run(argv, timeout_s=timeout_s, input=input, most=_OUTPUT_BYTES)
+    if result.ok:
         return
-    if done.flooded:
+    if result.flooded:
         raise SundogError(f"the command {name} printed more than {_OUTPUT_BYTES >> 10} KiB, and was killed")
-    how = f"did not end within {timeout_s:g} s" if done.timed_out else f"ended with status {done.rc}"
-    line = clean(done.last_line, _SEARCHED_CHARACTERS)
+    outcome = f"did not end within {timeout_s:g} s" if result.timed_out else f"ended with status {result.rc}"
+    line = clean(result.last_line, _SEARCHED_CHARACTERS)
     if line and reveals_secret(line, secrets):
-        raise SundogError(f"the command {name} {how}", WITHHELD)
+        raise SundogError(f"the command {name} {outcome}", WITHHELD)
     line = re.sub(_SECRETS_IN_OUTPUT, lambda found: (found[1] or "") + MASK, line)
-    raise SundogError(f"the command {name} {how}", clean(line, _QUOTED_CHARACTERS))
+    raise SundogError(f"the command {name} {outcome}", clean(line, _QUOTED_CHARACTERS))
 
 
 def possible_secrets(command: str) -> list[str]:

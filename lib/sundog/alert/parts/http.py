@@ -107,7 +107,7 @@ def request(
             connection.sendall(_request_head(method, path, all_headers) + body)
             return _read_response(connection, peer, wants_body)
     except (OSError, HTTPException, ValueError) as error:
-        raise SundogError(f"{peer} cannot be told: {_explain(error)}") from None
+        raise SundogError(f"cannot send to {peer}: {_explain(error)}") from None
 
 
 def status_text(status: int) -> str:
@@ -171,13 +171,13 @@ def _read_response(connection: socket.socket, peer: str, wants_body: bool) -> Re
 
 def _explain(error: Exception) -> str:
     if isinstance(error, ssl.SSLCertVerificationError):
-        return f"{error.verify_message}; name its file as certificate"
+        return f"{error.verify_message}; set 'certificate' to its file"
     if isinstance(error, ssl.SSLError):
-        return f"it does not agree on TLS: {tls.reason(error)}; is the url one of http?"
+        return f"the TLS handshake failed: {tls.reason(error)}; should the url begin with http?"
     if isinstance(error, socket.timeout):
         return f"it has not answered within {alert.ANSWER_S:g} s"
     if isinstance(error, RemoteDisconnected):
-        return "it hangs up without an answer"
+        return "it closed the connection without a reply"
     if isinstance(error, HTTPException):
         return "it does not speak HTTP; correct the url's port, or write https"
     return getattr(error, "strerror", None) or type(error).__name__

@@ -10,12 +10,12 @@ from typing import Any
 
 from sundog.errors import SundogError
 
-#: The most that is read of one answer, in bytes.
+#: The maximum size of one reply, in bytes.
 ANSWER_BYTES = 64 << 10
 
 
 class AnswerCutOff(SundogError):
-    """An answer took too long, or was too large. It is no OSError, so protocol libraries let it pass."""
+    """A reply took too long, or was too large. This is not an OSError, so protocol libraries do not catch it."""
 
 
 class LimitedSocket(io.RawIOBase):
@@ -27,7 +27,7 @@ class LimitedSocket(io.RawIOBase):
         self.restart(timeout_s)
 
     def restart(self, timeout_s: float) -> None:
-        """Begin to count for the next answer."""
+        """Reset the deadline and the byte count for the next reply."""
         self._timeout_s = timeout_s
         self._deadline = time.monotonic() + timeout_s
         self._bytes_left = ANSWER_BYTES

@@ -1,4 +1,4 @@
-"""A message as the variable bindings of a notification: of SUNDOG-MIB (pkg/mib), or of SYSLOG-MSG-MIB (RFC 5676)."""
+"""Converts a message to the variable bindings of SUNDOG-MIB (pkg/mib) or of SYSLOG-MSG-MIB (RFC 5676)."""
 
 import os
 import time
@@ -77,7 +77,7 @@ def _text(text: str, most: int = 255) -> Any:
 
 
 def _instant(now: float) -> Any:
-    """SyslogTimeStamp: year, month, day, time, microseconds, and that it is UTC."""
+    """Encode a SyslogTimeStamp in UTC: year, month, day, time and microseconds."""
     at = time.gmtime(now)
     return OctetString(
         at.tm_year.to_bytes(2, "big") + bytes(at[1:6]) + int(now % 1 * 1e6).to_bytes(3, "big") + b"+\0\0"

@@ -1,4 +1,4 @@
-"""A message as a mail (RFC 5322)."""
+"""Composes the mail for a message (RFC 5322)."""
 
 import hashlib
 import re
@@ -46,10 +46,10 @@ def _subject_header(subject: str) -> bytes:
 
 
 def _message_id(message: Message, number: int) -> str:
-    """The id is the same on every node, so a mail that had to be sent twice is shown once.
+    """Return the Message-ID. It is the same on every node, so a mail that was sent twice is shown once.
 
-    A rebuilt cluster or a test copy has the same name and uses the same incident ids, but at other times.
-    A problem's code fixes its severity, but two versions may rate a code differently, and their mails then differ.
+    The ID includes the start time, because a rebuilt cluster or a test copy has the same name and reuses incident IDs.
+    It includes a problem's severity, because two versions may rate a code differently, and their mails then differ.
     """
     severity = message.problem.get("severity") if message.problem else ""
     origin = hashlib.sha256(f"{message.incident} {message.facts.get('began')} {severity}".encode()).hexdigest()[:12]

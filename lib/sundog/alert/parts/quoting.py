@@ -17,7 +17,7 @@ from sundog.text import clean
 WITHHELD = "its answer is not shown, because it may repeat a secret"
 _QUOTED_CHARACTERS = 200
 _SEARCHED_CHARACTERS = 2000
-#: So many consecutive letters and digits of a secret count as a piece of it.
+#: This many consecutive letters and digits of a secret count as a piece of it.
 _PIECE = 6
 #: An encoding within an encoding, such as a URL in a link, is undone to this depth.
 _DEPTH = 3
@@ -50,7 +50,7 @@ def _letters(text: str) -> str:
 
 
 def _pieces(secret: str) -> set[str]:
-    """A secret without letters gives the empty piece, which is found in any text."""
+    """Return the pieces of a secret. A secret without letters gives the empty piece, which matches any text."""
     letters = _letters(secret)
     return {letters[start : start + _PIECE] for start in range(max(len(letters) - _PIECE, 0) + 1)}
 

@@ -1,4 +1,4 @@
-"""An SMTP client whose server cannot hold it for ever, nor fill its memory."""
+"""An SMTP client with limits on the time and size of the server's replies."""
 
 import smtplib
 import socket
@@ -12,7 +12,7 @@ _START_MAIL_INPUT = 354
 
 
 class Unconfirmed(AnswerCutOff):
-    """The server has the whole mail, and has not said whether it delivers it."""
+    """The server received the whole mail, but did not confirm that it will deliver it."""
 
 
 class Client(smtplib.SMTP):

@@ -1,4 +1,4 @@
-"""Whose certificate a server must show before it is told anything."""
+"""Verifies the TLS certificate of an alert's receiver."""
 
 from typing import Any
 
@@ -10,7 +10,7 @@ _PARTIAL_CHAIN = 0x80000
 
 
 class Certificate(Field):
-    """Of the server, or who issued it."""
+    """The certificate of the server, or of its issuer."""
 
     kind = "a certificate"
     example = "trusted, any, or a file: /etc/sundog/mail.pem"
@@ -21,26 +21,26 @@ class Certificate(Field):
 
 
 def context(certificate: str) -> Any:
-    """An SSLContext. `trusted`: as this host's clients do. Raises ConfigProblem."""
+    """Return an SSLContext. `trusted` uses this host's trust store. Raises ConfigProblem."""
     import ssl
 
     if certificate == "any":
-        unsure = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        unsure.check_hostname = False
-        unsure.verify_mode = ssl.CERT_NONE
-        return unsure
+        unverified = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        unverified.check_hostname = False
+        unverified.verify_mode = ssl.CERT_NONE
+        return unverified
     try:
-        checking = ssl.create_default_context(cafile=None if certificate == "trusted" else certificate)
+        verified = ssl.create_default_context(cafile=None if certificate == "trusted" else certificate)
     except OSError as error:  # ssl.SSLError is one
         raise ConfigProblem(
             f"certificate file {certificate}: {error.strerror or error}",
-            "it has to be there on every node, in PEM form",
+            "the file must exist on every node, in PEM format",
         ) from None
     # Python 3.13 is strict by default, and then refuses many private authorities.
-    checking.verify_flags = (checking.verify_flags | _PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT
-    return checking
+    verified.verify_flags = (verified.verify_flags | _PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT
+    return verified
 
 
 def reason(error: OSError) -> str:
-    """Why TLS has failed, without OpenSSL's codes."""
+    """Return the reason for a TLS failure, without OpenSSL's codes."""
     return str(getattr(error, "reason", None) or error).replace("_", " ").lower()
