@@ -1,4 +1,4 @@
-"""The journal's codes are listed once, with numbers that stay."""
+"""Each journal code is listed once, and keeps its number."""
 
 import ast
 import re
@@ -16,7 +16,9 @@ CODE = re.compile(r"[A-Z][A-Z0-9]*(-[A-Z0-9]+)*")
 
 
 def said() -> Iterator[tuple[str, str]]:
-    """(code, severity) of every call or tuple that has both in that order, even where one of two is chosen."""
+    """Yield (code, severity) from every call or tuple that has both in that order, also from conditional
+    expressions.
+    """
     for path in LIBRARY.rglob("*.py"):
         text = path.read_text(encoding="utf-8")
         for node in ast.walk(ast.parse(text)) if A_SEVERITY.search(text) else ():

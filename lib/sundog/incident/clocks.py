@@ -61,7 +61,7 @@ def with_peaks(entries: Iterable[Entry]) -> Iterator[tuple[float, Entry]]:
         peak_s = wall_s
         before = last.get(host)
         if before is not None and 0 < seq - before.seq <= _LARGEST_GAP:
-            # After a reboot the monotonic clock tells nothing, and the wall clock may still have been set back.
+            # After a reboot the monotonic clock has restarted, and the wall clock may still have been set back.
             elapsed_s = max(at - before.at, 0)
             expected_s = before.wall_s + elapsed_s
             is_set_back = expected_s - wall_s > _TOLERANCE_S + _DRIFT * elapsed_s

@@ -172,7 +172,7 @@ def told(incident_json: Mapping[str, Any], translate: Callable[[str], str]) -> s
         else []
     )
     lines += [
-        f"{translate(f'{item.group} {_fared(one, planned)}')}, {translate(_away(item))}"
+        f"{translate(f'{item.group} {_fared(item, planned)}')}, {translate(_away(item))}"
         + (f": {translate(item.why)}" if item.why and item.state != SERVES else "")
         for item in (Fared(**group) for group in incident_json["groups"])
     ]

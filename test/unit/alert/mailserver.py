@@ -1,4 +1,7 @@
-"""A mail server on loopback that keeps what it gets: SMTP with STARTTLS, TLS and AUTH PLAIN, as far as a test asks."""
+"""A loopback mail server that stores its mails.
+
+It supports as much of SMTP, TLS, STARTTLS and AUTH PLAIN as the tests need.
+"""
 
 import base64
 import socket
@@ -9,7 +12,9 @@ from typing import Any
 
 
 class MailServer:
-    """`login`: user and password that it wants; `context`: of TLS; `refuses`: recipients that it does not know."""
+    """A mail server. `login` is the required user and password, `context` its TLS context, and `refuses` the unknown
+    recipients.
+    """
 
     def __init__(
         self,
@@ -33,7 +38,7 @@ class MailServer:
         self.came = threading.Condition()
 
     def __call__(self, line: socket.socket) -> None:
-        """One client."""
+        """Serve one client."""
         said, to, sure = line.makefile("rwb"), [], not self.login  # type: ignore[var-annotated]
         encrypted = False
 
@@ -77,7 +82,7 @@ class MailServer:
                 answer("250 yes" if sure else "530 log in first")
 
     def before_confirmation(self) -> None:
-        """A slow server takes its time here."""
+        """Do nothing. A test of a slow server waits here."""
 
     def _keep(self, text: bytes, to: list[str]) -> None:
         with self.came:

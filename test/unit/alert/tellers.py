@@ -1,4 +1,4 @@
-"""The alertd of one or more nodes in this process, on the test's clocks, with a stand-in for each coordinator."""
+"""Runs the alertd of one or more nodes in this process, with the test's clocks and a fake coordinator for each."""
 
 import json
 import os
@@ -31,7 +31,7 @@ def serves(at, group="db", node="n2"):
 
 
 class Node:
-    """`is_hung`: its alertd does not look. `is_older`: its coordinator shows only receipts."""
+    """One node. With `is_hung` its alertd does not run, and with `is_older` its coordinator returns only receipts."""
 
     def __init__(self, site, name):
         self.site = site
@@ -91,7 +91,10 @@ class Node:
 
 
 class Site:
-    """n2 leads. With `monkeypatch`, what is sent goes to `sent`, unless `refuse(node, alert type, message)` raises."""
+    """A cluster whose leader is n2.
+
+    With `monkeypatch`, messages go to `sent`, unless `refuse(node, alert type, message)` raises.
+    """
 
     def __init__(self, folder, monkeypatch=None, names=("n2",), alerts=OPS):
         self.folder = folder
@@ -140,7 +143,7 @@ class Site:
             self[name].write(entries)
 
     def until(self, end, step=2.0):
-        """Every node that is up looks at each step."""
+        """Advance the time, and run the alertd of every node that is up at each step."""
         while self.now < end:
             self.now = min(self.now + step, end)
             for node in self.nodes.values():

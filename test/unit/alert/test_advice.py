@@ -1,4 +1,4 @@
-"""What an incident advises can be typed as it stands, and is told in the reader's language."""
+"""An incident's advice has commands that can be typed as shown, and is translated."""
 
 import json
 import re
@@ -67,7 +67,7 @@ def test_a_group_that_stays_ill_by_a_monitor_names_it_too():
     ],
 )
 def test_every_advice_is_a_sentence_of_the_catalogue(lines):
-    """The console translates each as a whole."""
+    """The console translates each piece of advice as a whole."""
     assert todo(lines)
     for clause in (clause for one in todo(lines) for clause in translated(one, "ja").split("; ")):
         assert not clause.isascii(), clause

@@ -1,4 +1,4 @@
-"""What one alertd sends of incidents, and when, also where a receiver, the disk or the clock fails."""
+"""Which incident messages one alertd sends and when, also if a receiver, the disk or the clock fails."""
 
 import json
 import threading

@@ -1,4 +1,4 @@
-"""No answer of a receiver holds a sender for ever, fills its memory, or brings a secret into an error."""
+"""No reply of a receiver blocks a sender forever, exhausts its memory, or leaks a secret into an error."""
 
 import base64
 import html
@@ -35,7 +35,7 @@ ENCODINGS = {
 
 
 def replies(answer):
-    """Reads a whole request, so that closing does not reset the connection."""
+    """Return a server that reads the whole request first, so that closing does not reset the connection."""
 
     def act(line):
         with line.makefile("rb") as heard:

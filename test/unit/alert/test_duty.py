@@ -1,4 +1,4 @@
-"""Another node sends what the leader does not, and nothing goes out twice when the leader is back."""
+"""Another node sends the messages that the leader fails to send, and none is sent twice when the leader returns."""
 
 import json
 import threading
@@ -135,7 +135,7 @@ def test_of_two_nodes_that_claim_at_the_same_moment_one_sends(site, monkeypatch)
     site.now = 300
 
     def ask_after_n3(op, **request):
-        """n3 looks between n1's claim and its question to the others."""
+        """Run n3's alertd between n1's claim and n1's query to the other nodes."""
         answer = ask(op, **request)
         if op == "alert-report" and not interleaved:
             interleaved.append(site["n3"].look())

@@ -16,7 +16,7 @@ FORMATS = ("slack", "teams", "google-chat", "pagerduty", "alertmanager")
 
 @pytest.fixture
 def post(tmp_path):
-    """Sends a message, and returns the bodies of its requests."""
+    """Return a function that sends a message and returns the bodies of its requests."""
     hook = Hook("202 Accepted")
     with server(hook) as port:
 

@@ -1,4 +1,4 @@
-"""Incidents of recorded chronicles, and of what has no recording: one story each, with its cause and its times."""
+"""Incidents from recorded and constructed histories, each with its cause and its times."""
 
 import json
 from pathlib import Path
@@ -21,7 +21,7 @@ BEGAN = seconds("2026-12-21T12:00:00.000Z")
 
 
 def recorded(name: str) -> list[Incident]:
-    """As three coordinators have written it."""
+    """Return a history that three real coordinators wrote."""
     lines = [json.loads(line) for line in (DATA / f"{name}.jsonl").read_text().splitlines()]
     return incidents(lines, seconds(lines[-1]["time"]) + 60)
 
@@ -65,7 +65,7 @@ def test_a_host_that_is_lost_and_its_group_that_goes_elsewhere_are_one_incident(
 def test_the_host_that_was_away_tells_what_it_has_missed_without_times_that_it_cannot_know() -> None:
     _, missed, _ = recorded("returned")
     assert missed.late and missed.groups[0].away_s is None
-    assert "when this host was back" in words.text(missed)
+    assert "when this node rejoined" in words.text(missed)
 
 
 def test_a_group_that_no_host_can_run_and_a_cluster_without_a_leader_are_told_while_they_last() -> None:
@@ -78,7 +78,7 @@ def test_a_group_that_no_host_can_run_and_a_cluster_without_a_leader_are_told_wh
     nowhere = until("OFFLINE")
     assert words.headline(nowhere) == "web is down: no node can run it; n1 is lost" and not nowhere.ended
     assert words.kinds(nowhere) == {"down", "no-host", "host-lost"}
-    assert words.todo(nowhere)[0] == "'sundog explain web' has the reason of each host"
+    assert words.todo(nowhere)[0] == "run 'sundog explain web' to see why no node can run it"
     assert (nowhere.groups[0].away_s or 0) > 10
     two = nowhere._replace(groups=(*nowhere.groups, nowhere.groups[0]._replace(group="db")))
     assert words.headline(two) == "web, db are down: no node can run them; n1 is lost"
@@ -91,7 +91,7 @@ def test_a_group_that_waits_for_a_fence_device_says_what_an_operator_has_to_do()
     story = [lost(0), db(0, "WAITS-FOR-FENCE", "n1", "waits for fencing of n1: ipmi is silent", "n1")]
     (one,) = incidents(story, BEGAN + 30)
     assert words.headline(one) == "db is down: failover waits for fencing of n1; n1 is lost"
-    assert "see that n1 is off, then say so: 'sundog fence confirm n1'" in words.todo(one)
+    assert "make sure that n1 is powered off, then run 'sundog fence confirm n1'" in words.todo(one)
     story += [db(40, "TAKEOVER", "n2", "an operator confirms that n1 is off"), db(41, "GROUP-ONLINE", "n2", "")]
     (one,) = incidents(story, BEGAN + 9999)
     assert one.groups[0].away_s == 43 and one.ended == instant(BEGAN + 41)
@@ -100,7 +100,7 @@ def test_a_group_that_waits_for_a_fence_device_says_what_an_operator_has_to_do()
 @pytest.mark.parametrize(
     "last, headline",
     [
-        (("GROUP-ONLINE", "n1", "an operator asked for it"), "db recovered on n1"),
+        (("GROUP-ONLINE", "n1", "an operator asked for it"), "db is online again on n1"),
         (("OFFLINE", "n1", "it is not in the configuration"), "db is offline as requested"),
     ],
 )
@@ -155,7 +155,7 @@ def test_a_restart_where_it_ran_is_an_incident_of_that_host_alone_until_it_does_
     assert (one.own, one.id, one.cause) == (False, "120", "refused")
     assert words.headline(one) == "db failed on n1; db failed over to n2"
     adopted = {**entry(40, "ADOPTED", "n1", "n1 adopts what runs: db (online)"), **own}
-    assert incidents([ill, adopted], BEGAN + 50)[0].ended  # it is ill again if the monitor says so again
+    assert incidents([ill, adopted], BEGAN + 50)[0].ended  # it becomes unhealthy again if the health check fails again
 
 
 def test_the_first_start_of_a_group_is_no_incident() -> None:
@@ -176,7 +176,7 @@ def test_a_failover_soon_after_a_first_start_that_had_to_wait_is_an_incident() -
     assert (found.groups[0].was, found.groups[0].node) == ("n1", "n2")
 
 
-# ---- the chronicle itself
+# ---- recording the history
 
 
 def ledger(version: int, joined: bool = True, **groups: GroupEntry) -> Ledger:

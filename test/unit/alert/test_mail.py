@@ -1,4 +1,4 @@
-"""What mail servers and readers require of a mail."""
+"""Mails meet the requirements of mail servers and mail readers."""
 
 import os
 import re

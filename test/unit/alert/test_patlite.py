@@ -1,4 +1,4 @@
-"""The bytes that a signal tower gets, at a listener."""
+"""The bytes that a signal tower receives, checked with a local listener."""
 
 import itertools
 import socket

@@ -1,4 +1,4 @@
-"""Which problems of the health model are sent, and when their end is."""
+"""Which health problems are sent, and when their end is sent."""
 
 import pytest
 

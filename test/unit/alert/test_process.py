@@ -1,4 +1,4 @@
-"""The process alertd: how monitord keeps it running, and what the coordinator and `alert test` make of its reports."""
+"""The alertd process: how monitord keeps it running, and how the coordinator and `alert test` use its reports."""
 
 import os
 import select

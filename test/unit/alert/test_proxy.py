@@ -56,7 +56,10 @@ def test_a_webhook_arrives_through_a_proxy_without_the_proxys_password(proxy, tm
 
 
 def test_the_receivers_certificate_is_checked_behind_a_proxy(proxy, tmp_path):
-    with server(Hook(), certificate().context) as port, pytest.raises(SundogError, match="name its file as cert"):
+    with (
+        server(Hook(), certificate().context) as port,
+        pytest.raises(SundogError, match="set 'certificate' to its file"),
+    ):
         tell("webhook", url=f"https://127.0.0.1:{port}/", proxy_password_file=secret(tmp_path), **proxy[0])
 
 

@@ -1,4 +1,4 @@
-"""The files of the queue: their limits, damage, and those of the last release."""
+"""The files of the alert queue: limits, damage, and compatibility with the last release."""
 
 import json
 import os
@@ -75,7 +75,10 @@ def test_damaged_files_stop_nothing(tmp_path, monkeypatch, capfd, damage):
 
 @pytest.mark.parametrize(("by", "waiting", "expected"), [("n2", [], 0), ("n3", ["ops"], 1)])
 def test_the_files_of_the_last_release_are_taken_over(tmp_path, monkeypatch, by, waiting, expected):
-    """A message in the queue is sent, and so is one that still waited on another node. One that was sent is not."""
+    """A queued message is sent, and so is one that still waited on another node.
+
+    A delivered message is not sent again.
+    """
     site = Site(tmp_path, monkeypatch)
     site.happens(*FALLS, SERVES)
     (incident,) = incidents([*FALLS, SERVES], BEGAN)

@@ -1,4 +1,4 @@
-"""What is found ill during planned work makes no incident, unless it outlasts the work."""
+"""A health check that fails during a suspension opens no incident, unless the failure outlasts the suspension."""
 
 import time
 from dataclasses import replace
@@ -16,7 +16,7 @@ from sundog.journal.writer import stamped
 
 
 class Owner:
-    """Its coordinator has started with these suspensions in its ledger."""
+    """An owner whose coordinator has started with these suspensions in its ledger."""
 
     def __init__(self, folder: Path, *suspended: str) -> None:
         self.folder = str(folder)

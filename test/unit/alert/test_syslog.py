@@ -1,4 +1,4 @@
-"""What the journal says reaches syslog, and a syslog that hangs holds up nobody."""
+"""Journal entries reach syslog, and a hung syslogd blocks nothing."""
 
 import os
 import queue
@@ -17,7 +17,7 @@ from sundog.journal.writer import Journal
 
 
 class Syslogd:
-    """Takes lines, unless it hangs."""
+    """A fake syslogd that accepts lines unless it hangs."""
 
     def __init__(self) -> None:
         self.lines: "queue.Queue[tuple[int, str]]" = queue.Queue()
@@ -117,7 +117,7 @@ def test_what_happens_while_there_is_no_thread_is_sent_when_there_is_one(
 
 
 def test_what_is_no_text_ends_nothing() -> None:
-    """The real syslog(3C); nothing listens where the tests run, or it takes the line."""
+    """Use the real syslog(3C). The test host may or may not have a syslogd."""
     told = Syslog()
     told.take(entry("a\0b\nc\udce9", "unheard of"))
     time.sleep(0.05)

@@ -1,4 +1,4 @@
-"""Each type of alert before a small server, or a command, that takes the message, or does not."""
+"""Each alert type, against a small server or command that accepts or refuses the message."""
 
 import json
 import socket
@@ -115,7 +115,7 @@ def test_no_word_of_a_message_makes_a_header(tmp_path: Path) -> None:
 
 
 class Hook:
-    """Answers as it is told, and keeps what was posted."""
+    """A webhook receiver that replies with the given status, and stores the posted bodies."""
 
     def __init__(self, status: str = "200 OK") -> None:
         self.status, self.heads, self.posted = status, [], []  # type: ignore[var-annotated]
@@ -203,7 +203,7 @@ def test_syslog_gets_a_line_for_the_facility(monkeypatch: pytest.MonkeyPatch) ->
 
 
 def test_a_trial_says_that_it_is_one() -> None:
-    assert "Nothing has happened" in trial("shop", "ops", 1.0).text
+    assert "No action is needed" in trial("shop", "ops", 1.0).text
 
 
 def test_a_mail_that_was_taken_is_not_sent_again_for_what_follows() -> None:
@@ -217,7 +217,7 @@ def test_a_mail_that_was_taken_is_not_sent_again_for_what_follows() -> None:
 
 def test_a_secret_that_cannot_be_sent_is_not_quoted(tmp_path: Path) -> None:
     file = secret(tmp_path, "s3cr\u20act")
-    with server(Hook()) as port, pytest.raises(SundogError, match="the token in .*/password has letters") as no:
+    with server(Hook()) as port, pytest.raises(SundogError, match="the token in .*/password contains characters") as no:
         tell("webhook", url=f"http://127.0.0.1:{port}/", token_file=file)
     assert "20ac" not in str(no.value)
     with server(MailServer("sundog:x")) as port, pytest.raises(SundogError, match="is not ASCII") as no:

@@ -119,7 +119,7 @@ def test_a_time_is_written_as_one_says_it(word, time):
 
 
 def test_what_is_no_time_is_refused_with_those_that_are(sundog):  # noqa: F811
-    with pytest.raises(BadValue, match="write 2h"):
+    with pytest.raises(BadValue, match="use 2h"):
         entries.instant("soon", NOW)
     code, _, err = sundog("log", "--since", "soon")
     assert code == 2 and "'soon' is not a valid time" in err
@@ -132,7 +132,7 @@ def test_journals_of_several_hosts_are_merged_by_time(journal, tmp_path, capsys)
     assert codes(capsys.readouterr().out) == ["GROUP-ONLINE", "BLOCKED", "OFFLINE"]
     other.write_text("groups: {}\n")
     assert run(["log", "--file", str(other)]) == 1
-    assert "has no line of a journal" in capsys.readouterr().err
+    assert "contains no journal entries" in capsys.readouterr().err
 
 
 def test_a_script_writes_a_line_of_its_own(coordinator, sundog):  # noqa: F811

@@ -1,4 +1,4 @@
-"""What a node makes of the results of its health checks, and what another node reads of its report."""
+"""The problems that a node derives from its check results, and how another node reads its report."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""Nodes with a real chronicle and history in their folders, whose ledgers and clocks a test sets."""
+"""Nodes with real history files, whose ledgers and clocks a test controls."""
 
 from dataclasses import replace
 
@@ -69,7 +69,7 @@ class Node:
         self.chronicle.look(self.cluster.now, leader, self.ledger.version, lambda: "2 of 3 votes must agree")
 
     def says(self, code, group="", failing_s=0.0, **found):
-        """The sentence is nonsense: only the fields may count."""
+        """Log an entry whose text is nonsense, so that only its fields can have an effect."""
         self.chronicle.failing_for_s = lambda group, resource: failing_s
         self.chronicle.hear(
             stamped(code, "warning", "lorem ipsum", group, self.name, finding_fields("no answer", **found))
@@ -89,7 +89,7 @@ class Node:
 
 
 class Cluster:
-    """Group db is online on n1, which leads. `present`: the nodes that hear of each change."""
+    """A cluster with group db online on the leader, n1. `present` has the nodes that learn of each change."""
 
     def __init__(self, folder):
         self.folder = folder
@@ -131,7 +131,7 @@ class Cluster:
         self.start(name, node, cause, takes_s)
 
     def without(self, node):
-        """Take a node away, and return the members that say so."""
+        """Remove a node, and return the ledger's members without it."""
         self.present.remove(node)
         self.leader = self.present[0] if self.leader == node else self.leader
         return {**self.ledger.members, node: replace(self.ledger.members[node], joined=False)}
@@ -163,7 +163,7 @@ class Cluster:
 
 
 def _without_age(incidents):
-    """The downtime of an open incident grows between two questions."""
+    """Ignore the downtime of an open incident, which grows between two queries."""
     return [
         one if one["ended"] else {**one, "text": "", "groups": [{**fared, "away_s": None} for fared in one["groups"]]}
         for one in incidents

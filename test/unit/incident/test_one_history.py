@@ -1,4 +1,7 @@
-"""Every node lists the same incidents with the same ids and times, each is closed, and planned work is none."""
+"""Every node lists the same incidents with the same IDs and times.
+
+Each incident is closed, and planned work opens none.
+"""
 
 import random
 from dataclasses import replace

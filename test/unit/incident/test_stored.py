@@ -20,11 +20,11 @@ from sundog.incident.times import instant
 from unit.incident.nodes import BEGAN, NAMES, fetch
 
 DATA = Path(__file__).parents[2] / "data/chronicles"
-#: What f176ad1 called them, and a group or node that each is about.
+#: The IDs that f176ad1 gave its incidents, each with a part of the headline.
 STORED_IDS = {
     "6": "web failed over to n2",
     "7": "web failed over to n2",
-    "9": "web failed over to n3",
+    "9": "web switched over to n3",
     "11-n3": "health check web.page",
     "n3-1798290100": "96 % full",
 }

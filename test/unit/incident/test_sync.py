@@ -17,7 +17,7 @@ def in_files(machine, **words):
 
 
 async def agreed(cluster, claim, **words):
-    """Wait until the files of all nodes give the same list, and it is as claimed."""
+    """Wait until the files of all nodes give the same list of incidents, and that list meets the condition."""
     for _ in range(600):
         first, *others = (in_files(one, **words) for one in cluster.machines)
         if others == [first, first] and claim(first):
