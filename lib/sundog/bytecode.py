@@ -1,4 +1,4 @@
-"""The byte code of the installed library: python -I -S bytecode.py compile|remove LIBRARY [DELIVERED_TAG…]
+"""Compiles the installed library: python -I -S bytecode.py compile|remove LIBRARY [DELIVERED_TAG…]
 
 A coordinator that restarts must be back before its lease ends, so it must not have to compile. The package delivers
 byte code for every Python of the build host. For any other Python, svc:/system/sundog/upgrade compiles on the host
@@ -32,13 +32,13 @@ def is_current(source: Path, compiled: Path) -> bool:
 
 
 def compile_library(library: Path) -> int:
-    """Compile what has no current byte code for this Python, and return the number of those files."""
+    """Compile each file that has no current byte code for this Python, and return the number of those files."""
     count = 0
     for source in sorted(library.rglob("*.py"), key=lambda path: path == library / MARKER):
         compiled = Path(importlib.util.cache_from_source(str(source)))
         if is_current(source, compiled):
             continue
-        # quiet=2 skips a file with a syntax error: a carried library may have a module for later Pythons only.
+        # quiet=2 skips a file with a syntax error: a bundled library may have a module for later Pythons only.
         py_compile.compile(
             str(source),
             str(compiled),
@@ -52,14 +52,14 @@ def compile_library(library: Path) -> int:
 
 def remove_undelivered(library: Path, delivered_tags: Collection[str]) -> None:
     """Remove the byte code that belongs to no package. pkg would move it to lost+found."""
-    for folder in list(library.rglob("__pycache__")):
-        for compiled in folder.iterdir():
+    for directory in list(library.rglob("__pycache__")):
+        for compiled in directory.iterdir():
             module, _, rest = compiled.name.partition(".")
-            is_delivered = rest.removesuffix(".pyc") in delivered_tags and (folder.parent / f"{module}.py").exists()
+            is_delivered = rest.removesuffix(".pyc") in delivered_tags and (directory.parent / f"{module}.py").exists()
             if not is_delivered:
                 compiled.unlink()
-        if not any(folder.iterdir()):
-            folder.rmdir()
+        if not any(directory.iterdir()):
+            directory.rmdir()
 
 
 def main(arguments: list[str]) -> int:

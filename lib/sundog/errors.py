@@ -1,4 +1,4 @@
-"""The errors that an operator reads: what happened, on which object, what to do about it."""
+"""Sundog's base exceptions. Each names the object, the problem and the remedy for the operator."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ if TYPE_CHECKING:
 
 
 class SundogError(Exception):
-    """Base of everything Sundog raises on purpose.
+    """The base class of all errors that Sundog raises on purpose.
 
-    `what` is one sentence with the object's name in it; `remedy` is what the operator can do, ready to type where
-    possible; `said` is the last line the command behind it printed, if there was one.
+    `what` is one sentence that names the object. `remedy` is the operator's next step, if possible as a command to
+    type. `said` is the last line of output of the command that failed, if there was one.
 
     Programs decide by `code` and `fields`, never by the sentence. A class gives its errors a code, and a single error
-    may have a more exact one. Codes are fixed for ever (docs/reference/control.md); fields hold JSON values.
+    may have a more specific one. Codes never change (docs/reference/control.md). Fields hold JSON values.
     """
 
     code = "failed"
@@ -53,7 +53,7 @@ class SundogError(Exception):
 
 
 class ConfigProblem(SundogError):
-    """The configuration is wrong: retrying cannot help (SMF exit status 96)."""
+    """The configuration is wrong, so a retry cannot help (SMF exit status 96)."""
 
     code = "invalid"
 
@@ -68,4 +68,4 @@ class NoThread(SundogError):
     """This host cannot start another thread."""
 
     def __init__(self, error: RuntimeError) -> None:
-        super().__init__("no thread can be started", "prstat -s rss and swap -s tell what fills this host", str(error))
+        super().__init__("cannot start a thread", "check memory use with 'prstat -s rss' and 'swap -s'", str(error))

@@ -1,7 +1,8 @@
-"""The FMRIs of the SMF instances of resources: svc:/system/sundog/resource/TYPE:GROUP,RESOURCE.
+"""Builds and parses the FMRIs of resource instances: svc:/system/sundog/resource/TYPE:GROUP,RESOURCE.
 
 illumos allows a dot in an instance name only before a comma (uu_check_name). Sundog 0.1 wrote GROUP.RESOURCE, which
-Solaris accepts, and a host that has such instances keeps that form. Names of groups and resources contain neither.
+Solaris accepts, and a host that has such instances keeps that form. Names of groups and resources contain neither
+separator.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ from __future__ import annotations
 RESOURCES = "svc:/system/sundog/resource/"
 COMMA = ","
 DOT = "."
-#: Matches both forms in a pattern of svcs(1), for advice about another host.
+#: Matches both separators in a pattern of svcs(1), for remedies that concern another host.
 EITHER = "[,.]"
 
 
@@ -18,7 +19,7 @@ def of_resource(type_name: str, group: str, resource: str, separator: str) -> st
 
 
 def parts(fmri: str) -> tuple[str, str, str]:
-    """Type, group and resource, from either form; all empty if the FMRI is not that of a resource."""
+    """Return the type, group and resource in an FMRI of either form; all are empty if it is not a resource's."""
     if not fmri.startswith(RESOURCES):
         return "", "", ""
     type_name, _, name = fmri[len(RESOURCES) :].partition(":")

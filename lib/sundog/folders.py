@@ -1,19 +1,24 @@
-"""Makes Sundog's folders with the modes that keep local users out. Standard library only: failfast uses it.
+"""Creates Sundog's directories with modes that keep local users out.
 
-The mode of a socket protects nothing on illumos, and any user who can open a file can lock it. So sockets and locks
-that are for root alone are kept in a folder that only root can enter.
+The mode of a socket protects nothing on illumos, and any user who can open a file can lock it. Sockets and locks that
+only root may use are therefore kept in a directory that only root can enter.
+
+This module uses only the standard library, because failfast imports it.
 """
 
 import os
 import stat
 
 RUN = "/var/run/sundog"
-#: The folder for root alone, below RUN.
+#: The subdirectory of RUN that only root can enter.
 PRIVATE = "private"
 
 
 def make_folder(path: str, mode: int) -> None:
-    """Create the folder if it is missing, and give it `mode` whatever the umask or its mode was. Raises OSError."""
+    """Create the directory if it is missing, and set `mode` regardless of the umask or its old mode.
+
+    Raises OSError.
+    """
     if not os.path.isdir(path):
         # The Python of Solaris and of OmniOS would give `mode` to missing parents too.
         parent = os.path.dirname(os.path.abspath(path))
@@ -25,9 +30,9 @@ def make_folder(path: str, mode: int) -> None:
 
 
 def make_run_folder(run: str = RUN) -> str:
-    """Create the folder of this boot, and return the path of the private one in it. Raises OSError.
+    """Create the runtime directory, and return the path of its private subdirectory. Raises OSError.
 
-    Every user must be able to enter the outer folder: the control socket is in it.
+    Every user must be able to enter the runtime directory, because it contains the control socket.
     """
     private = os.path.join(run, PRIVATE)
     make_folder(run, 0o755)
@@ -35,9 +40,9 @@ def make_run_folder(run: str = RUN) -> str:
     return private
 
 
-def make_files_private(folder: str) -> None:
-    """Close the regular files in a folder to other users; earlier releases left some readable. Raises OSError."""
-    for entry in os.scandir(folder):
+def make_files_private(directory: str) -> None:
+    """Make the regular files in a directory private; earlier releases left some readable. Raises OSError."""
+    for entry in os.scandir(directory):
         try:
             if entry.is_file(follow_symlinks=False) and entry.stat().st_mode & 0o077:
                 os.chmod(entry.path, 0o600)
@@ -46,12 +51,12 @@ def make_files_private(folder: str) -> None:
 
 
 def is_own_file(path: str) -> bool:
-    """Whether a name in a shared folder such as /var/tmp is that of a regular file which this user has created there.
+    """Return whether a path in a shared directory such as /var/tmp is a regular file that this user created there.
 
-    On Solaris any user can make a hard link to a file of root's, so the owner alone does not tell.
+    On Solaris any user can create a hard link to a file that root owns, so checking the owner is not enough.
     """
     try:
-        found = os.lstat(path)
+        status = os.lstat(path)
     except FileNotFoundError:
         return False
-    return stat.S_ISREG(found.st_mode) and found.st_uid == os.geteuid() and found.st_nlink == 1
+    return stat.S_ISREG(status.st_mode) and status.st_uid == os.geteuid() and status.st_nlink == 1

@@ -1,16 +1,19 @@
-"""The catalogue of types: a file in resource/, monitor/, fence/ or alert/ is a type, found by its name.
+"""The plugin registry, and the classes that plugins share.
 
-A type's file has
-* `Params`, a NamedTuple: its keys in cluster.yaml, each annotated with a kind of word and what it is:
-  `pool: Annotated[PoolName, "the pool"]`, Optional[…] and tuple[…, ...] of these too; a default makes a key optional;
-* `EXAMPLE`: itself as cluster.yaml has it; `TITLE`: what it is, in a few words;
-* `NEEDS`, where it needs more than Python: packages that its functions import when they are called;
-* the functions of its family (for a resource: sundog/resource/__init__.py).
+Each file in resource/, monitor/, fence/ or alert/ is a plugin, called a type, and is found by its file name. It
+defines:
 
-Another family is a `Family` here, and with it `schema.section_of` where the configuration has it, which need not import
-the folder, and one entry more in pkg/derived.py (its table) and test/unit/test_kinds.py.
+* `Params`, a NamedTuple of its keys in cluster.yaml. Each is annotated with a value type and a description, as in
+  `pool: Annotated[PoolName, "the pool"]`. Optional[…] and tuple[…, ...] are allowed, and a default makes a key
+  optional.
+* `EXAMPLE`, a sample entry for cluster.yaml, and `TITLE`, a description in a few words.
+* `NEEDS`, if it needs more than the standard library: the packages that its functions import when they are called.
+* The functions of its plugin category (for a resource, see sundog/resource/__init__.py).
 
-What the types share is here too. SMF methods import this page at every start: what is seldom needed it imports late.
+To add a category, create a `Family` here, use `schema.section_of` for its section of the configuration (which need not
+import the plugins), and add an entry to pkg/derived.py (for its table) and to test/unit/test_kinds.py.
+
+SMF methods import this module at every start, so rarely needed modules are imported inside functions.
 """
 
 import os
@@ -20,16 +23,17 @@ from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, TypeV
 
 from sundog.errors import ConfigProblem, SundogError
 
-#: Where the daemon lays the files of the configuration.
+#: The directory in which the coordinator installs the files that the configuration names.
 CARRIED = "/etc/sundog/files"
 
 Part = TypeVar("Part")
 
 
 class Permit(NamedTuple):
-    """The cluster's word that this node may start the group (rule 7). `force`: the last owner cannot write any more.
+    """The cluster's permission for this node to start a group (rule 7).
 
-    `known`: what tells the group's things from others of their name: "pool tank" -> its GUID.
+    `force` means that the previous owner can no longer write. `known` holds the group's resource identities, such as
+    "pool tank" -> its GUID.
     """
 
     epoch: int
@@ -73,10 +77,10 @@ RESET = RecoveryAction.RESET
 
 
 class State(NamedTuple):
-    """How a resource is on this host, seen from the host itself; `detail` says what was seen.
+    """The state of a resource as observed on this host.
 
-    `cure`: what may help where it is not online. `warning`: it serves, and an operator should know this all the same.
-    `code`: the type's own name for what was seen, where it has to tell such states apart.
+    `detail` describes the observation. `cure` is the suggested recovery action if the resource is not online. `warning`
+    is something an operator should know although the resource works. `code` lets a type tell its own states apart.
     """
 
     condition: Condition
@@ -91,9 +95,10 @@ class State(NamedTuple):
 
 
 class Activity(NamedTuple):
-    """A resource is active on a host where its group does not run. `remedy` stops it by hand.
+    """A resource that is active on a host where its group does not run.
 
-    `adoptable`: the type's start would take it over as it is. `writes`: it is shared storage, open for writing.
+    `remedy` is the command that stops it by hand. `adoptable` means that the type's start would take it over unchanged.
+    `writes` means that it is shared storage that is open for writing.
     """
 
     what: str
@@ -103,7 +108,7 @@ class Activity(NamedTuple):
 
 
 class Problem(NamedTuple):
-    """Why this node could not run a resource now, and what to do about it."""
+    """A reason why this node cannot run a resource now, with its remedy."""
 
     what: str
     remedy: str = ""
@@ -113,12 +118,12 @@ class Problem(NamedTuple):
 
 
 def accept() -> str:
-    """The command that makes the cluster take what has another identity; with GROUP where its name is not known."""
+    """Return the command that accepts a changed resource identity, with GROUP if the group's name is unknown."""
     return f"sundog group accept {own_group()}"
 
 
 def own_group() -> str:
-    """The group that this SMF method runs for; GROUP in any other process."""
+    """Return the group for which this SMF method runs, or "GROUP" in any other process."""
     from sundog import fmris
 
     _, group, _ = fmris.parts(os.environ.get("SMF_FMRI", ""))
@@ -126,19 +131,19 @@ def own_group() -> str:
 
 
 def defect(name: str, error: BaseException) -> SundogError:
-    """What a type has raised and should not, with the line that did."""
+    """Convert an unexpected exception of a type into an error that names the file and line that raised it."""
     from traceback import extract_tb
 
-    places = [(one.filename, one.lineno) for one in extract_tb(error.__traceback__)]
+    locations = [(frame.filename, frame.lineno) for frame in extract_tb(error.__traceback__)]
     if isinstance(error, SyntaxError) and error.filename:
-        places.append((error.filename, error.lineno))
-    own = [one for one in places if os.path.basename(one[0]) == f"{name.replace('-', '_')}.py"]
-    file, line = (own or places)[-1]
+        locations.append((error.filename, error.lineno))
+    in_type = [frame for frame in locations if os.path.basename(frame[0]) == f"{name.replace('-', '_')}.py"]
+    file, line = (in_type or locations)[-1]
     return SundogError(f"type {name} is defective: {type(error).__name__}: {error}", f"see {file}, line {line}")
 
 
 class ByType(Mapping[str, Part]):
-    """Type name -> something of that type, made on first use. A defective type raises SundogError then."""
+    """A lazy mapping from type names to values. Looking up a defective type raises SundogError."""
 
     def __init__(self, names: Iterable[str], make: Callable[[str], Part]) -> None:
         self._names = tuple(names)
@@ -166,18 +171,21 @@ class ByType(Mapping[str, Part]):
 
 
 def usable(types: Mapping[str, Part]) -> dict[str, Part]:
-    """All but the defective types. Their defects are reported where a configuration names them."""
-    found = {}
+    """Return all types but the defective ones, whose defects are reported when a configuration uses them."""
+    result = {}
     for name in types:
         try:
-            found[name] = types[name]
+            result[name] = types[name]
         except SundogError:
             continue
-    return found
+    return result
 
 
 class Family:
-    """The types of one folder. `called`: what a message calls one; `defaults`: what a type need not say of itself."""
+    """A plugin category: the types in one package.
+
+    `called` is the category's name in messages. `defaults` has the values of the traits that a type may omit.
+    """
 
     def __init__(self, package: str, called: str, defaults: Mapping[str, Any] = {}) -> None:
         self.package = package
@@ -185,38 +193,38 @@ class Family:
         self.defaults = defaults
 
     def names(self) -> tuple[str, ...]:
-        """A type for each file, with '-' for '_'; what they share lies in folders of its own."""
-        files = {name for folder in _imported(self.package).__path__ for name in os.listdir(folder)}
+        """Return one type name for each file, with '-' for '_'. Shared code lives in subdirectories."""
+        files = {name for directory in _imported(self.package).__path__ for name in os.listdir(directory)}
         stems = (name[:-3] for name in files if name.endswith(".py") and name != "__init__.py")
         return tuple(sorted(stem.replace("_", "-") for stem in stems if stem and "." not in stem))
 
     def module(self, name: str) -> Any:
-        """The file of a type. Raises ConfigProblem if there is none, SundogError if it is defective."""
+        """Import and return a type's module. Raises ConfigProblem if there is none, SundogError if it is defective."""
         if name.replace("-", "").isalnum():
             path = f"{self.package}.{name.replace('-', '_')}"
             try:
-                found = _imported(path)
+                module = _imported(path)
             except (Exception, SystemExit) as error:
-                if type(error) in (OSError, MemoryError):  # the host is short of something: no fault of the type
+                if type(error) in (OSError, MemoryError):  # the host is short of resources; not a bug in the type
                     raise
                 if not isinstance(error, ModuleNotFoundError) or error.name != path:
                     raise defect(name, error) from error
             else:
-                if hasattr(found, "Params"):
-                    return found
-                if not hasattr(found, "__path__"):
+                if hasattr(module, "Params"):
+                    return module
+                if not hasattr(module, "__path__"):
                     raise ConfigProblem(
-                        f"{found.__file__} is among the {self.called} types and has no Params",
-                        "give it that class, or move it into parts/",
+                        f"{module.__file__} is in the directory of {self.called} types, but defines no Params",
+                        "add that class, or move the file into parts/",
                     )
         raise ConfigProblem(f"there is no {self.called} type '{name}'", "types are " + ", ".join(self.names()))
 
     def parameters(self) -> Mapping[str, type]:
-        """Type name -> its parameters class, as the configuration reads it."""
+        """Return a mapping from each type name to its `Params` class."""
         return ByType(self.names(), lambda name: self.module(name).Params)
 
     def having(self, thing: str) -> tuple[str, ...]:
-        """The types that hold such a thing, of which there is one in the cluster: "pool" (Field.exclusive)."""
+        """Return the types that have an exclusive resource of this kind, such as "pool" (see Field.exclusive)."""
         from typing import get_type_hints
 
         hints = usable(ByType(self.names(), lambda name: get_type_hints(self.module(name).Params)))
@@ -228,34 +236,34 @@ class Family:
         )
 
     def trait(self, name: str, trait: str) -> Any:
-        """What a type says of itself, or what holds for those that say nothing, or that this version has not."""
+        """Return a trait of a type, or the default if the type omits it or does not exist in this version."""
         try:
             return getattr(self.module(name), trait, self.defaults[trait])
         except ConfigProblem:
             return self.defaults[trait]
 
     def hook(self, name: str, hook: str) -> Any:
-        """A function that a type may have, or None."""
+        """Return an optional function of a type, or None if the type does not define it."""
         return getattr(self.module(name), hook, None)
 
     def lacking(self, name: str) -> list[Problem]:
-        """The packages that a type needs and this host has not."""
+        """Return a problem for each Python package that the type needs and that is not installed."""
         needs = getattr(self.module(name), "NEEDS", ())
         if not needs:
             return []
         from importlib.util import find_spec
 
         return [
-            Problem(f"type {name} needs the Python package {one}, which this host has not", how_to_install(one))
-            for one in needs
-            if find_spec(one) is None
+            Problem(f"type {name} needs the Python package {package}, which is not installed", how_to_install(package))
+            for package in needs
+            if find_spec(package) is None
         ]
 
 
 def how_to_install(package: str) -> str:
-    """The commands that install a Python package for the Python that runs Sundog.
+    """Return the commands that install a Python package for the Python that runs Sundog.
 
-    pip would have to compile the packages named here, which the platforms deliver for each of their Pythons.
+    For the packages listed here, pip would need a compiler, but the platforms deliver them for each of their Pythons.
     """
     suffix = f"{package}-3{sys.version_info.minor}"
     commands = {
@@ -276,17 +284,17 @@ FENCES = Family("sundog.fence", "fence device", {"BARS": False, "BY_HAND": False
 
 
 def _imported(path: str) -> Any:
-    """importlib.import_module, without the time that importlib takes at each start of a method."""
+    """Import a module like importlib.import_module, without the cost of importing importlib in every method."""
     return __import__(path, fromlist=["Params"])
 
 
 class CommandStatus(SundogError):
-    """A command of the operator came back with a failure, was ended, or did not come back in time."""
+    """A user-defined command failed, was killed or timed out."""
 
 
 class CommandRefused(CommandStatus):
-    """It ran to its end, and says that it failed."""
+    """The command ran to completion and exited with a failure status."""
 
 
 class CommandAbsent(CommandRefused):
-    """The shell has not found it, or cannot run it."""
+    """The shell did not find the command, or could not execute it."""

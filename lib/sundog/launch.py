@@ -1,7 +1,7 @@
-"""Runs a module as `python -m` does, but never one of the current folder: python -I launch.py -m MODULE [ARGUMENT…].
+"""Runs a module like `python -m`, but never from the current directory: python -I launch.py -m MODULE [ARGUMENT…].
 
-`python -m` looks there first, and -P, which forbids it, is not known before Python 3.11. runpy is not used: its own
-imports take as long as Python's start.
+`python -m` searches the current directory first, and -P, which prevents that, needs Python 3.11. runpy is not used,
+because its imports take as long as the start of Python itself.
 """
 
 import gc
@@ -33,4 +33,4 @@ if __name__ == "__main__":
     try:
         run(module)
     finally:
-        gc.freeze()  # or Python searches all modules for garbage, several times, as it ends
+        gc.freeze()  # otherwise Python scans all modules for garbage several times at exit

@@ -1,11 +1,16 @@
-"""What every SMF method of a resource or a group runs: python -S -m sundog.method TYPE start|stop|probe NAME=VALUE…
+"""Entry point of the SMF methods of resources and groups.
 
-A start asks the coordinator for the permit first and refuses without it, however it was called (rule 7). The
-outcome goes to the coordinator at once. Exit status, as svc.startd reads it: 0, 95 not permitted, 96 wrong
-configuration, 100 not enough privileges, 101 disable the instance; anything else is tried again. What went wrong is one
-line on stderr, which is the instance's log.
+Usage: python -S -m sundog.method TYPE start|stop|probe NAME=VALUE…
 
-Every move waits for these processes, so a group's own method imports neither typing nor the catalogue of types.
+A start first asks the coordinator for a permit and fails without one, no matter how it was called (rule 7). The outcome
+of a start or stop is reported to the coordinator at once. An error is one line on stderr, which is the log of the SMF
+instance.
+
+svc.startd reads the exit status: 0 is success, 95 not permitted, 96 a configuration error, 100 insufficient privileges,
+and 101 disables the instance. It retries the method after any other status.
+
+Every switchover and failover waits for these processes, so the method of a group imports neither `typing` nor the
+plugin registry.
 """
 
 from __future__ import annotations
@@ -31,7 +36,7 @@ NOT_PERMITTED = 95
 MISCONFIGURED = 96
 UNPRIVILEGED = 100
 DISABLE = 101
-#: A coordinator that was killed is back within a second; a start waits for it, a stop does not.
+#: A killed coordinator is back within a second. A start waits for it; a stop does not.
 WAIT_FOR_COORDINATOR_S = 5.0
 TELL_WITHIN_S = 1.0
 LOOK_EACH_S = 0.05
@@ -40,26 +45,29 @@ ANSWER_WITHIN_S = 15.0
 
 
 class CoordinatorSilent(SundogError):
-    """No coordinator answers on this host."""
+    """The coordinator of this node does not respond."""
 
 
 class Withheld(SundogError):
-    """The coordinator keeps the resource stopped, which SMF wanted to restart."""
+    """SMF tried to restart the resource, but the coordinator keeps it stopped."""
 
 
 class NotOnline(SundogError):
-    """What a probe has found, and printed."""
+    """The probe found that the resource is not online, and has already printed its state."""
 
 
 class Coordinator:
-    """The control socket, connected when it is first needed."""
+    """A client of the control socket that connects on first use."""
 
     def __init__(self, path: str) -> None:
         self.path = path
         self.connection: Connection | None = None
 
     def ask(self, request: dict[str, Any], within_s: float) -> dict[str, Any]:
-        """The answer to a request. Waits up to `within_s` for a coordinator to be there. Raises CoordinatorSilent."""
+        """Send a request and return the reply.
+
+        Wait up to `within_s` for the coordinator to become available, then raise CoordinatorSilent.
+        """
         deadline = time.monotonic() + within_s
         while True:
             try:
@@ -67,11 +75,11 @@ class Coordinator:
             except PermissionError:
                 raise
             except OSError as error:
-                # Not there yet, or it has just been ended: the next one answers as well.
+                # The coordinator has not started yet, or has just exited. Its successor can serve the request too.
                 self.close()
                 if time.monotonic() >= deadline:
                     raise CoordinatorSilent(
-                        f"the coordinator does not answer on {self.path}: {error}",
+                        f"the coordinator does not respond on {self.path}: {error}",
                         "svcs -x svc:/system/sundog/coordinator:default",
                     ) from None
             time.sleep(LOOK_EACH_S)
@@ -89,17 +97,20 @@ class Coordinator:
 
 
 class Method:
-    """One call of svc.startd for one instance."""
+    """One method call by svc.startd for one SMF instance."""
 
-    def __init__(self, coordinator: Coordinator, type_name: str, given: dict[str, str], fmri: str) -> None:
+    def __init__(self, coordinator: Coordinator, type_name: str, raw_params: dict[str, str], fmri: str) -> None:
         self.coordinator = coordinator
         self.type_name = type_name
-        self.about = {"fmri": fmri, "group": given.pop("group", ""), "resource": given.pop("resource", "")}
-        self.given = given
-        self.known: dict[str, str] = {}  # by what the coordinator tells it from others of its name
+        self.about = {"fmri": fmri, "group": raw_params.pop("group", ""), "resource": raw_params.pop("resource", "")}
+        self.given = raw_params
+        self.known: dict[str, str] = {}  # resource identities that the start reports to the coordinator
 
     def host(self) -> Any:
-        """With the group's stretch, which lies in a file because a stop works without a coordinator."""
+        """Return a Host with the group's timeout multiplier.
+
+        The multiplier is read from a file, because a stop must work without a coordinator.
+        """
         try:
             with open(os.path.join(os.path.dirname(self.coordinator.path), STRETCH), encoding="utf-8") as file:
                 factors = dict(line.split() for line in file)
@@ -108,34 +119,36 @@ class Method:
             return host()
 
     def start(self) -> None:
-        answer = self.coordinator.ask({"op": "permit", **self.about}, WAIT_FOR_COORDINATOR_S)
-        if answer.get("ok") is not True:
-            refusal = Withheld if answer.get("withheld") is True else NotPermitted
-            raise refusal(str(answer.get("error", "no permit")), str(answer.get("remedy", "")))
+        reply = self.coordinator.ask({"op": "permit", **self.about}, WAIT_FOR_COORDINATOR_S)
+        if reply.get("ok") is not True:
+            refusal = Withheld if reply.get("withheld") is True else NotPermitted
+            raise refusal(str(reply.get("error", "no permit")), str(reply.get("remedy", "")))
         if self.type_name != "group":
             from sundog.kinds import Permit
 
-            permit = Permit(
-                int(answer["epoch"]), answer["force"] is True, str(answer["why"]), answer.get("known") or {}
-            )
-            kind = module(self.type_name)
-            params = made(kind.Params, self.given)
-            if hasattr(kind, "before_start"):
-                kind.before_start(self.host(), params)
-            kind.start(self.host(), params, permit)
-            self.known = identity(kind, params, permit)
+            permit = Permit(int(reply["epoch"]), reply["force"] is True, str(reply["why"]), reply.get("known") or {})
+            resource_type = module(self.type_name)
+            params = made(resource_type.Params, self.given)
+            if hasattr(resource_type, "before_start"):
+                resource_type.before_start(self.host(), params)
+            resource_type.start(self.host(), params, permit)
+            self.known = identity(resource_type, params, permit)
 
     def stop(self) -> None:
         if self.type_name != "group":
-            kind = module(self.type_name)
-            params = made(kind.Params, self.given)
-            if getattr(kind, "CARRIES", False) and self.about["fmri"]:
+            resource_type = module(self.type_name)
+            params = made(resource_type.Params, self.given)
+            if getattr(resource_type, "CARRIES", False) and self.about["fmri"]:
                 self.wait_for_dependents()
-            if hasattr(kind, "has_ended") and self.is_suspended() and kind.has_ended(self.host(), params):
-                # The command could stop a server that the operator has started by hand meanwhile.
-                say("it has stopped while it is suspended, so its stop command is not run")
+            if (
+                hasattr(resource_type, "has_ended")
+                and self.is_suspended()
+                and resource_type.has_ended(self.host(), params)
+            ):
+                # The stop command could stop a server that the operator has since started by hand.
+                say("the resource exited while its group was suspended; skipping its stop command")
                 return
-            kind.stop(self.host(), params)
+            resource_type.stop(self.host(), params)
 
     def is_suspended(self) -> bool:
         from sundog.solaris.holds import Holds
@@ -143,73 +156,74 @@ class Method:
         return bool(self.about["fmri"]) and Holds(os.path.dirname(self.coordinator.path)).has(self.about["fmri"])
 
     def wait_for_dependents(self) -> None:
-        """svc.startd stops storage under what runs or starts on it, unless the coordinator has ordered the stop.
+        """Wait until the resources that depend on this one have stopped.
 
-        A stop must work without an answer too: the coordinator may be away, or of an earlier version.
+        Unless the coordinator ordered the stop, svc.startd stops storage while resources still run or start on it. The
+        stop also proceeds without a reply, because the coordinator may be down or of an earlier version.
         """
         waited_for: list[str] = []
         while True:
             try:
-                answer = self.coordinator.ask(
+                reply = self.coordinator.ask(
                     {"op": "dependents", **self.about}, WAIT_FOR_COORDINATOR_S if waited_for else 0.0
                 )
             except CoordinatorSilent:
                 return
-            if answer.get("ok") is not True:
+            if reply.get("ok") is not True:
                 self.coordinator.close()
-            if not answer.get("running"):
+            if not reply.get("running"):
                 return
-            if answer["running"] != waited_for:
-                waited_for = answer["running"]
+            if reply["running"] != waited_for:
+                waited_for = reply["running"]
                 say(f"waiting for {', '.join(waited_for)} to stop first")
             time.sleep(ASK_AGAIN_S)
 
     def probe(self) -> None:
-        """Print the state; raises NotOnline unless it is online, SundogError when it cannot be told."""
+        """Print the resource's state. Raises NotOnline unless it is online, and SundogError if the probe fails."""
         from sundog.kinds import Condition
 
-        kind = module(self.type_name)
-        state = kind.probe(host(), made(kind.Params, self.given))
+        resource_type = module(self.type_name)
+        state = resource_type.probe(host(), made(resource_type.Params, self.given))
         sys.stdout.write(harmless(f"{state}\n"))
         if state.condition is not Condition.ONLINE:
             raise NotOnline(f"{self.type_name} is {state}")
 
     def tell(self, method: str, error: SundogError | None) -> bool:
-        """The outcome. A stop works without a coordinator too, and svc.startd knows the outcome anyhow.
+        """Report the outcome to the coordinator. Return False if a failed method must not be retried.
 
-        False: the coordinator wants a method that has failed not to be tried again.
+        A missing coordinator is no error: a stop must work without one, and svc.startd knows the outcome anyway.
         """
-        said = f" (it said: {error.said})" if error is not None and error.said else ""
+        output = f" (it said: {error.said})" if error is not None and error.said else ""
         known = {"known": self.known} if self.known else {}
         try:
-            answer = self.coordinator.ask(
+            reply = self.coordinator.ask(
                 {
                     "op": "outcome",
                     **self.about,
                     "method": method,
                     "ok": error is None,
-                    "error": error.what + said if error else "",
+                    "error": error.what + output if error else "",
                     "remedy": error.remedy if error else "",
                     "refused": isinstance(error, NotPermitted),
                     **known,
                 },
                 TELL_WITHIN_S if method == "start" else 0.0,
             )
-        except CoordinatorSilent as silent:
-            say(f"the outcome was not told: {silent}")
+        except CoordinatorSilent as unavailable:
+            say(f"cannot report the outcome: {unavailable}")
             return True
-        return answer.get("again") is not False
+        return reply.get("again") is not False
 
 
-def identity(kind: Any, params: Any, permit: Permit) -> dict[str, str]:
-    """What tells the thing that was started from others of its name, unless the cluster knows it already."""
-    things = [f"{word.exclusive} {word.identity}" for word in params if getattr(word, "exclusive", "")]
-    if not hasattr(kind, "known") or all(thing in permit.known for thing in things):
+def identity(resource_type: Any, params: Any, permit: Permit) -> dict[str, str]:
+    """Return the identities of a started resource, or nothing if the cluster has already recorded them."""
+    keys = [f"{value.exclusive} {value.identity}" for value in params if getattr(value, "exclusive", "")]
+    if not hasattr(resource_type, "known") or all(key in permit.known for key in keys):
         return {}
     try:
-        return dict(kind.known(host(), params))
+        return dict(resource_type.known(host(), params))
     except SundogError as error:
-        say(f"it is started, and by what to know it again could not be found out: {error}")
+        say(f"the resource has started, but its identity cannot be read: {error}")
         return {}
 
 
@@ -236,9 +250,9 @@ def status_of(error: SundogError) -> int:
 
 
 def carry_out(method: Method, name: str) -> int:
-    """Do it and tell the outcome; the exit status."""
+    """Run the method, report its outcome and return the exit status."""
     status = OK
-    wrong = None
+    failure = None
     try:
         {"start": method.start, "stop": method.stop, "probe": method.probe}[name]()
     except Withheld as error:
@@ -246,22 +260,22 @@ def carry_out(method: Method, name: str) -> int:
         return DISABLE
     except PermissionError as error:
         status = UNPRIVILEGED
-        wrong = SundogError(f"not enough privileges: {error}", "run it as root")
+        failure = SundogError(f"insufficient privileges: {error}", "run it as root")
     except SundogError as error:
         status = status_of(error)
-        wrong = error
+        failure = error
     except OSError as error:
         status = AGAIN
-        wrong = SundogError(f"{name} method: {error}")
-    except Exception as error:  # noqa: BLE001 (the coordinator must hear of a type's defect too)
+        failure = SundogError(f"{name} method: {error}")
+    except Exception as error:  # noqa: BLE001  # the coordinator must also learn of a bug in a type
         from sundog.kinds import defect
 
         status = AGAIN
-        wrong = defect(method.type_name, error)
-    if wrong is not None and not isinstance(wrong, NotOnline):
-        say(f"{name} method of {method.about['fmri'] or method.type_name}: {wrong}")
-    # Who could not be asked need not be told.
-    if name != "probe" and not isinstance(wrong, CoordinatorSilent) and not method.tell(name, wrong) and wrong:
+        failure = defect(method.type_name, error)
+    if failure is not None and not isinstance(failure, NotOnline):
+        say(f"{name} method of {method.about['fmri'] or method.type_name}: {failure}")
+    # Do not report to a coordinator that has just failed to respond.
+    if name != "probe" and not isinstance(failure, CoordinatorSilent) and not method.tell(name, failure) and failure:
         return NOT_PERMITTED
     return status
 
@@ -271,8 +285,8 @@ def main(arguments: Sequence[str], control: str = CONTROL) -> int:
         say("usage: python -m sundog.method TYPE start|stop|probe NAME=VALUE…")
         return MISCONFIGURED
     try:
-        given = pairs(arguments[2:])
-        method = Method(Coordinator(control), arguments[0], given, os.environ.get("SMF_FMRI", ""))
+        raw_params = pairs(arguments[2:])
+        method = Method(Coordinator(control), arguments[0], raw_params, os.environ.get("SMF_FMRI", ""))
     except ConfigProblem as error:
         say(str(error))
         return MISCONFIGURED

@@ -1,7 +1,7 @@
-"""Makes text from outside safe to store and to show, and shortens text between words.
+"""Sanitises untrusted text for storage and display, and shortens text at word boundaries.
 
-Text from outside is whatever Sundog did not write: a server's answer, a command's output, a user's note. Pass it
-through `clean` where it enters. Methods import this module, so `re` is imported only for text that needs it.
+Untrusted text is any text that Sundog did not write: a server's reply, a command's output, a user's note. Pass it
+through `clean` where it enters. SMF methods import this module, so `re` is imported only for text that needs it.
 """
 
 from __future__ import annotations
@@ -14,9 +14,9 @@ if TYPE_CHECKING:
 LONGEST = 1000
 MASK = "***"
 ELLIPSIS = "..."
-#: `clean` looks at this many characters more than its limit, however long the text is.
+#: `clean` reads only this many characters beyond its limit, however long the text is.
 _LOOKAHEAD = 64 << 10
-#: A shorter part of a URL is no secret, and would mask ordinary words.
+#: A shorter part of a URL is not a secret, and would mask ordinary words.
 _SHORTEST_SECRET_PART = 4
 #: ECMA-48: control sequences, control strings (a window title, a hyperlink), and character sets.
 _ESCAPE_SEQUENCE = (
@@ -75,19 +75,19 @@ def _patterns(secret: str) -> set[str]:
     if url:
         login = url[1] or ""
         rest = url[2]
-        wholes = [one for one in (login, rest, rest.partition("?")[0]) if len(one) > 1]
-        parts = [one for one in re.split(r"[/?#&=;:@]", f"{login}/{rest}") if len(one) >= _SHORTEST_SECRET_PART]
+        wholes = [value for value in (login, rest, rest.partition("?")[0]) if len(value) > 1]
+        parts = [value for value in re.split(r"[/?#&=;:@]", f"{login}/{rest}") if len(value) >= _SHORTEST_SECRET_PART]
 
-    def spellings(one: str) -> set[str]:
-        plain = " ".join(unquote(one).split())
-        found = {one, plain, quote(one, safe="", errors="replace"), html.escape(one), html.escape(plain)}
-        return {re.escape(spelling) for spelling in found if spelling}
+    def spellings(value: str) -> set[str]:
+        plain = " ".join(unquote(value).split())
+        variants = {value, plain, quote(value, safe="", errors="replace"), html.escape(value), html.escape(plain)}
+        return {re.escape(spelling) for spelling in variants if spelling}
 
-    patterns = {spelling for one in wholes for spelling in spellings(one)}
+    patterns = {spelling for value in wholes for spelling in spellings(value)}
     for part in parts:
         # A short part of a path, such as "hook", is masked only as a whole word.
         is_short = len(part) < 2 * _SHORTEST_SECRET_PART
-        patterns |= {rf"(?:\b|(?<=%2F)){one}\b" if is_short else one for one in spellings(part)}
+        patterns |= {rf"(?:\b|(?<=%2F)){value}\b" if is_short else value for value in spellings(part)}
     return patterns
 
 

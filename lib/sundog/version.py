@@ -1,3 +1,3 @@
-"""The one place that says which version this is."""
+"""The version number of Sundog, which is defined only here."""
 
 VERSION = "0.2.0"

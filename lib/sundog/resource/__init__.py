@@ -1,40 +1,54 @@
-"""Resource types: what a group is made of. Each file here is one (sundog/kinds.py); parts/ has what several share.
+"""Resource types: the plugins that start, stop and check the resources of a group.
 
-A type has `Params`, `start(host, p, permit)`, `stop(host, p)`, `probe(host, p) -> State` and `preflight(host, p,
-known={}) -> list[Problem]`. All are idempotent: start of what is started is success. It may have
+Each file in this package is one type (see sundog/kinds.py), and parts/ has their supporting code. A type defines
+`Params` and these functions, which must be idempotent (starting a started resource succeeds):
 
-* `second_look(host, p) -> State`: another way to find out, for when `probe` cannot tell;
-* `known(host, p) -> dict[str, str]`: what tells the thing from others of its name: "pool tank" -> its GUID;
-* `holders(host, p) -> list[str]`: who would hold up a stop, one sentence each;
-* `lost(host, p) -> str`: why neither it nor what is on it can stop before a reset of the host; "" if they can;
-* `links_down(host, p) -> list[str]`: links that it is on and that are down, if its preflight lets that pass;
-* `settles_s(p)`: so long after its start it may yet be about to come up;
-* `can_die(p) -> bool`: SMF restarts its instance when its processes end, which counts against `recovery.restarts`;
-* `stands_for(p) -> str`: the SMF instance of the host that has its processes;
-* `newer_keys(p) -> list[str]`: what a version that does not know format 3 of the ledger cannot read of it;
-* `lacks(p, files) -> list[Problem]`: what this host lacks for it, told from its configuration alone;
-* `prerequisites(host, p, known, files) -> list[Problem]`: the part of `preflight` that also holds while the resource is
-  active here by the previous configuration, or while its file is only in `files`. This and the next two check a change;
-* `check_start(host, p, files)`: raises what `start` would refuse; asked where all that it needs is running;
-* `conflicts(host, p) -> list[Problem]`: who outside the cluster has the thing, asked while no group has it;
-* `leaves(p) -> Problem`: what stays when it is taken out of the configuration; `diff` and `apply` warn of it;
-* `brings(host, p) -> dict[str, str]`: what its start would make here; the preflights of its group find it in `known`;
-* `activity(host, p, known) -> Optional[Activity]`: is it active on this host, where its group does not run?
-* `probe_command(p) -> str`: the operator's own command that `probe` runs; it answers the same question once trusted;
+* `start(host, params, permit)` and `stop(host, params)`;
+* `probe(host, params) -> State`: the health check;
+* `preflight(host, params, known={}) -> list[Problem]`: the reasons why this standby could not run the resource.
 
-which change nothing, and
+These optional hooks must not change anything:
 
-* `before_start(host, p)`: in its start method: prepare SMF for it;
-* `came_up(host, p) -> bool`: after a boot: is it here, where no start has been? It tidies what the last crash left;
-* `keep(host, p)`: after good looks: note with the group's data what its next host needs to know. One at a time, and
-  without a time limit;
-* `tidy(host, p)`: before each preflight of a standby: bring up to date what an earlier start has left here;
-* `end(host, p, fmri)`: stop what SMF has given up; without it its processes are ended, then `stop` is called;
-* `has_ended(host, p) -> bool`: in its stop method: has it stopped by itself?
-* `stopped_within_s(p)`: all that a good stop takes;
-* `in_smf(p)`: what its instance has besides its parameters: {"GROUP TYPE": {"PROPERTY": "TYPE: VALUE"}}.
+* `second_look(host, params) -> State`: a fallback health check, used when the result of `probe` is unknown.
+* `known(host, params) -> dict[str, str]`: the resource identities, such as "pool tank" -> its GUID.
+* `is_other(host, params, known) -> bool`: whether the resource's identity differs from the one in `known`.
+* `holders(host, params) -> list[str]`: one sentence for each process or mount that would block a stop.
+* `lost(host, params) -> str`: why the resource and those on it cannot stop without a host reset; "" if they can.
+* `links_down(host, params) -> list[str]`: the resource's datalinks that are down, if its preflight tolerates that.
+* `settles_s(params)`: the time after its start during which the resource may still be coming up.
+* `can_die(params) -> bool`: whether SMF restarts the instance when its processes exit. Such a restart counts against
+  `recovery.restarts`.
+* `stands_for(params) -> str`: the host's own SMF instance that contains the resource's processes.
+* `newer_keys(params) -> list[str]`: the settings that a version without ledger format 3 cannot read.
+* `lacks(params, files) -> list[Problem]`: the missing prerequisites that follow from the configuration alone.
+* `prerequisites(host, params, known, files) -> list[Problem]`: the part of `preflight` that also applies while the
+  resource is active here under the previous configuration, or while its file exists only in `files`. This hook and the
+  next two validate a configuration change.
+* `check_start(host, params, files)`: raises the error that `start` would raise. It is called on a node where all
+  dependencies of the resource are running.
+* `conflicts(host, params) -> list[Problem]`: uses of the resource outside the cluster, checked while no group has it.
+* `leaves(params) -> Problem`: the state that remains when the resource is removed from the configuration. `diff` and
+  `apply` warn of it.
+* `brings(host, params) -> dict[str, str]`: the objects that a start would create here. The preflights of the group
+  receive them in `known`.
+* `activity(host, params, known) -> Optional[Activity]`: detects a stray resource on this host.
+* `probe_command(params) -> str`: the user-defined command that `probe` runs. Once trusted, it also detects strays.
 
-Each may raise SundogError. What a type says of itself, and what holds for those that do not:
+The other optional hooks take part in starting, stopping and cleaning up:
+
+* `before_start(host, params)`: prepares SMF for the resource; called in the start method.
+* `came_up(host, params) -> bool`: after a boot, cleans up after a crash and returns whether the resource is active
+  without having been started.
+* `keep(host, params)`: after successful health checks, saves with the group's data what the next owner needs. Calls run
+  one at a time and have no timeout.
+* `tidy(host, params)`: before each preflight on a standby, updates what an earlier start has left here.
+* `end(host, params, fmri)`: stops an instance that SMF has given up. Without this hook, its processes are killed and
+  then `stop` is called.
+* `has_ended(host, params) -> bool`: whether the resource has stopped by itself; called in the stop method.
+* `stopped_within_s(params)`: the longest time that a successful stop takes.
+* `in_smf(params)`: extra properties of the SMF instance, as {"GROUP TYPE": {"PROPERTY": "TYPE: VALUE"}}.
+
+Every function may raise SundogError. The traits that a type may set are listed below, with their defaults.
 """
 
 from typing import Any
@@ -46,15 +60,15 @@ RESOURCES = Family(
     "sundog.resource",
     "resource",
     {
-        "METHODS_S": (600, 600),  # SMF ends a start and a stop method after so long
-        "STARTING": "starts",  # "pool tank starts"
-        "STOPPING": "stops",
-        "IN_CONTRACT": False,  # what it leaves running is in the contract of its instance, and SMF ends it
-        "CARRIES": False,  # programs of what needs it may be on it
-        "ASKS_ALONE": False,  # its probe asks a command of its own, which no other look shares
-        "ON_NETWORK": False,  # it is looked at as soon as an address or a link of the host changes
+        "METHODS_S": (600, 600),  # SMF's timeouts of the start and stop methods
+        "STARTING": "is starting",  # progress text, as in "pool tank is starting"
+        "STOPPING": "is stopping",
+        "IN_CONTRACT": False,  # its processes stay in the contract of its SMF instance, and SMF kills them
+        "CARRIES": False,  # it may store the programs of resources that depend on it
+        "ASKS_ALONE": False,  # its probe runs a command that no other health check shares
+        "ON_NETWORK": False,  # it is checked as soon as an address or datalink of the host changes
         "CLUSTER_WIDE": False,  # its `activity` also counts on hosts that are not among its group's nodes
-        "STOP_MAY_MISS": False,  # its stop leaves alone a copy that was made by hand
+        "STOP_MAY_MISS": False,  # its stop does not remove a copy that was created by hand
     },
 )
 module = RESOURCES.module
@@ -65,9 +79,9 @@ hook = RESOURCES.hook
 
 
 def by_hook(type_name: str, name: str, params: Any) -> Any:
-    """What a hook that takes only the parameters returns; None if the type has none, or this version not that type."""
+    """Call a hook that takes only the parameters. Return None if the hook or the type does not exist."""
     try:
-        found = hook(type_name, name)
+        function = hook(type_name, name)
     except ConfigProblem:
         return None
-    return found(params) if found is not None else None
+    return function(params) if function is not None else None

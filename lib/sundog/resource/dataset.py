@@ -1,7 +1,7 @@
-"""dataset: one file system of a pool, mounted when its turn comes and not with the pool, with a quota of its own.
+"""Resource type dataset: one ZFS file system, mounted in dependency order instead of at import, with its own quota.
 
-canmount=noauto keeps an import from mounting it; what is below it goes up and down with it. One that is not there is
-not made: an empty one in the place of a database would be worse than none.
+canmount=noauto keeps the import from mounting the dataset. Its descendants are mounted and unmounted with it. A missing
+dataset is not created, because an empty file system in place of a database would be worse than none.
 """
 
 import time
@@ -17,7 +17,7 @@ from sundog.solaris.log import log
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import mnttab, zfs, zpool
 
-TITLE = "file system of a pool"
+TITLE = "ZFS dataset"
 EXAMPLE = "{type: dataset, dataset: shopweb/orders, quota: 200G}"
 STARTING = "is being mounted"
 STOPPING = "is being unmounted"
@@ -27,13 +27,13 @@ ASKED = "canmount,mountpoint,quota"
 
 
 class DatasetMissing(ConfigProblem):
-    """The pool has no such file system, or is not here."""
+    """The pool is not imported, or has no such file system."""
 
 
 class DatasetName(Field):
-    """POOL/NAME, of a file system below the pool's own."""
+    """The name POOL/NAME of a file system below the pool's root dataset."""
 
-    kind = "the name of a file system of ZFS"
+    kind = "the name of a ZFS file system"
     example = "shopweb/orders"
     exclusive = "dataset"
 
@@ -55,129 +55,139 @@ class DatasetName(Field):
 
 
 class Params(NamedTuple):
-    dataset: Annotated[DatasetName, "its name, with its pool's"]
-    mountpoint: Annotated[Optional[Mountpoint], "where it is mounted", "as its property says"] = None
-    quota: Annotated[Optional[Size], "the most that it may hold, with all below it", "as its property says"] = None
+    dataset: Annotated[DatasetName, "the dataset's full name, including the pool"]
+    mountpoint: Annotated[Optional[Mountpoint], "the mount point", "the dataset's `mountpoint` property"] = None
+    quota: Annotated[Optional[Size], "the quota, including descendants", "the dataset's `quota` property"] = None
 
 
-def start(host: Host, p: Params, permit: Permit) -> None:
-    """Set what the configuration says, mount it and what is below. Raises DatasetMissing, PlaceTaken, CommandFailed."""
-    has = properties(host, p)
-    for name, value in wanted_properties(p, has).items():
-        if has[name] != value:
-            done = host.run([zfs.ZFS, "set", f"{name}={value}", p.dataset], timeout_s=zfs.MOUNT_S)
-            if name == "quota" and "less than current used" in done.said:  # no other host could set it either
-                log(f"sundog: {p.dataset} holds more than {p.quota} and keeps its quota; raise that of the resource")
-            elif not done.ok:
-                raise CommandFailed(done)
-    systems = zfs.file_systems(host.run, p.dataset)
-    if not systems[0].mounted:
-        # An import has mounted what is below it, in folders that are in the way now.
-        for one in reversed(systems[1:]):
-            if one.mounted:
-                zfs.unmount(host.run, one.name)
-        mounts.refuse_taken(host.run, p.dataset.pool, systems[0].mountpoint)
-        mounts.clear(systems[0].mountpoint)
-        zfs.mount(host.run, p.dataset)
-        systems = zfs.file_systems(host.run, p.dataset)
-    for one in zfs.mountable(host.run, systems):
-        if one.name != p.dataset:
-            zfs.mount(host.run, one.name)
-    # zfs mount does not share what sharenfs and sharesmb ask for, as an import does.
-    for wrong in zfs.share(host.run, p.dataset):
-        log(f"sundog: {wrong}")
+def start(host: Host, params: Params, permit: Permit) -> None:
+    """Set the configured properties, then mount the dataset and its descendants.
+
+    Raises DatasetMissing, PlaceTaken, CommandFailed.
+    """
+    current = properties(host, params)
+    for name, value in wanted_properties(params, current).items():
+        if current[name] != value:
+            result = host.run([zfs.ZFS, "set", f"{name}={value}", params.dataset], timeout_s=zfs.MOUNT_S)
+            if name == "quota" and "less than current used" in result.said:  # no other host could set it either
+                log(
+                    f"sundog: {params.dataset} uses more than {params.quota}, so its quota is unchanged; raise the "
+                    "resource's quota"
+                )
+            elif not result.ok:
+                raise CommandFailed(result)
+    file_systems = zfs.file_systems(host.run, params.dataset)
+    if not file_systems[0].mounted:
+        # The import has mounted the descendants, in directories that now block this mount.
+        for file_system in reversed(file_systems[1:]):
+            if file_system.mounted:
+                zfs.unmount(host.run, file_system.name)
+        mounts.refuse_taken(host.run, params.dataset.pool, file_systems[0].mountpoint)
+        mounts.clear(file_systems[0].mountpoint)
+        zfs.mount(host.run, params.dataset)
+        file_systems = zfs.file_systems(host.run, params.dataset)
+    for file_system in zfs.mountable(host.run, file_systems):
+        if file_system.name != params.dataset:
+            zfs.mount(host.run, file_system.name)
+    # Unlike an import, zfs mount does not apply sharenfs and sharesmb.
+    for error in zfs.share(host.run, params.dataset):
+        log(f"sundog: {error}")
 
 
-def wanted_properties(p: Params, has: Mapping[str, str]) -> dict[str, str]:
-    """Raises ConfigProblem."""
+def wanted_properties(params: Params, current: Mapping[str, str]) -> dict[str, str]:
+    """Return the values that the dataset's properties should have. Raises ConfigProblem."""
     wanted = {
         "canmount": "noauto",
-        "mountpoint": p.mountpoint or has["mountpoint"],
-        "quota": str(p.quota.bytes) if p.quota is not None else has["quota"],
+        "mountpoint": params.mountpoint or current["mountpoint"],
+        "quota": str(params.quota.bytes) if params.quota is not None else current["quota"],
     }
     if not wanted["mountpoint"].startswith("/"):
         raise ConfigProblem(
-            f"{p.dataset} has no place to be mounted: its mountpoint is {wanted['mountpoint']}",
-            "give the resource a mountpoint",
+            f"{params.dataset} cannot be mounted: its mountpoint is {wanted['mountpoint']}",
+            "set mountpoint in the resource",
         )
     return wanted
 
 
-def check_start(host: Host, p: Params, files: Mapping[str, str]) -> None:
-    """Raises DatasetMissing, ConfigProblem, CommandFailed."""
-    wanted_properties(p, properties(host, p))
+def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
+    """Check that the dataset exists and has a mount point. Raises DatasetMissing, ConfigProblem, CommandFailed."""
+    wanted_properties(params, properties(host, params))
 
 
-def properties(host: Host, p: Params) -> dict[str, str]:
-    """Those of ASKED. Raises DatasetMissing, CommandFailed."""
-    done = host.run([zfs.ZFS, "get", "-H", "-p", "-o", "property,value", ASKED, p.dataset], timeout_s=zfs.LOOK_S)
-    if not done.ok and "does not exist" in done.said:
+def properties(host: Host, params: Params) -> dict[str, str]:
+    """Return the dataset's canmount, mountpoint and quota. Raises DatasetMissing, CommandFailed."""
+    result = host.run([zfs.ZFS, "get", "-H", "-p", "-o", "property,value", ASKED, params.dataset], timeout_s=zfs.LOOK_S)
+    if not result.ok and "does not exist" in result.said:
         raise DatasetMissing(
-            f"this host has no file system {p.dataset}",
-            f"have the resource need that of pool {p.dataset.pool}; if it was never made: zfs create {p.dataset}",
+            f"this host has no file system {params.dataset}",
+            f"add the resource of pool {params.dataset.pool} to its needs; if it was never created: zfs create "
+            f"{params.dataset}",
         )
-    if not done.ok:
-        raise CommandFailed(done)
-    rows = (line.split("\t") for line in done.out.splitlines())
+    if not result.ok:
+        raise CommandFailed(result)
+    rows = (line.split("\t") for line in result.out.splitlines())
     return {"quota": "0", **{row[0]: row[1] for row in rows if len(row) == 2}}
 
 
-def stop(host: Host, p: Params) -> None:
-    """Unmount it with what is below. Raises FileSystemBusy, which names who uses it, CommandFailed."""
-    for one in reversed(here(host, p)):
+def stop(host: Host, params: Params) -> None:
+    """Unmount the dataset and its descendants.
+
+    Raises FileSystemBusy, which names the blocking processes, or CommandFailed.
+    """
+    for mount in reversed(here(host, params)):
         for pause_s in (*mounting.BUSY_PAUSES_S, None):
             try:
-                zfs.unmount(host.run, one.source)
+                zfs.unmount(host.run, mount.source)
                 break
             except CommandFailed as failed:
                 if "busy" not in failed.done.said.lower():
                     raise
                 if pause_s is None:
-                    raise mounting.busy(host, one.source, one.place, p.dataset.pool) from None
+                    raise mounting.busy(host, mount.source, mount.place, params.dataset.pool) from None
             time.sleep(pause_s)
 
 
-def here(host: Host, p: Params) -> list[mnttab.Mount]:
-    """It and what is below it, as far as it is mounted, by the mount table alone. Raises CommandFailed."""
+def here(host: Host, params: Params) -> list[mnttab.Mount]:
+    """Return the mounts of the dataset and its descendants, from the mount table alone. Raises CommandFailed."""
     return [
-        one
-        for one in mnttab.mounts(host.run)
-        if one.kind == "zfs" and not one.in_zone and f"{one.source}/".startswith(f"{p.dataset}/")
+        mount
+        for mount in mnttab.mounts(host.run)
+        if mount.kind == "zfs" and not mount.in_zone and f"{mount.source}/".startswith(f"{params.dataset}/")
     ]
 
 
-def probe(host: Host, p: Params) -> State:
-    found = next((one for one in here(host, p) if one.source == p.dataset), None)
-    if found is None:
-        return State(Condition.OFFLINE, f"{p.dataset} is not mounted")
-    if p.mountpoint is not None and found.place != p.mountpoint:
-        return State(Condition.FAILED, f"{p.dataset} is mounted on {found.place}, not {p.mountpoint}")
-    return mounting.look(host, found.source, found.place)
+def probe(host: Host, params: Params) -> State:
+    mount = next((entry for entry in here(host, params) if entry.source == params.dataset), None)
+    if mount is None:
+        return State(Condition.OFFLINE, f"{params.dataset} is not mounted")
+    if params.mountpoint is not None and mount.place != params.mountpoint:
+        return State(Condition.FAILED, f"{params.dataset} is mounted on {mount.place}, not {params.mountpoint}")
+    return mounting.look(host, mount.source, mount.place)
 
 
-def holders(host: Host, p: Params) -> list[str]:
+def holders(host: Host, params: Params) -> list[str]:
     return [
         text
-        for one in here(host, p)
-        if one.source == p.dataset
-        for text in mounting.holders(host, one.place, p.dataset.pool)
+        for mount in here(host, params)
+        if mount.source == params.dataset
+        for text in mounting.holders(host, mount.place, params.dataset.pool)
     ]
 
 
-def leaves(p: Params) -> Problem:
-    """The pool's start does not undo it: to find it there would cost each start of each pool a command."""
+def leaves(params: Params) -> Problem:
+    """Warn that canmount=noauto remains. Undoing it at the pool's start would cost every pool start a command."""
     return Problem(
-        f"{p.dataset} is no resource any more and keeps canmount=noauto: it will not be mounted, and what "
-        "uses it will find an empty folder",
-        f"first, where its pool is imported: zfs set canmount=on {p.dataset}",
+        f"{params.dataset} is no longer a resource but keeps canmount=noauto: it will not be mounted, and applications "
+        "will find an empty directory",
+        f"first run this where its pool is imported: zfs set canmount=on {params.dataset}",
     )
 
 
-def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activity]:
-    """Is it mounted here? A pool of that name with another GUID, or of the host's own, does not count."""
-    guid = known.get(f"pool {p.dataset.pool}")
-    mounted = here(host, p)
-    pool = zpool.pools(host.run).get(p.dataset.pool) if mounted and guid else None
+def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+    """Detect whether the dataset is mounted here. A local pool, or one with another GUID, does not count."""
+    guid = known.get(f"pool {params.dataset.pool}")
+    mounted = here(host, params)
+    pool = zpool.pools(host.run).get(params.dataset.pool) if mounted and guid else None
     if pool is None or pool.guid != guid:
         return None
     return Activity(
@@ -185,11 +195,14 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
     )
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    """Only whether its place is free: the pool, which has all else, is elsewhere."""
-    found = mounting.there(host, p.mountpoint) if p.mountpoint is not None else None
-    if found is None:
+def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
+    """Check only that the mount point is free. Everything else is in the pool, which is imported elsewhere."""
+    mount = mounting.there(host, params.mountpoint) if params.mountpoint is not None else None
+    if mount is None:
         return []
     return [
-        Problem(f"{found.source} is mounted on {found.place} here, where {p.dataset} is to be", f"umount {found.place}")
+        Problem(
+            f"{mount.source} is mounted on {mount.place} here, the mount point of {params.dataset}",
+            f"umount {mount.place}",
+        )
     ]

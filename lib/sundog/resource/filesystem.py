@@ -1,7 +1,7 @@
-"""filesystem: UFS, or another type that the host's mount(8) knows, on a disk that the group's hosts share.
+"""Resource type filesystem: UFS, or another file system that mount(8) supports, on a shared disk.
 
-Nothing in such a file system keeps a second host from it, as a pool's label does: only the permit stands before it.
-Exit statuses of fsck: usr/src/cmd/fs.d/ufs/fsck/main.c.
+Unlike a pool's label, nothing in such a file system keeps a second host from mounting it. Only the permit does. The
+exit statuses of fsck are in usr/src/cmd/fs.d/ufs/fsck/main.c.
 """
 
 import os
@@ -17,9 +17,9 @@ from sundog.solaris.log import log
 from sundog.solaris.run import CommandFailed, Done
 from sundog.solaris.storage import mnttab
 
-TITLE = "file system of a shared disk"
+TITLE = "file system on a shared disk"
 EXAMPLE = "{type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /shop}"
-#: Without a log fsck reads the whole disk.
+#: Without logging, fsck reads the whole disk.
 METHODS_S = (7200, 600)
 STARTING = "is being mounted"
 STOPPING = "is being unmounted"
@@ -39,7 +39,7 @@ MOST_LINKS = 8
 
 
 class NotRepaired(SundogError):
-    """fsck has found what it does not repair without being told to."""
+    """fsck found damage that it does not repair without confirmation."""
 
 
 class Device(AbsPath):
@@ -62,90 +62,98 @@ class Device(AbsPath):
 
 
 class FileSystemType(Field):
-    """A type that mount -F knows."""
+    """A file system type that `mount -F` supports."""
 
-    kind = "a type of file system"
+    kind = "a file system type"
     example = "ufs, pcfs, hsfs or udfs"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if text in ("zfs", "nfs"):
-            return f"that is a type of its own, {'zpool' if text == 'zfs' else 'nas'}"
-        return strangers(text, "") or ("" if 0 < len(text) <= 8 else "it has not 1 to 8 letters")
+            return f"use the resource type {'zpool' if text == 'zfs' else 'nas'} for that"
+        return strangers(text, "") or ("" if 0 < len(text) <= 8 else "it must have 1 to 8 letters")
 
 
 class Repair(Word):
-    """What fsck may do unasked: what loses nothing, as at a boot of the host; or all, whatever it throws away."""
+    """The repairs that fsck may make unattended: `safe` ones as at boot, or `all`, even if they discard data."""
 
     allowed = ("safe", "all")
 
 
 class Params(NamedTuple):
     device: Annotated[Device, "the disk, as a block device"]
-    mountpoint: Annotated[Mountpoint, "where it is mounted; the folder is made if it is not there"]
-    fstype: Annotated[Optional[FileSystemType], "a type that `mount -F` knows", "`ufs`"] = None
-    options: Annotated[Optional[MountOptions], "options of mount(8)", "those of the type"] = None
+    mountpoint: Annotated[Mountpoint, "the mount point; the directory is created if it is missing"]
+    fstype: Annotated[Optional[FileSystemType], "a file system type that `mount -F` supports", "`ufs`"] = None
+    options: Annotated[Optional[MountOptions], "options of mount(8)", "the defaults of the file system type"] = None
     repair: Annotated[
-        Optional[Repair], "what fsck may do unasked: `safe`, what loses nothing, as at a boot; or `all`", "`safe`"
+        Optional[Repair], "the repairs that fsck makes unattended: `safe` (lossless, as at boot) or `all`", "`safe`"
     ] = None
 
 
-def start(host: Host, p: Params, permit: Permit) -> None:
-    """Check it if its last host has left it unclean, and mount it. Raises PlaceTaken, NotRepaired, CommandFailed."""
-    if mounting.is_mounted(host, p.device, p.mountpoint):
+def start(host: Host, params: Params, permit: Permit) -> None:
+    """Check the file system if it was not cleanly unmounted, then mount it.
+
+    Raises PlaceTaken, NotRepaired, CommandFailed.
+    """
+    if mounting.is_mounted(host, params.device, params.mountpoint):
         return
-    check(host, p)
-    done = mounting.mount(host, p.fstype or "ufs", p.device, p.mountpoint, p.options or "", MOUNT_S)
-    if not done.ok:
-        raise CommandFailed(done)
+    check(host, params)
+    result = mounting.mount(
+        host, params.fstype or "ufs", params.device, params.mountpoint, params.options or "", MOUNT_S
+    )
+    if not result.ok:
+        raise CommandFailed(result)
 
 
-def check(host: Host, p: Params) -> None:
-    """Only what the type's own sanity check asks for: a type without one is left to mount(8)."""
-    command = [FSCK, "-F", p.fstype or "ufs"]
-    if host.run([*command, "-m", p.device.raw], timeout_s=LOOK_S).rc != NEEDS_CHECK:
+def check(host: Host, params: Params) -> None:
+    """Run fsck if its sanity check (-m) asks for that. A file system type without that check is left to mount(8)."""
+    command = [FSCK, "-F", params.fstype or "ufs"]
+    if host.run([*command, "-m", params.device.raw], timeout_s=LOOK_S).rc != NEEDS_CHECK:
         return
-    log(f"sundog: {p.device} was not unmounted by its last host: fsck begins")
-    how = ["-y"] if p.repair == "all" else ["-o", "p"]
-    done = host.run([*command, *how, p.device.raw], timeout_s=FSCK_S)
-    if done.timed_out:
-        raise CommandFailed(done)
-    if not done.ok:
+    log(f"sundog: {params.device} was not cleanly unmounted; running fsck")
+    options = ["-y"] if params.repair == "all" else ["-o", "p"]
+    result = host.run([*command, *options, params.device.raw], timeout_s=FSCK_S)
+    if result.timed_out:
+        raise CommandFailed(result)
+    if not result.ok:
         raise NotRepaired(
-            f"{p.device} is damaged, and fsck repairs the rest only when it is told to",
-            f"fsck {p.device.raw}, which may throw files away; 'repair: all' has it done unasked",
-            done.last_line or None,
+            f"{params.device} is damaged, and fsck cannot repair it without confirmation",
+            f"run 'fsck {params.device.raw}', which may discard files; 'repair: all' does that automatically",
+            result.last_line or None,
         )
 
 
-def stop(host: Host, p: Params) -> None:
-    """Unmount it, wherever this host has it. Raises FileSystemBusy, which names who uses it, CommandFailed."""
-    for one in here(host, p):
-        mounting.unmount(host, one.source, one.place)
-    left = places(host, p)
-    if left:  # the next host would write to it as well
+def stop(host: Host, params: Params) -> None:
+    """Unmount the file system wherever it is mounted on this host.
+
+    Raises FileSystemBusy, which names the blocking processes, or CommandFailed.
+    """
+    for mount in here(host, params):
+        mounting.unmount(host, mount.source, mount.place)
+    remaining = places(host, params)
+    if remaining:  # the next host would write to it as well
         raise FileSystemBusy(
-            f"{p.device} is not unmounted: something else is mounted over it on {left[0]}",
-            f"umount {left[0]}, until 'mount -p' has no {p.device}",
+            f"cannot unmount {params.device}: another file system is mounted over it on {remaining[0]}",
+            f"run 'umount {remaining[0]}' until 'mount -p' no longer lists {params.device}",
         )
 
 
-def places(host: Host, p: Params) -> list[str]:
-    return [one.place for one in here(host, p)]
+def places(host: Host, params: Params) -> list[str]:
+    return [mount.place for mount in here(host, params)]
 
 
-def here(host: Host, p: Params) -> list[mnttab.Mount]:
-    """Where this host has it mounted, the last one first. Raises CommandFailed."""
-    return [one for one in reversed(mnttab.mounts(host.run)) if same_disk(one.source, p.device)]
+def here(host: Host, params: Params) -> list[mnttab.Mount]:
+    """Return the mounts of the device on this host, the latest first. Raises CommandFailed."""
+    return [mount for mount in reversed(mnttab.mounts(host.run)) if same_disk(mount.source, params.device)]
 
 
 def same_disk(name: str, device: str) -> bool:
-    """A disk has two names where a link gives it the same one on each host."""
+    """Return whether two paths name one disk. A symbolic link may give a disk the same name on every host."""
     return name == device or name.startswith(DEV) and node_of(name) == node_of(device)
 
 
 def node_of(name: str) -> str:
-    """Where its links lead. Not realpath: a look into /devices may wait for a disk that is gone."""
+    """Follow symbolic links below /dev. Unlike realpath, this avoids /devices, where a missing disk can block."""
     for _ in range(MOST_LINKS):
         if not name.startswith(DEV) or not os.path.islink(name):
             break
@@ -153,94 +161,106 @@ def node_of(name: str) -> str:
     return name
 
 
-def probe(host: Host, p: Params) -> State:
-    """Is it mounted, and can its disk be read? UFS answers from memory for long after that has gone."""
-    state = mounting.look(host, p.device, p.mountpoint)
+def probe(host: Host, params: Params) -> State:
+    """Check that the file system is mounted and its disk is readable.
+
+    UFS serves requests from memory long after the disk is gone.
+    """
+    state = mounting.look(host, params.device, params.mountpoint)
     if state.condition is not Condition.ONLINE:
         return state
-    done = read(host, p)
-    if done.timed_out:
-        return State(Condition.UNKNOWN, f"{p.device} does not answer")
-    return state if done.ok else unreadable(p)
+    result = read(host, params)
+    if result.timed_out:
+        return State(Condition.UNKNOWN, f"{params.device} does not respond")
+    return state if result.ok else unreadable(params)
 
 
-def second_look(host: Host, p: Params) -> State:
-    """A disk that stays silent is as good as gone; one that is busy, or changes its path, answers late."""
-    done = read(host, p, mounting.SECOND_LOOK_S)
-    return State(Condition.UNKNOWN, f"{p.device} can be read") if done.ok else unreadable(p)
+def second_look(host: Host, params: Params) -> State:
+    """Read the disk with a long timeout.
+
+    A busy disk or a path change only delays the read; a silent disk has failed.
+    """
+    result = read(host, params, mounting.SECOND_LOOK_S)
+    return State(Condition.UNKNOWN, f"{params.device} can be read") if result.ok else unreadable(params)
 
 
-def read(host: Host, p: Params, within_s: float = READ_S) -> Done:
-    return host.run([DD, f"if={p.device.raw}", "of=/dev/null", "bs=8k", "count=1"], timeout_s=within_s)
+def read(host: Host, params: Params, timeout_s: float = READ_S) -> Done:
+    return host.run([DD, f"if={params.device.raw}", "of=/dev/null", "bs=8k", "count=1"], timeout_s=timeout_s)
 
 
-def unreadable(p: Params) -> State:
-    return State(Condition.FAILED, f"this host cannot read {p.device}", MOVE)
+def unreadable(params: Params) -> State:
+    return State(Condition.FAILED, f"this host cannot read {params.device}", MOVE)
 
 
-def holders(host: Host, p: Params) -> list[str]:
-    return mounting.holders(host, p.mountpoint)
+def holders(host: Host, params: Params) -> list[str]:
+    return mounting.holders(host, params.mountpoint)
 
 
-def came_up(host: Host, p: Params) -> bool:
-    """Has this host mounted it at boot, without a permit?"""
-    return bool(places(host, p))
+def came_up(host: Host, params: Params) -> bool:
+    """Return whether this host mounted the file system at boot, without a permit."""
+    return bool(places(host, params))
 
 
-def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activity]:
-    """Is the disk mounted here, in any place?"""
-    found = places(host, p)
-    if not found:
+def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+    """Detect whether the disk is mounted anywhere on this host."""
+    mountpoints = places(host, params)
+    if not mountpoints:
         return None
     return Activity(
-        f"{p.device} is mounted on {found[0]}", f"umount {found[0]}", adoptable=found == [p.mountpoint], writes=True
+        f"{params.device} is mounted on {mountpoints[0]}",
+        f"umount {mountpoints[0]}",
+        adoptable=mountpoints == [params.mountpoint],
+        writes=True,
     )
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    """Does this host see the disk with its file system, and does it leave it alone at boot?"""
-    problems = mounting.left_here(host, p.device, p.mountpoint)
+def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
+    """Check that this host sees the disk and its file system, and does not mount it at boot."""
+    problems = mounting.left_here(host, params.device, params.mountpoint)
     problems += [
-        Problem(f"{p.device} is mounted on {place} here although its group does not run here", f"umount {place}")
-        for place in places(host, p)
-        if place != p.mountpoint
+        Problem(
+            f"{params.device} is mounted on {mountpoint} here although its group does not run here",
+            f"umount {mountpoint}",
+        )
+        for mountpoint in places(host, params)
+        if mountpoint != params.mountpoint
     ]
-    return problems + prerequisites(host, p, known, {})
+    return problems + prerequisites(host, params, known, {})
 
 
-def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
-    """The part of `preflight` that is about the disk."""
+def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
+    """Run the checks of `preflight` that concern the disk."""
     problems = []
-    if booted_with(p.device):
+    if booted_with(params.device):
         problems.append(
             Problem(
-                f"{VFSTAB} has this host mount {p.device} at boot, while another host may write to it",
+                f"{VFSTAB} mounts {params.device} at boot, when another host may be writing to it",
                 f"write 'no' in the column 'mount at boot' of {VFSTAB}",
             )
         )
-    if not os.path.exists(p.device):
+    if not os.path.exists(params.device):
         return [
             *problems,
             Problem(
-                f"this host has no disk {p.device}",
-                "connect it; format names the disks; if it has another name here, give both hosts "
-                "one by a link below /dev/dsk",
+                f"this host has no disk {params.device}",
+                "connect it ('format' lists the disks); if it has another name here, give it the same name on all "
+                "hosts with a symbolic link in /dev/dsk",
             ),
         ]
-    kind = p.fstype or "ufs"
-    done = host.run([FSTYP, p.device.raw], timeout_s=LOOK_S)
-    if not done.timed_out and done.out.strip() != kind:
+    fstype = params.fstype or "ufs"
+    result = host.run([FSTYP, params.device.raw], timeout_s=LOOK_S)
+    if not result.timed_out and result.out.strip() != fstype:
         problems.append(
             Problem(
-                f"{p.device} has no {kind} file system, as this host reads it: {done.last_line}",
-                f"compare 'fstyp {p.device.raw}' here with a host that has it",
+                f"this host finds no {fstype} file system on {params.device}: {result.last_line}",
+                f"compare the output of 'fstyp {params.device.raw}' here and on a host that can mount it",
             )
         )
     return problems
 
 
 def booted_with(device: str) -> bool:
-    """Is it in vfstab(5) as one that is mounted at boot?"""
+    """Return whether vfstab(5) mounts the device at boot."""
     try:
         with open(VFSTAB, encoding="utf-8", errors="replace") as file:
             rows = [line.split() for line in file if not line.startswith("#")]

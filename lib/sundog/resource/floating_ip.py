@@ -1,6 +1,7 @@
-"""floating-ip: an address that clients know the group by. Temporary, so that a rebooted host comes back without it.
+"""Resource type floating-ip: the IP address at which clients reach a group.
 
-The address object's name is made from the address, so start, stop and probe find it without being told more.
+The address is temporary, so a host comes back from a reboot without it. The name of the address object is derived from
+the address, so start, stop and probe find the object without any stored state.
 """
 
 import socket
@@ -19,22 +20,23 @@ from sundog.solaris.run import Run
 TITLE = "floating IP address"
 EXAMPLE = "{type: floating-ip, address: 10.0.0.100/24}"
 METHODS_S = (120, 120)
-STARTING = "comes up"
-STOPPING = "is being taken away"
+STARTING = "is being configured"
+STOPPING = "is being removed"
 ON_NETWORK = CLUSTER_WIDE = STOP_MAY_MISS = True
 
-#: Duplicate address detection: up to some seconds, and longer on links with spanning tree (in.ndpd(8), ip(4P)).
+#: Duplicate address detection takes a few seconds, and longer on links with spanning tree (in.ndpd(8), ip(4P)).
 DETECTION_S = 30.0
 PAUSES_S = (0.01, 0.02, 0.05, 0.1)
-#: A last owner that is being reset may answer for some seconds more; IP itself asks again only after 300 s.
+#: A previous owner that is being reset may respond for a few more seconds. IP itself retries only after 300 s.
 HELD_S = 5.0
 ASK_AGAIN_S = 1.0
-#: Where the first one names an address of somebody else: the kernel's number of one that went with its zone.
+#: The second suffix is used if the first name is shown for another address: the kernel may reuse the number of an
+#: address that disappeared with its zone.
 ENDINGS = ("", "x")
 
 
 class AddressInUse(SundogError):
-    """Another machine on the network answers for the address."""
+    """Another machine on the network uses the address."""
 
 
 class AddressNotReady(SundogError):
@@ -50,7 +52,7 @@ class Interface(Field):
     @classmethod
     def objection(cls, text: str) -> str:
         if not text or text[0] not in LETTERS or text[-1] not in DIGITS:
-            return "it does not begin with a letter and end with a digit"
+            return "it must begin with a letter and end with a digit"
         return strangers(text, "_.") or ("it is longer than 31 characters" if len(text) > 31 else "")
 
     @property
@@ -59,78 +61,86 @@ class Interface(Field):
 
 
 class InZone(ZoneName):
-    """The zone that an address is for; another resource has the zone itself."""
+    """The zone that gets an address. The name is not exclusive here, because the zone is another resource."""
 
     exclusive = ""
 
 
 class Params(NamedTuple):
-    address: Annotated[Cidr, "address and prefix, IPv4 or IPv6"]
+    address: Annotated[Cidr, "the IPv4 or IPv6 address with its prefix length"]
     interface: Annotated[
         Optional[Interface],
-        "the IP interface that carries it",
-        "the first one with an address in the same network; for a /32 or /128, in whose network the address is",
+        "the IP interface for the address",
+        "the first interface with an address in the same network; for a /32 or /128, the first whose network contains "
+        "the address",
     ] = None
     zone: Annotated[
-        Optional[InZone], "the zone that it is for, a resource of the same group that it needs", "it is the host's own"
+        Optional[InZone], "the zone that gets the address, a resource of the same group in `needs`", "the global zone"
     ] = None
 
 
-def stopped_within_s(p: Params) -> float:
+def stopped_within_s(params: Params) -> float:
     return METHODS_S[1]
 
 
-def start(host: Host, p: Params, permit: Permit) -> None:
+def start(host: Host, params: Params, permit: Permit) -> None:
     """Bring the address up and wait until it can be used.
 
     Raises AddressInUse, AddressNotReady, ZoneNotUp, ConfigProblem.
     """
-    if p.zone is not None:
-        from sundog.resource.parts import zoneaddress  # here: most addresses are the host's
+    if params.zone is not None:
+        from sundog.resource.parts import zoneaddress  # imported late: most addresses are in the global zone
 
-        if zoneaddress.alone(host, p.zone, start=True):
-            zoneaddress.await_up(host, p.zone, p.address.address)
+        if zoneaddress.alone(host, params.zone, start=True):
+            zoneaddress.await_up(host, params.zone, params.address.address)
             return
-    grouped = host.ahead(ipadm.GROUPS, timeout_s=ipadm.PATIENCE_S)
-    present = ipadm.addresses(host.run)
-    refuse_foreign(p, present)
-    mine = ours(p, present)
-    placed = mine is not None and (p.zone is None or ipadm.zones_of(host.run).get(mine.name) == p.zone)
-    if mine is not None and placed and mine.state == "ok":
+    run_group_query = host.ahead(ipadm.GROUPS, timeout_s=ipadm.PATIENCE_S)
+    addresses = ipadm.addresses(host.run)
+    refuse_foreign(params, addresses)
+    existing = ours(params, addresses)
+    is_in_right_zone = existing is not None and (
+        params.zone is None or ipadm.zones_of(host.run).get(existing.name) == params.zone
+    )
+    if existing is not None and is_in_right_zone and existing.state == "ok":
         return
-    if mine is None or not placed or mine.state != "tentative":
-        if mine is not None:
-            ipadm.delete_address(host.run, mine.name)
-        settle(host, create(host, p, present, grouped), p.address)
+    if existing is None or not is_in_right_zone or existing.state != "tentative":
+        if existing is not None:
+            ipadm.delete_address(host.run, existing.name)
+        settle(host, create(host, params, addresses, run_group_query), params.address)
     else:
-        settle(host, mine.name, p.address)
+        settle(host, existing.name, params.address)
 
 
-def create(host: Host, p: Params, present: list[AddressObject], grouped: Run) -> str:
-    """Make the address, with its properties before it is used; the name of its object. `grouped`: see `carrier`."""
-    interface, properties = carrier(p, present, grouped)
-    shown = {one.name for one in present if not same(one.address, p.address.address)}
+def create(host: Host, params: Params, addresses: list[AddressObject], run_group_query: Run) -> str:
+    """Create the address object, set its properties before it comes up, and return its name.
+
+    For `run_group_query`, see `carrier`.
+    """
+    interface, properties = carrier(params, addresses, run_group_query)
+    used_names = {entry.name for entry in addresses if not same(entry.address, params.address.address)}
     name = next(
-        name for name in (f"{interface}/{label(p.address.address)}{end}" for end in ENDINGS) if name not in shown
+        name
+        for name in (f"{interface}/{label(params.address.address)}{suffix}" for suffix in ENDINGS)
+        if name not in used_names
     )
     up = not properties
 
-    def make() -> None:
-        ipadm.create_address(host.run, name, p.address, up)
+    def create_object() -> None:
+        ipadm.create_address(host.run, name, params.address, up)
 
     try:
-        make()
+        create_object()
     except ipadm.NameTaken:
-        # By an address that is not there: ipadm was killed between the one and the other, or its zone was halted.
+        # The name exists without its address: ipadm was killed between its two steps, or the zone was halted.
         ipadm.delete_address(host.run, name)
-        make()
+        create_object()
     except ipadm.InterfaceMissing:
-        # Solaris wants the interface made first; illumos makes it by itself.
+        # Solaris needs the interface to be created first; illumos creates it automatically.
         ipadm.create_interface(host.run, interface)
-        make()
+        create_object()
     except ipadm.NoLinkLocal:
         ipadm.create_link_local(host.run, interface)
-        make()
+        create_object()
     if properties:
         try:
             for prop, value in properties.items():
@@ -142,43 +152,43 @@ def create(host: Host, p: Params, present: list[AddressObject], grouped: Run) ->
     return name
 
 
-def carrier(p: Params, present: list[AddressObject], grouped: Run) -> tuple[str, dict[str, str]]:
-    """The interface, or the IPMP group that it is in, and the properties that the address needs there.
+def carrier(params: Params, addresses: list[AddressObject], run_group_query: Run) -> tuple[str, dict[str, str]]:
+    """Return the interface, or its IPMP group, and the properties that the address needs there.
 
-    `grouped` is asked which groups there are.
+    `run_group_query` runs the command that lists the IPMP groups.
     """
-    interface = interface_for(p, present)
-    groups = ipadm.groups(grouped)
+    interface = interface_for(params, addresses)
+    groups = ipadm.groups(run_group_query)
     interface = groups.get(interface, interface)
-    if p.zone is not None:
-        return interface, {"zone": p.zone}
-    # IP takes the addresses of a group in turn as the source of what the host begins (ipif_select_source_v4).
+    if params.zone is not None:
+        return interface, {"zone": params.zone}
+    # IP rotates through the addresses of an IPMP group as the source of outgoing connections (ipif_select_source_v4).
     return interface, {"deprecated": "on"} if interface in groups.values() else {}
 
 
 def settle(host: Host, name: str, cidr: Cidr) -> None:
-    """Wait for the end of duplicate address detection; an address that is not usable is taken away again."""
-    begun = time.monotonic()
-    deadline = begun + DETECTION_S
+    """Wait until duplicate address detection ends. Delete the address and raise an error if it is not usable."""
+    started_at = time.monotonic()
+    deadline = started_at + DETECTION_S
     for pause_s in patience():
-        state = next((one.state for one in ipadm.addresses(host.run, name)), "absent")
+        state = next((entry.state for entry in ipadm.addresses(host.run, name)), "absent")
         if state == "ok":
             return
         if state == "tentative" and time.monotonic() < deadline:
             time.sleep(pause_s)
             continue
-        if state == "duplicate" and time.monotonic() < begun + HELD_S:
+        if state == "duplicate" and time.monotonic() < started_at + HELD_S:
             time.sleep(ASK_AGAIN_S)
             ipadm.up_address(host.run, name, again=True)
             continue
         ipadm.delete_address(host.run, name)
         if state == "duplicate":
-            who = holder(host, cidr)
+            arp_entry = holder(host, cidr)
             raise AddressInUse(
-                f"address {cidr} is held by another machine on {name.partition('/')[0]}",
-                f"find it: arp {cidr.address}, and 'is using my IP address' in /var/adm/messages; "
-                "a node that should have let go of it has not",
-                who or None,
+                f"address {cidr} is in use by another machine on {name.partition('/')[0]}",
+                f"find that machine with 'arp {cidr.address}' and 'is using my IP address' in /var/adm/messages; a "
+                "node may have failed to release the address",
+                arp_entry or None,
             )
         raise AddressNotReady(
             f"address {cidr} is {state} on {name.partition('/')[0]} after {DETECTION_S:g} s",
@@ -187,224 +197,239 @@ def settle(host: Host, name: str, cidr: Cidr) -> None:
 
 
 def holder(host: Host, cidr: Cidr) -> str:
-    """Who answers for an IPv4 address, in the words of arp(8); "" if that is not known."""
+    """Return the output of arp(8) for an IPv4 address, or "" if there is no entry."""
     if ":" in cidr:
         return ""
     try:
         return ipadm.neighbour(host.run, cidr.address)
     except SundogError as error:
-        # That it is held is what the operator must know first.
+        # Do not let this error hide the more important one, that the address is in use.
         return error.what
 
 
 def patience() -> Iterator[float]:
-    """Short pauses first: most addresses are usable at once."""
+    """Yield the intervals between polls, short ones first, because most addresses are usable at once."""
     yield from PAUSES_S
     while True:
         yield PAUSES_S[-1]
 
 
-def stop(host: Host, p: Params) -> None:
-    """Take the address away; success if it is not there. One that somebody else configured is left alone."""
-    mine = ours(p, ipadm.addresses(host.run))
-    if mine is not None:
-        ipadm.delete_address(host.run, mine.name)
+def stop(host: Host, params: Params) -> None:
+    """Remove the address if it is present. An address that was configured outside the cluster is left alone."""
+    existing = ours(params, ipadm.addresses(host.run))
+    if existing is not None:
+        ipadm.delete_address(host.run, existing.name)
 
 
-def probe(host: Host, p: Params) -> State:
-    """As ipadm says, by one command for all addresses; and whether another machine answers for it."""
-    mine = ours(p, ipadm.addresses(host.run))
-    if mine is None and p.zone is not None:
+def probe(host: Host, params: Params) -> State:
+    """Check the address's state, and whether another machine uses it. One ipadm command serves all addresses."""
+    existing = ours(params, ipadm.addresses(host.run))
+    if existing is None and params.zone is not None:
         from sundog.resource.parts import zoneaddress
 
-        return zoneaddress.probe(host, p.zone, p.address.address)
-    if mine is None:
-        return State(Condition.OFFLINE, f"address {p.address} is not on this host")
-    if p.zone is not None and ipadm.zones_of(host.run).get(mine.name) != p.zone:
-        return State(Condition.FAILED, f"address {p.address} is not in zone {p.zone}")
-    if mine.state == "ok":
-        return State(Condition.ONLINE, f"{mine.name} is ok", warning=contested(host, mine, p))
-    if mine.state == "tentative":
-        return State(Condition.UNKNOWN, f"{mine.name} is tentative")
-    if mine.state == "inaccessible":  # the interface has no link (ipadm_addr.c: IFF_RUNNING is off)
-        return State(Condition.FAILED, f"address {p.address} is inaccessible: {mine.interface} has no link", MOVE)
-    if mine.state == "duplicate":
-        who = holder(host, p.address)
-        return State(Condition.FAILED, f"address {p.address} is held by another machine{f': {who}' if who else ''}")
-    return State(Condition.FAILED, f"address {p.address} is {mine.state}")
+        return zoneaddress.probe(host, params.zone, params.address.address)
+    if existing is None:
+        return State(Condition.OFFLINE, f"address {params.address} is not on this host")
+    if params.zone is not None and ipadm.zones_of(host.run).get(existing.name) != params.zone:
+        return State(Condition.FAILED, f"address {params.address} is not in zone {params.zone}")
+    if existing.state == "ok":
+        return State(Condition.ONLINE, f"{existing.name} is ok", warning=contested(host, existing, params))
+    if existing.state == "tentative":
+        return State(Condition.UNKNOWN, f"{existing.name} is tentative")
+    if existing.state == "inaccessible":  # the interface has no link (ipadm_addr.c: IFF_RUNNING is off)
+        return State(
+            Condition.FAILED, f"address {params.address} is inaccessible: {existing.interface} has no link", MOVE
+        )
+    if existing.state == "duplicate":
+        arp_entry = holder(host, params.address)
+        return State(
+            Condition.FAILED,
+            f"address {params.address} is in use by another machine{f': {arp_entry}' if arp_entry else ''}",
+        )
+    return State(Condition.FAILED, f"address {params.address} is {existing.state}")
 
 
-def contested(host: Host, mine: AddressObject, p: Params) -> str:
-    """What is to be said of another machine that answers for an address that works here."""
+def contested(host: Host, existing: AddressObject, params: Params) -> str:
+    """Return a warning if another machine also responds for an address that works here, or else ""."""
     from sundog.solaris.net import neighbours
 
-    def one(interface: str, address: str) -> str:
+    def first_responder(interface: str, address: str) -> str:
         return "".join(neighbours.answering(host.run, interface, address, most=1))
 
-    mac = neighbours.watched(mine.interface, p.address.address, one)
-    return f"another machine, {mac}, answers for {p.address.address} too" if mac else ""
+    mac = neighbours.watched(existing.interface, params.address.address, first_responder)
+    return f"duplicate address: another machine, {mac}, also uses {params.address.address}" if mac else ""
 
 
-def conflicts(host: Host, p: Params) -> list[Problem]:
-    """Has this host the address outside the cluster, or does another machine answer for it? Raises ConfigProblem."""
+def conflicts(host: Host, params: Params) -> list[Problem]:
+    """Check that neither this host nor another machine uses the address outside the cluster.
+
+    Raises ConfigProblem.
+    """
     from sundog.solaris.net import neighbours
 
-    present = ipadm.addresses(host.run)
-    refuse_foreign(p, present)
+    addresses = ipadm.addresses(host.run)
+    refuse_foreign(params, addresses)
     try:
-        interface = carrier(p._replace(interface=None), present, host.run)[0]
-        source = own_address(interface, p, present)
-        found = neighbours.answering(host.run, interface, p.address.address, most=1, source=source) if source else []
+        interface = carrier(params._replace(interface=None), addresses, host.run)[0]
+        source = own_address(interface, params, addresses)
+        macs = (
+            neighbours.answering(host.run, interface, params.address.address, most=1, source=source) if source else []
+        )
     except (ConfigProblem, OSError):
-        return []  # this host cannot ask in that network
+        return []  # this host cannot send a query in that network
     return [
         Problem(
-            f"another machine answers for {p.address.address}: {mac} on {interface}",
-            "choose a free address, or take it from that machine",
+            f"another machine uses {params.address.address}: {mac} on {interface}",
+            "choose a free address, or remove it from that machine",
         )
-        for mac in found
+        for mac in macs
     ]
 
 
-def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
-    """As `preflight`, where the address is up by the previous configuration."""
-    if p.zone is not None:
+def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
+    """Run the checks of `preflight` that also apply while the address is up under the previous configuration."""
+    if params.zone is not None:
         return []
-    name, _ = carrier(p, ipadm.addresses(host.run), host.run)
-    return interface_problems(host, name, p) + missing_link(host, p, known)
+    name, _ = carrier(params, ipadm.addresses(host.run), host.run)
+    return interface_problems(host, name, params) + missing_link(host, params, known)
 
 
-def missing_link(host: Host, p: Params, known: Mapping[str, str]) -> list[Problem]:
-    """An interface that is not there is made at the start, but only on a link: the host's, or a VNIC of the group."""
+def missing_link(host: Host, params: Params, known: Mapping[str, str]) -> list[Problem]:
+    """Check that the interface exists, or that the start can create it on a datalink or on a VNIC of the group."""
     from sundog.resource.parts import zoneneeds
     from sundog.solaris.net import dladm
 
     if (
-        p.interface is None
-        or zoneneeds.link(p.interface) in known
-        or p.interface in ipadm.interfaces(host.run)
-        or p.interface in dladm.links(host.run)
+        params.interface is None
+        or zoneneeds.link(params.interface) in known
+        or params.interface in ipadm.interfaces(host.run)
+        or params.interface in dladm.links(host.run)
     ):
         return []
     return [
         Problem(
-            f"this host has no interface or link {p.interface} for {p.address}",
-            "ipadm show-if and dladm show-link name them",
+            f"this host has no interface or link {params.interface} for {params.address}",
+            "list them with 'ipadm show-if' and 'dladm show-link'",
         )
     ]
 
 
-def check_start(host: Host, p: Params, files: Mapping[str, str]) -> None:
-    """Raises ConfigProblem."""
-    for problem in missing_link(host, p, {}) if p.zone is None else ():
+def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
+    """Check that the interface or its datalink exists. Raises ConfigProblem."""
+    for problem in missing_link(host, params, {}) if params.zone is None else ():
         raise ConfigProblem(problem.what, problem.remedy)
 
 
-def interface_problems(host: Host, name: str, p: Params) -> list[Problem]:
+def interface_problems(host: Host, name: str, params: Params) -> list[Problem]:
     state = ipadm.interfaces(host.run).get(name, "")
-    # One that is not there yet is made at the start; one without an address that is up is down, until it has one.
+    # The start creates a missing interface, and an interface is down until it has an address that is up.
     if state in ("", "ok", "down"):
         return []
-    return [Problem(f"interface {name} is {state}, so {p.address} cannot be used", f"dladm show-link {name}")]
+    return [Problem(f"interface {name} is {state}, so {params.address} cannot be used", f"dladm show-link {name}")]
 
 
-def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activity]:
-    """Is the address on this host? A duplicate counts: the kernel brings it up when the other host gives it up."""
-    present = ipadm.addresses(host.run)
-    for one in present:
-        if same(one.address, p.address.address) and one.state not in ("disabled", "down"):
+def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+    """Detect whether the address is on this host.
+
+    A duplicate counts too, because the kernel brings it up as soon as the other host releases the address.
+    """
+    addresses = ipadm.addresses(host.run)
+    for entry in addresses:
+        if same(entry.address, params.address.address) and entry.state not in ("disabled", "down"):
             return Activity(
-                f"address {p.address} is on {one.name}",
-                f"ipadm delete-addr {one.name}",
-                adoptable=one is ours(p, present),
+                f"address {params.address} is on {entry.name}",
+                f"ipadm delete-addr {entry.name}",
+                adoptable=entry is ours(params, addresses),
             )
     return None
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    """Is there an interface for the address, does it work, and will the host leave the address alone?"""
+def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
+    """Check that a working interface exists for the address, and that the host will not remove the address."""
     from sundog.resource.parts import netprofile
 
     problems = netprofile.problems(host)
-    present = ipadm.addresses(host.run)
-    holder = next((one for one in present if same(one.address, p.address.address)), None)
-    if holder is not None:
+    addresses = ipadm.addresses(host.run)
+    existing = next((entry for entry in addresses if same(entry.address, params.address.address)), None)
+    if existing is not None:
         return [
             *problems,
             Problem(
-                f"address {p.address} is on {holder.name} here although its group does not run here",
-                f"ipadm delete-addr {holder.name}",
+                f"address {params.address} is on {existing.name} here although its group does not run here",
+                f"ipadm delete-addr {existing.name}",
             ),
         ]
-    if p.zone is not None:
+    if params.zone is not None:
         from sundog.resource.parts import zoneaddress
 
-        if zoneaddress.will_be_alone(host, p.zone, known):
+        if zoneaddress.will_be_alone(host, params.zone, known):
             return problems
     try:
-        name, _ = carrier(p, present, host.run)
-    except ConfigProblem as wrong:
-        return [*problems, Problem(wrong.what, wrong.remedy)]
-    problems += interface_problems(host, name, p)
+        name, _ = carrier(params, addresses, host.run)
+    except ConfigProblem as error:
+        return [*problems, Problem(error.what, error.remedy)]
+    problems += interface_problems(host, name, params)
     if (
-        p.zone is not None
-        and ":" not in p.address
-        and not any(one.interface == name and ":" not in one.address for one in present)
+        params.zone is not None
+        and ":" not in params.address
+        and not any(entry.interface == name and ":" not in entry.address for entry in addresses)
     ):
         problems.append(
             Problem(
-                f"interface {name} has no address of this host, and its first one cannot be a zone's",
+                f"interface {name} has no address in the global zone, and its first address cannot belong to a zone",
                 f"ipadm create-addr -T static -a ADDRESS/PREFIX {name}/v4",
             )
         )
-    return [*problems, *taken(host, name, p, present)]
+    return [*problems, *taken(host, name, params, addresses)]
 
 
-def own_address(interface: str, p: Params, present: list[AddressObject]) -> str:
-    """One that this host has on the interface, of the same family; "" if there is none."""
+def own_address(interface: str, params: Params, addresses: list[AddressObject]) -> str:
+    """Return an address of the same family that this host has on the interface, or "" if there is none."""
     return next(
         (
-            one.address
-            for one in present
-            if one.interface == interface
-            and one.state == "ok"
-            and one.address
-            and numeric(one.address)[0] == numeric(p.address.address)[0]
+            entry.address
+            for entry in addresses
+            if entry.interface == interface
+            and entry.state == "ok"
+            and entry.address
+            and numeric(entry.address)[0] == numeric(params.address.address)[0]
         ),
         "",
     )
 
 
-def taken(host: Host, interface: str, p: Params, present: list[AddressObject]) -> list[Problem]:
-    """Does anybody answer for the address beside the host that has it?"""
+def taken(host: Host, interface: str, params: Params, addresses: list[AddressObject]) -> list[Problem]:
+    """Check that no machine other than the group's owner responds for the address."""
     from sundog.solaris.net import neighbours
 
-    own = own_address(interface, p, present)
-    if not own:
+    source = own_address(interface, params, addresses)
+    if not source:
         return []
 
-    def two(interface: str, address: str) -> str:
-        found = neighbours.answering(host.run, interface, address, source=own)
-        return " and ".join(found) if len(found) > 1 else ""
+    def list_responders(interface: str, address: str) -> str:
+        macs = neighbours.answering(host.run, interface, address, source=source)
+        return " and ".join(macs) if len(macs) > 1 else ""
 
-    both = neighbours.watched(interface, p.address.address, two, neighbours.AFTER_ANSWER_S, "both.")
+    responders = neighbours.watched(
+        interface, params.address.address, list_responders, neighbours.AFTER_ANSWER_S, "both."
+    )
     return (
         [
             Problem(
-                f"two machines answer for {p.address.address}, {both}",
-                "one of them is no host of the cluster: give it another address",
+                f"duplicate address: two machines use {params.address.address}, {responders}",
+                "one of them is not a node of the cluster: give it another address",
             )
         ]
-        if both
+        if responders
         else []
     )
 
 
-# ---- names and numbers
+# ---- address objects and interfaces
 
 
 def label(address: str) -> str:
-    """The second half of the address object's name: at most 31 letters and digits, a letter first (ipadm(8))."""
+    """Return the second part of the address object's name: a letter, then at most 30 letters and digits (ipadm(8))."""
     _, number = numeric(address)
     digits = ""
     while number:
@@ -413,44 +438,45 @@ def label(address: str) -> str:
     return "sd" + digits
 
 
-def ours(p: Params, present: list[AddressObject]) -> Optional[AddressObject]:
-    mine = tuple(f"/{label(p.address.address)}{end}" for end in ENDINGS)
+def ours(params: Params, addresses: list[AddressObject]) -> Optional[AddressObject]:
+    """Return the address object that the cluster created for this resource, or None."""
+    suffixes = tuple(f"/{label(params.address.address)}{suffix}" for suffix in ENDINGS)
     return next(
         (
-            one
-            for one in present
-            if one.name.endswith(mine) and (not one.address or same(one.address, p.address.address))
+            entry
+            for entry in addresses
+            if entry.name.endswith(suffixes) and (not entry.address or same(entry.address, params.address.address))
         ),
         None,
     )
 
 
-def refuse_foreign(p: Params, present: list[AddressObject]) -> None:
-    """An address that somebody configured for this host itself would outlive the group here."""
-    mine = ours(p, present)
-    for one in present:
-        if one is not mine and same(one.address, p.address.address):
+def refuse_foreign(params: Params, addresses: list[AddressObject]) -> None:
+    """Raise ConfigProblem if the address was configured outside the cluster: it would stay after the group stops."""
+    existing = ours(params, addresses)
+    for entry in addresses:
+        if entry is not existing and same(entry.address, params.address.address):
             raise ConfigProblem(
-                f"address {p.address} is configured on this host outside the cluster, as {one.name}",
-                f"ipadm delete-addr {one.name}",
+                f"address {params.address} is configured on this host outside the cluster, as {entry.name}",
+                f"ipadm delete-addr {entry.name}",
             )
 
 
-def interface_for(p: Params, present: list[AddressObject]) -> str:
-    """The interface named, or the first that has an address in the same network. Raises ConfigProblem."""
-    if p.interface is not None:
-        return p.interface
-    family, wanted = numeric(p.address.address)
-    below = (32 if family == socket.AF_INET else 128) - p.address.prefix
-    for one in present:
-        if not one.address or one.state != "ok" or one.name.partition("/")[2] == label(one.address):
+def interface_for(params: Params, addresses: list[AddressObject]) -> str:
+    """Return the configured interface, or the first one with an address in the same network. Raises ConfigProblem."""
+    if params.interface is not None:
+        return params.interface
+    family, wanted = numeric(params.address.address)
+    host_bits = (32 if family == socket.AF_INET else 128) - params.address.prefix
+    for entry in addresses:
+        if not entry.address or entry.state != "ok" or entry.name.partition("/")[2] == label(entry.address):
             continue
-        kind, number = numeric(one.address)
-        # An address of its own network, /32 or /128, goes where the host's own address has it in its network.
-        bits = below or (32 if family == socket.AF_INET else 128) - one.prefix
-        if kind == family and (below or one.prefix) and number >> bits == wanted >> bits:
-            return one.interface
+        entry_family, number = numeric(entry.address)
+        # A /32 or /128 address goes on the interface whose own network contains it.
+        bits = host_bits or (32 if family == socket.AF_INET else 128) - entry.prefix
+        if entry_family == family and (host_bits or entry.prefix) and number >> bits == wanted >> bits:
+            return entry.interface
     raise ConfigProblem(
-        f"no interface of this host has an address in the network of {p.address}",
-        "give this host an address in it, or name an interface for the address in the configuration",
+        f"no interface of this host has an address in the network of {params.address}",
+        "give this host an address in that network, or set interface in the resource",
     )

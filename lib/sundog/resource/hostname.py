@@ -1,7 +1,7 @@
-"""hostname: a name in DNS that leads to the group, changed by nsupdate(1). For groups whose address differs by host.
+"""Resource type hostname: a DNS name that nsupdate(1) points at the group, for groups whose address differs by host.
 
-A stop leaves the name: who asked between a stop and the next start would keep "no such name" for as long as the zone
-says, which is longer than the move.
+A stop leaves the record in place. A client that looked the name up between a stop and the next start would cache "no
+such name" for the zone's negative TTL, which is longer than a switchover.
 """
 
 import os
@@ -15,14 +15,14 @@ from sundog.kinds import Condition, Permit, Problem, State
 from sundog.solaris.host import Host
 from sundog.solaris.log import log
 
-TITLE = "name in DNS"
+TITLE = "DNS name"
 EXAMPLE = "{type: hostname, name: shop.example.com, server: 10.0.0.53, key_file: /etc/sundog/dns.key}"
 METHODS_S = (120, 60)
-STARTING = "is being told to DNS"
+STARTING = "is being updated in DNS"
 ASKS_ALONE = True
 NEEDS = ("dns",)
 
-#: Where BIND's package has it: Solaris 11.4, or other releases.
+#: BIND's package installs nsupdate in the first location on Solaris 11.4, and in the second on other releases.
 NSUPDATE = ("/usr/sbin/nsupdate", "/usr/bin/nsupdate")
 UPDATE_S = 50.0
 TRY_S = 15
@@ -32,21 +32,21 @@ PORT = 53
 A = 1
 AAAA = 28
 NO_SUCH_NAME = 3
-COPY_KEY = "copy it from a host that has it; it does not travel unless 'sundog secret set' has written it"
+COPY_KEY = "copy it from a host that has it; the cluster distributes only files that 'sundog secret set' has written"
 
 
 class NameNotChanged(SundogError):
-    """The server has not taken the change."""
+    """The server did not apply the update."""
 
 
 class NoAnswer(SundogError):
-    """The server does not say what the name leads to."""
+    """The server gave no usable response to a query."""
 
 
 class DnsName(Field):
-    """A whole name in DNS."""
+    """A fully qualified DNS name."""
 
-    kind = "a name in DNS"
+    kind = "a DNS name"
     example = "shop.example.com"
     exclusive = "name"
 
@@ -54,7 +54,7 @@ class DnsName(Field):
     def objection(cls, text: str) -> str:
         labels = text.rstrip(".").split(".")
         if len(labels) < 2 or not all(0 < len(label) < 64 for label in labels) or len(text) > 253:
-            return "it is no whole name, with its domain"
+            return "it is not a fully qualified name"
         return strangers(text, ".-_")
 
     @property
@@ -63,85 +63,95 @@ class DnsName(Field):
 
 
 class Params(NamedTuple):
-    name: Annotated[DnsName, "the name, with its domain"]
-    server: Annotated[Address, "the name server that takes changes"]
-    address: Annotated[Optional[Address], "where it leads", "the address by which the host reaches the server"] = None
-    key_file: Annotated[
-        Optional[AbsPath], "the key for changes (tsig-keygen), mode 0600, a copy on each node", "none"
+    name: Annotated[DnsName, "the fully qualified name"]
+    server: Annotated[Address, "the name server that accepts dynamic updates"]
+    address: Annotated[
+        Optional[Address], "the address that the name resolves to", "the address from which the host reaches the server"
     ] = None
-    ttl: Annotated[Optional[Duration], "how long others may remember it", "`30s`"] = None
+    key_file: Annotated[
+        Optional[AbsPath], "the TSIG key for updates (tsig-keygen), with mode 0600 and a copy on each node", "none"
+    ] = None
+    ttl: Annotated[Optional[Duration], "the time to live of the record", "`30s`"] = None
 
 
-def start(host: Host, p: Params, permit: Permit) -> None:
-    """Have the name lead here alone, in one change. Raises NameNotChanged, NoAnswer, ConfigProblem."""
-    address = target(p)
-    kind = "AAAA" if ":" in address else "A"
-    ttl_s = max(1, int(p.ttl.seconds)) if p.ttl is not None else 30
-    name = p.name.rstrip(".") + "."
-    change = f"server {p.server}\nupdate delete {name} {kind}\nupdate add {name} {ttl_s} {kind} {address}\nsend\n"
-    done = host.run(
-        [program(), "-t", str(TRY_S), *(["-k", p.key_file] if p.key_file else [])], input=change, timeout_s=UPDATE_S
+def start(host: Host, params: Params, permit: Permit) -> None:
+    """Replace the name's addresses with the target address in one update.
+
+    Raises NameNotChanged, NoAnswer, ConfigProblem.
+    """
+    address = target(params)
+    record_type = "AAAA" if ":" in address else "A"
+    ttl_s = max(1, int(params.ttl.seconds)) if params.ttl is not None else 30
+    name = params.name.rstrip(".") + "."
+    update = (
+        f"server {params.server}\nupdate delete {name} {record_type}\nupdate add {name} {ttl_s} {record_type} "
+        f"{address}\nsend\n"
     )
-    state = probe(host, p)
-    # A server passes over a change to an alias, and says that all went well (RFC 2136, 3.4.2.2).
-    if done.ok and state.condition is Condition.OFFLINE:
+    result = host.run(
+        [program(), "-t", str(TRY_S), *(["-k", params.key_file] if params.key_file else [])],
+        input=update,
+        timeout_s=UPDATE_S,
+    )
+    state = probe(host, params)
+    # A server ignores an update of an alias, but reports success (RFC 2136, 3.4.2.2).
+    if result.ok and state.condition is Condition.OFFLINE:
         raise NameNotChanged(
-            f"{p.server} has taken the change, and {state.detail}",
-            "name the zone's primary server; if the name is an alias (CNAME), delete that",
+            f"{params.server} accepted the update, but {state.detail}",
+            "set server to the zone's primary server; if the name is an alias (CNAME), delete the alias",
         )
-    if not done.ok and state.condition is Condition.ONLINE:
-        log(f"sundog: {state.detail} already, and {p.server} takes no change of it: {done.last_line}")
-    elif not done.ok:
-        # Without its key nsupdate sends the change unsigned, and its last word is the server's refusal.
-        if p.key_file is not None and not os.access(p.key_file, os.R_OK):
-            raise NameNotChanged(f"the key for {p.name}, {p.key_file}, cannot be read here", COPY_KEY)
+    if not result.ok and state.condition is Condition.ONLINE:
+        log(f"sundog: {state.detail} already, but {params.server} refuses updates of it: {result.last_line}")
+    elif not result.ok:
+        # Without its key, nsupdate sends the update unsigned, and its last line shows only the server's refusal.
+        if params.key_file is not None and not os.access(params.key_file, os.R_OK):
+            raise NameNotChanged(f"the key for {params.name}, {params.key_file}, cannot be read here", COPY_KEY)
         raise NameNotChanged(
-            f"{p.server} has not taken the change of {p.name} to {address}",
-            "let the zone take it: update-policy or allow-update, and the key, in its named.conf",
-            done.last_line or None,
+            f"{params.server} did not accept the update of {params.name} to {address}",
+            "allow the update in the server's named.conf, with update-policy or allow-update and the key",
+            result.last_line or None,
         )
 
 
 def program() -> str:
-    """Raises ConfigProblem."""
+    """Return the path of nsupdate. Raises ConfigProblem."""
     found = next((path for path in NSUPDATE if os.path.exists(path)), "")
     if not found:
         raise ConfigProblem("this host has no nsupdate", "pkg install network/dns/bind")
     return found
 
 
-def target(p: Params) -> str:
-    """The address that the name is to lead to. Nothing is sent to find it out. Raises NoAnswer."""
-    if p.address is not None:
-        return p.address.identity
-    with socket.socket(family(p.server), socket.SOCK_DGRAM) as line:
+def target(params: Params) -> str:
+    """Return the address that the name should resolve to, without sending a packet. Raises NoAnswer."""
+    if params.address is not None:
+        return params.address.identity
+    with socket.socket(family(params.server), socket.SOCK_DGRAM) as sock:
         try:
-            line.connect((str(p.server), PORT))
+            sock.connect((str(params.server), PORT))
         except OSError as error:
             raise NoAnswer(
-                f"this host has no way to {p.server}: {error.strerror}", "netstat -rn; ipadm show-addr"
+                f"this host has no route to {params.server}: {error.strerror}", "netstat -rn; ipadm show-addr"
             ) from None
-        return str(line.getsockname()[0])
+        return str(sock.getsockname()[0])
 
 
 def family(address: str) -> int:
     return socket.AF_INET6 if ":" in address else socket.AF_INET
 
 
-def stop(host: Host, p: Params) -> None:
-    """Nothing: see above."""
+def stop(host: Host, params: Params) -> None:
+    """Leave the record in place, so that clients do not cache "no such name"."""
 
 
-def probe(host: Host, p: Params) -> State:
-    """As the server that takes the changes says, not one that remembers."""
+def probe(host: Host, params: Params) -> State:
+    """Query the server that accepts the updates, not a caching resolver."""
     try:
-        wanted = target(p)
-        found = asked(p.server, p.name, AAAA if ":" in wanted else A)
+        wanted = target(params)
+        resolved = asked(params.server, params.name, AAAA if ":" in wanted else A)
     except NoAnswer as error:
         return State(Condition.UNKNOWN, error.what)
-    if found == [wanted]:
-        return State(Condition.ONLINE, f"{p.name} is {wanted}")
-    return State(Condition.OFFLINE, f"{p.name} is {' and '.join(found) or 'unknown'}, not {wanted}")
+    if resolved == [wanted]:
+        return State(Condition.ONLINE, f"{params.name} is {wanted}")
+    return State(Condition.OFFLINE, f"{params.name} is {' and '.join(resolved) or 'unknown'}, not {wanted}")
 
 
 def asked(server: str, name: str, kind: int) -> list[str]:
@@ -151,7 +161,7 @@ def asked(server: str, name: str, kind: int) -> list[str]:
     try:
         packet = dns_messages.build_query(name, kind, recursive=False)
     except dns_messages.MalformedMessage:
-        raise NoAnswer(f"{server} does not answer for {name}") from None
+        raise NoAnswer(f"{server} does not respond to queries for {name}") from None
     with socket.socket(family(server), socket.SOCK_DGRAM) as line:
         line.settimeout(ANSWER_S)
         for _ in range(TRIES):
@@ -163,7 +173,7 @@ def asked(server: str, name: str, kind: int) -> list[str]:
                 continue
             if dns_messages.is_reply_to(packet, answer) and len(answer) >= len(packet):
                 return addresses(answer, len(packet), kind, server)
-    raise NoAnswer(f"{server} does not answer for {name}")
+    raise NoAnswer(f"{server} does not respond to queries for {name}")
 
 
 def addresses(answer: bytes, at: int, kind: int, server: str) -> list[str]:
@@ -173,36 +183,47 @@ def addresses(answer: bytes, at: int, kind: int, server: str) -> list[str]:
     try:
         header = dns_messages.parse_header(answer)
         if header.rcode not in (0, NO_SUCH_NAME):
-            raise NoAnswer(f"{server} refuses to answer, with code {header.rcode}")
+            raise NoAnswer(f"{server} refused the query with response code {header.rcode}")
         if header.is_truncated or not header.is_authoritative:
-            raise NoAnswer(f"{server} gives no whole answer from a zone of its own")
+            raise NoAnswer(f"{server} sent a truncated or non-authoritative response")
         return sorted(dns_messages.parse_addresses(answer, kind))
     except dns_messages.MalformedMessage:
-        raise NoAnswer(f"{server} answers what is no answer") from None
+        raise NoAnswer(f"{server} sent a malformed response") from None
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    """Could this host change the name?"""
+def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
+    """Check that this host could update the name."""
     problems = []
     try:
         program()
-        asked(p.server, p.name, A)
+        asked(params.server, params.name, A)
     except ConfigProblem as wrong:
         problems.append(Problem(wrong.what, wrong.remedy))
-    except NoAnswer as silent:
-        problems.append(Problem(f"{silent.what}, asked from this host", f"ping {p.server}; dig @{p.server} {p.name}"))
-    if p.key_file is not None:
+    except NoAnswer as query_error:
+        problems.append(
+            Problem(
+                f"{query_error.what}, when queried from this host",
+                f"ping {params.server}; dig @{params.server} {params.name}",
+            )
+        )
+    if params.key_file is not None:
         try:
-            mode = os.stat(p.key_file).st_mode
+            mode = os.stat(params.key_file).st_mode
         except OSError as error:
             return [
                 *problems,
-                Problem(f"the key for {p.name}, {p.key_file}, cannot be read here: {error.strerror}", COPY_KEY),
+                Problem(
+                    f"the key for {params.name}, {params.key_file}, cannot be read here: {error.strerror}", COPY_KEY
+                ),
             ]
         if stat.S_IMODE(mode) & 0o077:
-            problems.append(Problem(f"others may read the key for {p.name}, {p.key_file}", f"chmod 600 {p.key_file}"))
+            problems.append(
+                Problem(
+                    f"other users can read the key for {params.name}, {params.key_file}", f"chmod 600 {params.key_file}"
+                )
+            )
     return problems
 
 
-def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
-    return preflight(host, p, known)
+def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
+    return preflight(host, params, known)

@@ -1,7 +1,7 @@
-"""nas: an NFS mount, of a server that is no host of the cluster. Each step can end where that server is silent.
+"""Resource type nas: an NFS mount from a server outside the cluster.
 
-A hard mount keeps its users waiting until the server is back, which is right for their data and bad for who looks at
-it: so a process of its own looks, and unmounts.
+Every step has a timeout, in case the server does not respond. A hard mount blocks its users until the server is back,
+which protects their data but would hang a health check. Checks and unmounts therefore run in separate processes.
 """
 
 import re
@@ -22,9 +22,9 @@ STARTING = "is being mounted"
 STOPPING = "is being unmounted"
 
 MOUNT_S = 110.0
-UNMOUNT_S = 30.0  # after that it is unmounted by force, whose time is the same
+UNMOUNT_S = 30.0  # a forced unmount follows, with the same timeout
 REACH_S = 8.0
-#: As `python -c REACH SERVER PORT TRIES`: to look a name up may hang as well.
+#: Run as `python -c SCRIPT SERVER PORT TRIES`. It is a separate process because the name lookup can hang too.
 REACH = """import socket, sys, time
 for attempt in range(int(sys.argv[3])):
     time.sleep(min(attempt, 1))
@@ -37,16 +37,16 @@ sys.exit(1)"""
 
 
 class Export(Field):
-    """What a server exports: HOST:/PATH."""
+    """An NFS export, written as HOST:/PATH."""
 
-    kind = "what an NFS server exports"
+    kind = "an NFS export"
     example = "filer:/export/shop"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if not text.partition(":/")[0] or ":/" not in text:
             return "it is not HOST:/PATH"
-        return "it has a blank" if " " in text else super().objection(text)
+        return "it contains a space" if " " in text else super().objection(text)
 
     @property
     def server(self) -> str:
@@ -54,63 +54,68 @@ class Export(Field):
 
 
 class Params(NamedTuple):
-    source: Annotated[Export, "server and path"]
-    mountpoint: Annotated[Mountpoint, "where it is mounted"]
+    source: Annotated[Export, "the server and the exported path"]
+    mountpoint: Annotated[Mountpoint, "the mount point"]
     options: Annotated[Optional[MountOptions], "options of mount(8)", "hard, interruptible"] = None
 
 
-def start(host: Host, p: Params, permit: Permit) -> None:
-    """Raises PlaceTaken, CommandFailed."""
-    if mounting.is_mounted(host, p.source, p.mountpoint):
+def start(host: Host, params: Params, permit: Permit) -> None:
+    """Mount the export. Raises PlaceTaken, CommandFailed."""
+    if mounting.is_mounted(host, params.source, params.mountpoint):
         return
-    done = mounting.mount(host, "nfs", p.source, p.mountpoint, p.options or "", MOUNT_S)
-    if not done.ok:
-        raise CommandFailed(done, f"ping {p.source.server}; showmount -e {p.source.server}")
+    result = mounting.mount(host, "nfs", params.source, params.mountpoint, params.options or "", MOUNT_S)
+    if not result.ok:
+        raise CommandFailed(result, f"ping {params.source.server}; showmount -e {params.source.server}")
 
 
-def stop(host: Host, p: Params) -> None:
-    """Unmount it, by force where the server is silent. Raises FileSystemBusy, CommandFailed."""
-    mounting.unmount(host, p.source, p.mountpoint, UNMOUNT_S, deaf=True)
+def stop(host: Host, params: Params) -> None:
+    """Unmount the export, by force if the server does not respond. Raises FileSystemBusy, CommandFailed."""
+    mounting.unmount(host, params.source, params.mountpoint, UNMOUNT_S, deaf=True)
 
 
-def probe(host: Host, p: Params) -> State:
-    return mounting.look(host, p.source, p.mountpoint)
+def probe(host: Host, params: Params) -> State:
+    return mounting.look(host, params.source, params.mountpoint)
 
 
-def second_look(host: Host, p: Params) -> State:
-    """Past the mount: does the server take a connection from here? Another host may reach it.
+def second_look(host: Host, params: Params) -> State:
+    """Bypass the mount and check that the server accepts connections from here. If not, another host may reach it.
 
-    It is asked for the whole time of a look: a server whose second head takes over is silent for all hosts alike.
+    The attempts continue for the whole timeout of the health check, because a server that is failing over to its second
+    controller is unreachable from all hosts alike.
     """
-    if reaches(host, p, mounting.SECOND_LOOK_S, tries=int(mounting.SECOND_LOOK_S)):
-        return State(Condition.UNKNOWN, f"{p.source.server} takes connections, and {p.mountpoint} does not answer")
-    return State(Condition.FAILED, f"this host does not reach {p.source.server}", MOVE)
+    if reaches(host, params, mounting.SECOND_LOOK_S, tries=int(mounting.SECOND_LOOK_S)):
+        return State(
+            Condition.UNKNOWN, f"{params.source.server} accepts connections, but {params.mountpoint} does not respond"
+        )
+    return State(Condition.FAILED, f"this host cannot reach {params.source.server}", MOVE)
 
 
-def reaches(host: Host, p: Params, within_s: float = REACH_S, tries: int = 1) -> bool:
-    return host.run([sys.executable, "-IS", "-c", REACH, p.source.server, port(p), str(tries)], timeout_s=within_s).ok
+def reaches(host: Host, params: Params, timeout_s: float = REACH_S, tries: int = 1) -> bool:
+    return host.run(
+        [sys.executable, "-IS", "-c", REACH, params.source.server, port(params), str(tries)], timeout_s=timeout_s
+    ).ok
 
 
-def port(p: Params) -> str:
-    named = re.search(r"(?:^|,)port=([1-9]\d*)", p.options or "")
-    return named[1] if named else "2049"
+def port(params: Params) -> str:
+    match = re.search(r"(?:^|,)port=([1-9]\d*)", params.options or "")
+    return match[1] if match else "2049"
 
 
-def holders(host: Host, p: Params) -> list[str]:
-    return mounting.holders(host, p.mountpoint)
+def holders(host: Host, params: Params) -> list[str]:
+    return mounting.holders(host, params.mountpoint)
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    """Is the place free, and would the server be reached from here?"""
-    return mounting.left_here(host, p.source, p.mountpoint) + prerequisites(host, p, known, {})
+def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
+    """Check that the mount point is free and that this host can reach the server."""
+    return mounting.left_here(host, params.source, params.mountpoint) + prerequisites(host, params, known, {})
 
 
-def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
-    if reaches(host, p):
+def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
+    if reaches(host, params):
         return []
     return [
         Problem(
-            f"this host does not reach {p.source.server}, port {port(p)}",
-            f"ping {p.source.server}; getent hosts {p.source.server}",
+            f"this host cannot reach {params.source.server}, port {port(params)}",
+            f"ping {params.source.server}; getent hosts {params.source.server}",
         )
     ]

@@ -1,8 +1,9 @@
-"""nfs-share: a folder of the group that NFS clients mount. After its file system, before its address.
+"""Resource type nfs-share: a directory of the group that NFS clients mount.
 
-NFSv4 clients get their locks back from another host only if that knows them, and gives them time (its grace period).
-What a server knows of them is in /var/nfs. It is kept beside the folder as well, and the next host's server reads it
-when that begins (nfs4_state.c, rfs4_ss_init; nfsd.c); one that runs already is begun anew for it.
+The share starts after its file system and before its address. NFSv4 clients can reclaim their locks on another host
+only if its server knows them and grants a grace period. The server's client records are in /var/nfs, so a copy is kept
+with the shared directory. The next owner's server reads the records only when it starts (nfs4_state.c, rfs4_ss_init;
+nfsd.c), so a running server is restarted.
 """
 
 import contextlib
@@ -32,15 +33,16 @@ GRACE = "/var/nfs/v4_oldstate"
 KEPT = ".nfs-clients"
 LOCK = "/var/run/sundog/nfs.lock"
 COPY_S = 20.0
-#: As `sh -c SCRIPT sundog KNOWN GRACE PLACE`; a host whose server never ran has no such folders. In the grace period a
-#: client that has not come back yet is in the second alone. A client's file has a name of its own (rfs4_ss_clid).
+#: Run as `sh -c SCRIPT sundog STATE OLD_STATE COPY`. The first two directories do not exist if the server has never
+#: run. During the grace period, a client that has not reconnected yet is only in OLD_STATE. Each client's file has a
+#: unique name (rfs4_ss_clid).
 KEEP = (
     'test -d "$1" && test -d "$2" || exit 0; test -d "$3" && '
     'test "$( (ls "$1"; ls "$2") | sort -u)" = "$(ls "$3")" && exit 0; rm -rf "$3.new"; mkdir -m 700 "$3.new" && '
     'for from in "$2" "$1"; do for one in "$from"/*; do test ! -f "$one" || cp -p "$one" "$3.new" || exit 1; done; '
     'done && rm -rf "$3" && mv "$3.new" "$3"'
 )
-#: As `sh -c SCRIPT sundog PLACE GRACE KNOWN`. What a client has put in the place is not taken for ours.
+#: Run as `sh -c SCRIPT sundog COPY OLD_STATE STATE`. A COPY directory that a client has created is ignored.
 BRING = (
     'test -O "$1" && test -d "$2" || exit 0; cd "$1" || exit 1; for one in *; do '
     'test ! -f "$one" || test -e "$2/$one" || test -e "$3/$one" || { cp -p "$one" "$2" && echo "$one"; }; done'
@@ -48,145 +50,154 @@ BRING = (
 
 
 class ClientsFolder(AbsPath):
-    """It is replaced whole: under a name of its own nothing else can be lost."""
+    """The directory for client records. It is replaced as a whole, so a fixed name protects other data."""
 
-    kind = "the path of a folder for this alone"
+    kind = "the path of a dedicated directory"
     example = f"/shop/{KEPT}"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return super().objection(text) or ("" if text.endswith(f"/{KEPT}") else f"its last part is not {KEPT}")
+        return super().objection(text) or ("" if text.endswith(f"/{KEPT}") else f"its last component must be {KEPT}")
 
 
 class Params(NamedTuple):
-    path: Annotated[SharedFolder, "the folder"]
-    options: Annotated[Optional[ShareOptions], "options of share_nfs(8)", "all may read and write"] = None
+    path: Annotated[SharedFolder, "the directory to share"]
+    options: Annotated[Optional[ShareOptions], "options of share_nfs(8)", "read and write access for all clients"] = (
+        None
+    )
     clients: Annotated[
-        Optional[ClientsFolder], "where it is kept who the clients are", "`.nfs-clients` in the folder"
+        Optional[ClientsFolder], "the directory for the NFSv4 client records", "`.nfs-clients` in the shared directory"
     ] = None
 
 
-def start(host: Host, p: Params, permit: Permit) -> None:
-    """Raises ConfigProblem, CommandFailed, ServiceFailed."""
-    check_start(host, p, {})  # a pool that hangs must not hold the turn
+def start(host: Host, params: Params, permit: Permit) -> None:
+    """Restore the client records, share the directory and start the server.
+
+    Raises ConfigProblem, CommandFailed, ServiceFailed.
+    """
+    check_start(host, params, {})  # before locking, so that a hung pool does not hold the lock
     with turn():
-        # Also if it is shared: on Solaris 11.4 a share is kept in the pool, and after a crash the import publishes it.
-        if bring(host, p):
+        # Do this even if the directory is shared: Solaris 11.4 stores a share in the pool, so after a crash the import
+        # publishes it.
+        if bring(host, params):
             begin_anew(host)
-        before = sharing.found("nfs", p.path)
-        if before is None or p.options and differ(before.options, p.options):
-            share(host, p.path, p.options or "")
+        existing = sharing.found("nfs", params.path)
+        if existing is None or params.options and differ(existing.options, params.options):
+            share(host, params.path, params.options or "")
         sharing.serve(host, SERVER)
 
 
-def check_start(host: Host, p: Params, files: Mapping[str, str]) -> None:
-    """Raises ConfigProblem."""
-    sharing.check_folder(p.path)
+def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
+    """Check that the directory exists. Raises ConfigProblem."""
+    sharing.check_folder(params.path)
 
 
 def share(host: Host, path: str, options: str) -> None:
-    """Share a folder. NFS may nest with SMB only if it comes first, so the cluster's SMB shares are redone after it.
+    """Share a directory. NFS can nest with SMB only if it is shared first, so the cluster's SMB shares are redone.
 
-    Raises NestedShare where another share is in the way, ShareUnchanged, CommandFailed.
+    Raises NestedShare if another share conflicts, ShareUnchanged, CommandFailed.
     """
     try:
         shares.share(host.run, "nfs", path, options=options)
         return
     except shares.NestedShare:
-        in_the_way = smbserver.nested_with(host.run, path)
-        if not in_the_way:
+        nested = smbserver.nested_with(host.run, path)
+        if not nested:
             raise
     with contextlib.ExitStack() as afterwards:
-        for one in in_the_way:
-            shares.unshare(host.run, "smb", one.place)
-            afterwards.callback(shares.share, host.run, "smb", one.place, one.name, one.options)
+        for smb_share in nested:
+            shares.unshare(host.run, "smb", smb_share.place)
+            afterwards.callback(shares.share, host.run, "smb", smb_share.place, smb_share.name, smb_share.options)
         shares.share(host.run, "nfs", path, options=options)
 
 
 def differ(listed: str, wanted: str) -> bool:
-    """The table names the usual security mode unasked."""
+    """Return whether two option lists differ, ignoring the default sec=sys that the share table adds."""
     return bool(({*listed.split(",")} ^ {*wanted.split(",")}) - {"sec=sys"})
 
 
 def turn() -> ContextManager[bool]:
-    """One share of the host at a time: SMF runs their methods at once, and all have one server."""
+    """Return the lock that serialises changes of shares. SMF runs their methods in parallel, on one server."""
     return lock.exclusive(LOCK, wait=True)
 
 
 def changing() -> bool:
-    """Has a share its turn?"""
+    """Return whether a share is being started or stopped."""
     return lock.is_locked(LOCK)
 
 
-def bring(host: Host, p: Params) -> bool:
-    """Tell this host's server of the clients that it does not know yet. Are there any?"""
-    done = host.run([SHELL, "-c", BRING, "sundog", place(p), GRACE, KNOWN], timeout_s=COPY_S)
-    if not done.ok:
-        log(f"sundog: NFSv4 clients of {p.path} lose their locks: {done.last_line or 'who they are is not readable'}")
-    return bool(done.out.strip())
+def bring(host: Host, params: Params) -> bool:
+    """Copy the saved client records that this host's server does not have. Return whether there were any."""
+    result = host.run([SHELL, "-c", BRING, "sundog", place(params), GRACE, KNOWN], timeout_s=COPY_S)
+    if not result.ok:
+        log(
+            f"sundog: NFSv4 clients of {params.path} will lose their locks: "
+            f"{result.last_line or 'the client records cannot be read'}"
+        )
+    return bool(result.out.strip())
 
 
-def place(p: Params) -> str:
-    return p.clients or f"{p.path}/{KEPT}"
+def place(params: Params) -> str:
+    return params.clients or f"{params.path}/{KEPT}"
 
 
 def begin_anew(host: Host) -> None:
-    """It reads of the clients only when it begins. What was shared for a while only its stop has forgotten."""
+    """Restart the server so that it reads the client records, and restore the temporary shares that its stop drops."""
     server = service.Params(Fmri(SERVER))
     if smf.states(host.run, SERVER).get(SERVER, smf.Seen(smf.DISABLED, "-")).state != smf.ONLINE:
         return
-    before = [one for one in shares.shares() if one.kind == "nfs"]
-    ours = smf.each(host.run, "sundog/path", INSTANCES).values()
+    previous = [entry for entry in shares.shares() if entry.kind == "nfs"]
+    cluster_paths = smf.each(host.run, "sundog/path", INSTANCES).values()
     service.stop(host, server)
-    # A server that answers without a share tells its clients that their files are gone.
-    share_again(host, [one for one in before if one.place in ours])
+    # A server that runs without a share would tell its clients that their files are gone.
+    share_again(host, [entry for entry in previous if entry.place in cluster_paths])
     sharing.serve(host, SERVER)
-    # The host's own come last: the server brings back those that are stored, and share(8) would overwrite them.
-    share_again(host, before)
+    # The host's own shares come last: the server restores the persistent ones, and share(8) would overwrite them.
+    share_again(host, previous)
 
 
-def share_again(host: Host, before: list[shares.Share]) -> None:
-    """One that fails keeps neither the others nor the server away."""
-    for one in before:
-        if sharing.found("nfs", one.place) is None:
+def share_again(host: Host, previous: list[shares.Share]) -> None:
+    """Recreate the shares that are missing. A failure is logged, and blocks neither other shares nor the server."""
+    for entry in previous:
+        if sharing.found("nfs", entry.place) is None:
             try:
-                share(host, one.place, one.options)
+                share(host, entry.place, entry.options)
             except SundogError as error:
-                log(f"sundog: {one.place} is not shared again: {error}")
+                log(f"sundog: cannot share {entry.place} again: {error}")
 
 
-def stop(host: Host, p: Params) -> None:
-    """Raises CommandFailed."""
+def stop(host: Host, params: Params) -> None:
+    """Save the client records and unshare the directory. Raises CommandFailed."""
     with turn():
-        if sharing.found("nfs", p.path) is None:
+        if sharing.found("nfs", params.path) is None:
             return
-        wrong = keep(host, p)
-        if wrong:
-            log(f"sundog: who the NFSv4 clients of {p.path} are cannot be noted: {wrong}")
-        shares.unshare(host.run, "nfs", p.path)
+        error = keep(host, params)
+        if error:
+            log(f"sundog: cannot save the NFSv4 client records of {params.path}: {error}")
+        shares.unshare(host.run, "nfs", params.path)
 
 
-def keep(host: Host, p: Params) -> str:
-    """Note beside the folder who its clients are now; why that cannot be done."""
+def keep(host: Host, params: Params) -> str:
+    """Save the current client records with the shared directory. Return an error message, or "" on success."""
     try:
-        done = host.run([SHELL, "-c", KEEP, "sundog", KNOWN, GRACE, place(p)], timeout_s=COPY_S)
+        result = host.run([SHELL, "-c", KEEP, "sundog", KNOWN, GRACE, place(params)], timeout_s=COPY_S)
     except SundogError as error:
         return error.what
-    return "" if done.ok else done.last_line or "it took too long"
+    return "" if result.ok else result.last_line or "the copy timed out"
 
 
-def probe(host: Host, p: Params) -> State:
-    state = sharing.look(host, "nfs", SERVER, p.path)
+def probe(host: Host, params: Params) -> State:
+    state = sharing.look(host, "nfs", SERVER, params.path)
     if state.condition is not Condition.ONLINE and changing():
         return State(Condition.UNKNOWN, f"{state.detail} while another share starts or stops")
     return state
 
 
-def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activity]:
-    if sharing.found("nfs", p.path) is None:
+def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+    if sharing.found("nfs", params.path) is None:
         return None
-    return Activity(f"{p.path} is shared by NFS", f"unshare -F nfs {p.path}", adoptable=True)
+    return Activity(f"{params.path} is shared by NFS", f"unshare -F nfs {params.path}", adoptable=True)
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
+def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     return sharing.lacking(host, SERVER, "service/file-system/nfs")

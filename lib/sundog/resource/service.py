@@ -1,4 +1,4 @@
-"""service: an SMF service of the host itself, which the group switches on and off."""
+"""Resource type service: an SMF service of the host, which is enabled and disabled with the group."""
 
 import contextlib
 import time
@@ -12,7 +12,7 @@ from sundog.solaris.host import Host
 from sundog.solaris.log import log
 from sundog.solaris.run import CommandFailed
 
-TITLE = "service of the host"
+TITLE = "SMF service"
 EXAMPLE = "{type: service, fmri: 'svc:/network/http:apache24'}"
 
 #: Longer than any method of the service should take; the resource's own method has 600 s.
@@ -30,142 +30,150 @@ STARTED_BY_OTHER_TYPES = (
 
 
 class ServiceFailed(SundogError):
-    """The service went into maintenance, or did not get where it should in time."""
+    """The service went into maintenance, or did not reach the requested state in time."""
 
 
 class Params(NamedTuple):
-    fmri: Annotated[Fmri, "the whole name of an SMF instance of the host"]
+    fmri: Annotated[Fmri, "the full FMRI of an SMF instance of the host"]
 
 
-def in_smf(p: Params) -> Mapping[str, Mapping[str, str]]:
-    """svc.startd restarts the instance when the service it stands for fails.
+def in_smf(params: Params) -> Mapping[str, Mapping[str, str]]:
+    """Return the dependency by which svc.startd restarts the resource's instance when the service fails.
 
-    optional_all, since its own start method is what enables that service; on errors only, since its stop method is
-    what disables it.
+    The grouping is optional_all, because the resource's own start method enables the service. It restarts only on
+    errors, because the resource's stop method disables the service.
     """
     return {
         "service dependency": {
             "grouping": "astring: optional_all",
             "restart_on": "astring: error",
             "type": "astring: service",
-            "entities": f"fmri: {smf.quoted(p.fmri)}",
+            "entities": f"fmri: {smf.quoted(params.fmri)}",
         }
     }
 
 
-def can_die(p: Params) -> bool:
+def can_die(params: Params) -> bool:
     return True
 
 
-def stands_for(p: Params) -> str:
-    return p.fmri
+def stands_for(params: Params) -> str:
+    return params.fmri
 
 
-def before_start(host: Host, p: Params) -> None:
-    """Give the service the dependency that holds it while it is suspended. A refresh would disturb one that runs."""
-    holds.Holds().lift(p.fmri)
+def before_start(host: Host, params: Params) -> None:
+    """Add the dependency that keeps SMF from restarting the service during a suspension.
+
+    It is added only while the service is disabled, because a refresh would disturb a running service.
+    """
+    holds.Holds().lift(params.fmri)
     try:
-        if not holds.has_dependency(host.run, p.fmri) and settled(seen(host, p), smf.DISABLED):
-            holds.add_dependency(host.run, p.fmri)
+        if not holds.has_dependency(host.run, params.fmri) and settled(seen(host, params), smf.DISABLED):
+            holds.add_dependency(host.run, params.fmri)
     except CommandFailed as error:
-        log(f"sundog: SMF may restart {p.fmri} for a moment while it is suspended: {error}")
+        log(f"sundog: SMF may restart {params.fmri} for a moment while it is suspended: {error}")
 
 
-def start(host: Host, p: Params, permit: Permit) -> None:
+def start(host: Host, params: Params, permit: Permit) -> None:
     """Enable the service until the next boot and wait until it is online. Raises ConfigProblem, ServiceFailed."""
-    if not settled(seen(host, p), *RUNNING):
-        smf.enable(host.run, [p.fmri])
-        wait(host, p, *RUNNING)
+    if not settled(seen(host, params), *RUNNING):
+        smf.enable(host.run, [params.fmri])
+        wait(host, params, *RUNNING)
 
 
-def stop(host: Host, p: Params) -> None:
-    """Disable the service until the next boot and wait until it is. Raises ServiceFailed."""
-    present = smf.states(host.run, p.fmri).get(p.fmri)
-    if present is not None and not settled(present, smf.DISABLED):
-        with contextlib.suppress(SundogError):  # what a signal has stopped takes none that ends it
-            contract.go_on(host.run, [p.fmri])
-        smf.disable(host.run, [p.fmri])
-        wait(host, p, smf.DISABLED)
+def stop(host: Host, params: Params) -> None:
+    """Disable the service until the next boot and wait until it has stopped. Raises ServiceFailed."""
+    instance = smf.states(host.run, params.fmri).get(params.fmri)
+    if instance is not None and not settled(instance, smf.DISABLED):
+        with contextlib.suppress(SundogError):  # a stopped process cannot handle SIGTERM
+            contract.go_on(host.run, [params.fmri])
+        smf.disable(host.run, [params.fmri])
+        wait(host, params, smf.DISABLED)
 
 
-def seen(host: Host, p: Params) -> smf.Seen:
-    present = smf.states(host.run, p.fmri).get(p.fmri)
-    if present is None:
+def seen(host: Host, params: Params) -> smf.Seen:
+    instance = smf.states(host.run, params.fmri).get(params.fmri)
+    if instance is None:
         raise ConfigProblem(
-            f"there is no service {p.fmri} on this host", "install it, or correct its name: svcs -a -H -o FMRI"
+            f"there is no service {params.fmri} on this host", "install it, or correct its name: svcs -a -H -o FMRI"
         )
-    return present
+    return instance
 
 
-def settled(present: smf.Seen, *states: str) -> bool:
-    return present.state in states and not present.moving
+def settled(instance: smf.Seen, *states: str) -> bool:
+    return instance.state in states and not instance.moving
 
 
-def wait(host: Host, p: Params, *states: str) -> None:
+def wait(host: Host, params: Params, *states: str) -> None:
     deadline = time.monotonic() + WITHIN_S * host.stretch
-    looks = 0
-    present = seen(host, p)
-    while not settled(present, *states):
-        # A service that was in maintenance when it was disabled leaves it on its way to disabled.
-        stuck = settled(present, smf.MAINTENANCE) and (smf.DISABLED not in states or looks >= len(PAUSES_S))
+    polls = 0
+    instance = seen(host, params)
+    while not settled(instance, *states):
+        # A service that is disabled while in maintenance needs a moment to leave that state.
+        stuck = settled(instance, smf.MAINTENANCE) and (smf.DISABLED not in states or polls >= len(PAUSES_S))
         if stuck or time.monotonic() > deadline:
-            raise ServiceFailed(f"service {p.fmri} is {present.state}, not {states[0]}", f"svcs -x {p.fmri}")
-        time.sleep(PAUSES_S[min(looks, len(PAUSES_S) - 1)])
-        looks += 1
-        present = seen(host, p)
+            raise ServiceFailed(f"service {params.fmri} is {instance.state}, not {states[0]}", f"svcs -x {params.fmri}")
+        time.sleep(PAUSES_S[min(polls, len(PAUSES_S) - 1)])
+        polls += 1
+        instance = seen(host, params)
 
 
-def probe(host: Host, p: Params) -> State:
-    """As SMF says, and whether it is one of the living; four commands for all services of the host's groups."""
-    names = {p.fmri, *smf.each(host.run, "sundog/fmri", SERVICES).values()}
-    present = smf.states(host.run, *sorted(names)).get(p.fmri)
-    if present is None:
-        return State(Condition.FAILED, f"there is no service {p.fmri} on this host", MOVE)
-    if present.moving:  # SMF gives its methods their time, and tries them again
-        return State(Condition.UNKNOWN, f"{p.fmri} is {present.state}, on its way to {present.next_state}")
-    if present.state not in RUNNING:
-        known = {smf.DISABLED: Condition.OFFLINE, smf.MAINTENANCE: Condition.FAILED}
-        return State(known.get(present.state, Condition.UNKNOWN), f"{p.fmri} is {present.state}")
-    pids = contract.stopped(host.run, p.fmri)
+def probe(host: Host, params: Params) -> State:
+    """Check the service's SMF state, and that its processes are not stopped. Four commands serve all services."""
+    names = {params.fmri, *smf.each(host.run, "sundog/fmri", SERVICES).values()}
+    instance = smf.states(host.run, *sorted(names)).get(params.fmri)
+    if instance is None:
+        return State(Condition.FAILED, f"there is no service {params.fmri} on this host", MOVE)
+    if instance.moving:  # SMF enforces the methods' timeouts and retries them
+        return State(Condition.UNKNOWN, f"{params.fmri} is {instance.state}, in transition to {instance.next_state}")
+    if instance.state not in RUNNING:
+        conditions = {smf.DISABLED: Condition.OFFLINE, smf.MAINTENANCE: Condition.FAILED}
+        return State(conditions.get(instance.state, Condition.UNKNOWN), f"{params.fmri} is {instance.state}")
+    pids = contract.stopped(host.run, params.fmri)
     if pids:
         return State(Condition.UNKNOWN, contract.halted(pids))
-    degraded = f"{p.fmri} is degraded: svcs -x {p.fmri}" if present.state == smf.DEGRADED else ""
-    return State(Condition.ONLINE, present.state, warning=degraded)
+    degraded = f"{params.fmri} is degraded: svcs -x {params.fmri}" if instance.state == smf.DEGRADED else ""
+    return State(Condition.ONLINE, instance.state, warning=degraded)
 
 
-def second_look(host: Host, p: Params) -> State:
-    """Has it got any further? What waits for a dependency does not start by itself."""
-    present = seen(host, p)
-    if present.moving:
-        return State(Condition.UNKNOWN, f"{p.fmri} is {present.state}, on its way to {present.next_state}")
-    if present.state not in RUNNING:
-        return State(Condition.FAILED, f"{p.fmri} is {present.state}: svcs -x {p.fmri}")
-    pids = contract.stopped(host.run, p.fmri)
-    return State(Condition.FAILED, contract.halted(pids)) if pids else State(Condition.ONLINE, present.state)
+def second_look(host: Host, params: Params) -> State:
+    """Check the service again. One that still waits for a dependency will not start by itself, and has failed."""
+    instance = seen(host, params)
+    if instance.moving:
+        return State(Condition.UNKNOWN, f"{params.fmri} is {instance.state}, in transition to {instance.next_state}")
+    if instance.state not in RUNNING:
+        return State(Condition.FAILED, f"{params.fmri} is {instance.state}: svcs -x {params.fmri}")
+    pids = contract.stopped(host.run, params.fmri)
+    return State(Condition.FAILED, contract.halted(pids)) if pids else State(Condition.ONLINE, instance.state)
 
 
-def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activity]:
-    """Does the service run here, or start? One that is enabled over reboots would come back without its group."""
-    if p.fmri in STARTED_BY_OTHER_TYPES:
+def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+    """Detect whether the service is running or starting here.
+
+    A persistently enabled service is not adoptable, because it would come back after a reboot without its group.
+    """
+    if params.fmri in STARTED_BY_OTHER_TYPES:
         return None
-    names = {p.fmri, *smf.each(host.run, "sundog/fmri", SERVICES).values()}
-    present = smf.states(host.run, *sorted(names)).get(p.fmri)
-    if present is None or not (present.state in RUNNING or present.moving):
+    names = {params.fmri, *smf.each(host.run, "sundog/fmri", SERVICES).values()}
+    instance = smf.states(host.run, *sorted(names)).get(params.fmri)
+    if instance is None or not (instance.state in RUNNING or instance.moving):
         return None
-    lasting = smf.values(host.run, p.fmri, "general/enabled", current=True) == "true"
-    return Activity(f"service {p.fmri} is {present.state}", f"svcadm disable {p.fmri}", adoptable=not lasting)
+    is_persistent = smf.values(host.run, params.fmri, "general/enabled", current=True) == "true"
+    return Activity(
+        f"service {params.fmri} is {instance.state}", f"svcadm disable {params.fmri}", adoptable=not is_persistent
+    )
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    """Is the service there, and will the host not start it on its own?"""
-    present = smf.states(host.run, p.fmri).get(p.fmri)
-    if present is None:
-        return [Problem(f"there is no service {p.fmri} on this host", "install it, or correct its name")]
-    if smf.values(host.run, p.fmri, "general/enabled", current=True) == "true":
+def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
+    """Check that the service exists, and that the host does not start it at boot."""
+    instance = smf.states(host.run, params.fmri).get(params.fmri)
+    if instance is None:
+        return [Problem(f"there is no service {params.fmri} on this host", "install it, or correct its name")]
+    if smf.values(host.run, params.fmri, "general/enabled", current=True) == "true":
         return [
             Problem(
-                f"service {p.fmri} is enabled on this host for ever, so it runs here without its group",
-                f"svcadm disable {p.fmri}",
+                f"service {params.fmri} is persistently enabled on this host, so it runs here without its group",
+                f"svcadm disable {params.fmri}",
             )
         ]
     return []

@@ -1,7 +1,7 @@
-"""smb-share: a folder of the group that Windows clients open. After its file system, before its address.
+"""Resource type smb-share: a directory of the group that Windows clients access.
 
-The server and its place in a domain belong to each host. Clients come back by themselves after a move; files that they
-had open are to be opened again.
+The share starts after its file system and before its address. The SMB server and its domain membership belong to each
+host. Clients reconnect automatically after a switchover or failover, but must reopen their files.
 """
 
 from typing import Annotated, Mapping, NamedTuple, Optional
@@ -24,7 +24,7 @@ SERVER = smbserver.SERVER
 
 
 class ShareName(Field):
-    """What clients open: SERVER, then this."""
+    """The name of a share, which follows the server's name in a UNC path."""
 
     kind = "the name of a share"
     example = "files"
@@ -32,14 +32,16 @@ class ShareName(Field):
 
     @classmethod
     def objection(cls, text: str) -> str:
-        odd = next((c for c in text if c in '"/\\[]:|<>+;,?*=@' or not c.isprintable()), "")
+        invalid = next((c for c in text if c in '"/\\[]:|<>+;,?*=@' or not c.isprintable()), "")
         if not text.strip() or text.startswith("-"):
             return "it is empty, or begins with '-'"
-        return f"it has {odd!r}" if odd else "it is longer than 80 characters" if len(text) > 80 else ""
+        if invalid:
+            return f"it contains {invalid!r}"
+        return "it is longer than 80 characters" if len(text) > 80 else ""
 
     @property
     def refusal(self) -> str:
-        return "the SMB server has a share of that name itself" if self.lower() in smbserver.BUILT_IN else ""
+        return "the SMB server has a built-in share of that name" if self.lower() in smbserver.BUILT_IN else ""
 
     @property
     def identity(self) -> str:
@@ -47,76 +49,76 @@ class ShareName(Field):
 
 
 class SmbFolder(SharedFolder):
-    """It has one name: illumos lists a folder once, and unshare ends all its names."""
+    """A directory with only one share name: illumos lists a directory once, and unshare removes all its names."""
 
     exclusive = "SMB folder"
 
 
 class Params(NamedTuple):
-    path: Annotated[SmbFolder, "the folder"]
-    name: Annotated[ShareName, "what clients call it"]
+    path: Annotated[SmbFolder, "the directory to share"]
+    name: Annotated[ShareName, "the share name that clients use"]
     options: Annotated[Optional[ShareOptions], "options of share_smb(8)", "none"] = None
 
 
-def start(host: Host, p: Params, permit: Permit) -> None:
-    """Raises ConfigProblem, ShareUnchanged, CommandFailed, ServiceFailed."""
-    check_start(host, p, {})
+def start(host: Host, params: Params, permit: Permit) -> None:
+    """Start the server and share the directory. Raises ConfigProblem, ShareUnchanged, CommandFailed, ServiceFailed."""
+    check_start(host, params, {})
     # The server comes first: without it share(8) does nothing, with status 0 (libshare_smb.c, smb_enable_resource).
     sharing.serve(host, SERVER)
     with nfs_share.turn():
-        listed = sharing.found("smb", p.path, p.name)
+        listed = sharing.found("smb", params.path, params.name)
         if listed is None or not listed.name:
             server_started_at = smbserver.started_at(host.run)
-            shares.share(host.run, "smb", p.path, p.name, p.options or "")
-            if is_transient(p):
-                smbserver.record(p.name, server_started_at)
+            shares.share(host.run, "smb", params.path, params.name, params.options or "")
+            if is_transient(params):
+                smbserver.record(params.name, server_started_at)
 
 
-def check_start(host: Host, p: Params, files: Mapping[str, str]) -> None:
-    """Raises ConfigProblem."""
-    sharing.check_folder(p.path)
-    refusal = ShareName(p.name).refusal
+def check_start(host: Host, params: Params, files: Mapping[str, str]) -> None:
+    """Check the directory and the share name. Raises ConfigProblem."""
+    sharing.check_folder(params.path)
+    refusal = ShareName(params.name).refusal
     if refusal:
-        raise ConfigProblem(f"the share cannot be called {p.name}: {refusal}", "give it another name")
+        raise ConfigProblem(f"the share cannot be called {params.name}: {refusal}", "give it another name")
 
 
-def is_transient(p: Params) -> bool:
-    """Is it listed as illumos lists a share that only the server's memory has: without its name?"""
-    listed = sharing.found("smb", p.path, p.name)
+def is_transient(params: Params) -> bool:
+    """Return whether the share is listed without a name, as illumos lists one that is only in the server's memory."""
+    listed = sharing.found("smb", params.path, params.name)
     return listed is not None and not listed.name
 
 
-def stop(host: Host, p: Params) -> None:
-    """Raises ShareUnchanged, CommandFailed."""
+def stop(host: Host, params: Params) -> None:
+    """Remove the share from the share table and from the server. Raises ShareUnchanged, CommandFailed."""
     with nfs_share.turn():
-        in_server = is_transient(p) or bool(smbserver.recorded(p.name))
-        if sharing.found("smb", p.path, p.name) is not None:
-            shares.unshare(host.run, "smb", p.path)
+        in_server = is_transient(params) or bool(smbserver.recorded(params.name))
+        if sharing.found("smb", params.path, params.name) is not None:
+            shares.unshare(host.run, "smb", params.path)
         if in_server and service.seen(host, service.Params(Fmri(SERVER))).state in service.RUNNING:
-            smbserver.withdraw(host.run, p.path, p.name)
-        smbserver.forget(p.name)
+            smbserver.withdraw(host.run, params.path, params.name)
+        smbserver.forget(params.name)
 
 
-def probe(host: Host, p: Params) -> State:
-    state = sharing.look(host, "smb", SERVER, p.path, p.name)
-    if state.condition is Condition.ONLINE and smbserver.has_lost(host.run, p.name):
-        return State(Condition.OFFLINE, f"the SMB server has restarted, and no longer has the share {p.name}")
+def probe(host: Host, params: Params) -> State:
+    state = sharing.look(host, "smb", SERVER, params.path, params.name)
+    if state.condition is Condition.ONLINE and smbserver.has_lost(host.run, params.name):
+        return State(Condition.OFFLINE, f"the SMB server has restarted, and no longer has the share {params.name}")
     if state.condition is not Condition.ONLINE and nfs_share.changing():
         return State(Condition.UNKNOWN, f"{state.detail} while another share starts or stops")
     return state
 
 
-def keep(host: Host, p: Params) -> None:
-    """Begin to watch the server of a share that an earlier version has made."""
-    if is_transient(p) and not smbserver.recorded(p.name):
-        smbserver.record(p.name, smbserver.started_at(host.run))
+def keep(host: Host, params: Params) -> None:
+    """Record the server's start time for a share that an earlier version created."""
+    if is_transient(params) and not smbserver.recorded(params.name):
+        smbserver.record(params.name, smbserver.started_at(host.run))
 
 
-def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activity]:
-    if sharing.found("smb", p.path, p.name) is None:
+def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+    if sharing.found("smb", params.path, params.name) is None:
         return None
-    return Activity(f"{p.path} is shared by SMB", f"unshare -F smb {p.path}", adoptable=True)
+    return Activity(f"{params.path} is shared by SMB", f"unshare -F smb {params.path}", adoptable=True)
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
+def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     return sharing.lacking(host, SERVER, "service/file-system/smb")

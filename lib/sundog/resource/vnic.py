@@ -1,6 +1,7 @@
-"""vnic: a virtual network interface, with a MAC address that may go along. Temporary, so that a reboot takes it away.
+"""Resource type vnic: a virtual network interface, optionally with a MAC address that moves with the group.
 
-With a MAC address of its own clients need not learn another one after a move; so it may be up on one host only.
+The VNIC is temporary, so a reboot removes it. With a fixed MAC address, clients need not learn a new one after a
+switchover or failover, but the VNIC may then be up on only one host.
 """
 
 from typing import Annotated, Mapping, NamedTuple, Optional
@@ -18,19 +19,19 @@ from sundog.solaris.run import CommandFailed, Done
 TITLE = "virtual network interface"
 EXAMPLE = "{type: vnic, vnic: shop0, over: net0, mac: '2:8:20:1:2:3'}"
 METHODS_S = (120, 120)
-STARTING = "is being made"
-STOPPING = "is being taken away"
+STARTING = "is being created"
+STOPPING = "is being deleted"
 ON_NETWORK = True
 
 LOOK_S = 30.0
 
 
 class VnicInUse(SundogError):
-    """An address or a zone is on it yet."""
+    """An address or a zone still uses the VNIC."""
 
 
 class VnicName(Interface):
-    """A link that the group has for itself."""
+    """The name of a VNIC, which only one resource may use."""
 
     kind = "the name of a VNIC"
     example = "shop0"
@@ -53,12 +54,12 @@ class Mac(Field):
     def objection(cls, text: str) -> str:
         parts = text.split(":")
         if len(parts) != 6 or any(not 1 <= len(part) <= 2 or strangers(part, "") for part in parts):
-            return "it has not six parts of one or two digits"
+            return "it must have six parts of one or two digits"
         try:
             first = [int(part, 16) for part in parts][0]
         except ValueError:
-            return "a part is no hexadecimal number"
-        return "it is one of a group of receivers" if first & 1 else ""
+            return "one part is not a hexadecimal number"
+        return "it is a multicast address" if first & 1 else ""
 
     @property
     def identity(self) -> str:
@@ -66,9 +67,9 @@ class Mac(Field):
 
 
 class Vlan(Field):
-    """The number of a VLAN."""
+    """A VLAN ID."""
 
-    kind = "the number of a VLAN"
+    kind = "a VLAN ID"
     example = "12, from 1 to 4094"
 
     @classmethod
@@ -77,10 +78,10 @@ class Vlan(Field):
 
 
 class Params(NamedTuple):
-    vnic: Annotated[VnicName, "its name"]
-    over: Annotated[Interface, "the link that carries it, of the same name on each host"]
-    mac: Annotated[Optional[Mac], "its MAC address", "another one on each host"] = None
-    vlan: Annotated[Optional[Vlan], "its VLAN", "that of the link"] = None
+    vnic: Annotated[VnicName, "the name of the VNIC"]
+    over: Annotated[Interface, "the underlying datalink, which has the same name on every host"]
+    mac: Annotated[Optional[Mac], "the MAC address", "a different one on each host"] = None
+    vlan: Annotated[Optional[Vlan], "the VLAN ID", "the VLAN of the underlying datalink"] = None
 
 
 class Link(NamedTuple):
@@ -89,143 +90,152 @@ class Link(NamedTuple):
     over: str
 
 
-def start(host: Host, p: Params, permit: Permit) -> None:
-    """Make it. Raises ConfigProblem where another link has its name, CommandFailed."""
+def start(host: Host, params: Params, permit: Permit) -> None:
+    """Create the VNIC. Raises ConfigProblem if another datalink has its name, or CommandFailed."""
     listed = links(host)
-    there = listed.get(p.vnic)
-    if there is not None and (there.kind, there.over) != ("vnic", p.over):
+    existing = listed.get(params.vnic)
+    if existing is not None and (existing.kind, existing.over) != ("vnic", params.over):
         raise ConfigProblem(
-            f"{p.vnic} is another link on this host: {there.kind} {there.over}".rstrip(),
+            f"{params.vnic} is already the name of another link on this host: {existing.kind} {existing.over}".rstrip(),
             "give the VNIC a name that no host has yet",
         )
-    if there is None:
-        done = dladm(
+    if existing is None:
+        result = dladm(
             host,
             "create-vnic",
             "-t",
             "-l",
-            p.over,
-            *(["-m", p.mac] if p.mac else []),
-            *(["-v", p.vlan] if p.vlan else []),
-            p.vnic,
+            params.over,
+            *(["-m", params.mac] if params.mac else []),
+            *(["-v", params.vlan] if params.vlan else []),
+            params.vnic,
         )
-        # Only the attempt tells whether a zone's link of that name is ours.
-        if not done.ok and not ("already exists" in done.said and find(listed, p)):
-            raise CommandFailed(done, "dladm show-link; dladm show-vnic: is the MAC address taken?")
+        # Only the attempt shows whether a zone's link of that name is this VNIC.
+        if not result.ok and not ("already exists" in result.said and find(listed, params)):
+            raise CommandFailed(result, "dladm show-link; dladm show-vnic: is the MAC address in use?")
 
 
-def stop(host: Host, p: Params) -> None:
-    """Take it away, with the IP interface that its addresses have left. Raises VnicInUse, CommandFailed."""
+def stop(host: Host, params: Params) -> None:
+    """Delete the VNIC and the IP interface that its addresses have left behind. Raises VnicInUse, CommandFailed."""
     listed = links(host)
-    there = find(listed, p)
-    # A stop follows the start that has refused a link of the host's own.
-    if there is None or (there.kind, there.over) != ("vnic", p.over):
+    existing = find(listed, params)
+    # A stop also follows a start that refused one of the host's own links, which must stay.
+    if existing is None or (existing.kind, existing.over) != ("vnic", params.over):
         return
-    on_it = holders(host, p, everybody=True)
-    if not on_it and p.vnic in ipadm.interfaces(host.run):
-        ipadm.delete_interface(host.run, p.vnic)
-    done = dladm(host, "delete-vnic", "-t", p.vnic)
-    if not done.ok and "busy" in done.said:
+    blockers = holders(host, params, everybody=True)
+    if not blockers and params.vnic in ipadm.interfaces(host.run):
+        ipadm.delete_interface(host.run, params.vnic)
+    result = dladm(host, "delete-vnic", "-t", params.vnic)
+    if not result.ok and "busy" in result.said:
         raise VnicInUse(
-            f"{p.vnic} is in use: {', '.join(on_it) or 'a zone may have it'}",
-            "ipadm show-addr and zoneadm list -v tell by whom",
+            f"{params.vnic} is in use: {', '.join(blockers) or 'a zone may have it'}",
+            "find its users with 'ipadm show-addr' and 'zoneadm list -v'",
         )
-    if not done.ok and p.vnic in listed:  # else it was a zone's own link of the same name
-        raise CommandFailed(done)
+    if not result.ok and params.vnic in listed:  # otherwise it was a zone's own link of the same name
+        raise CommandFailed(result)
 
 
-def dladm(host: Host, *words: str) -> Done:
-    return host.run([DLADM, *words], timeout_s=LOOK_S)
+def dladm(host: Host, *args: str) -> Done:
+    return host.run([DLADM, *args], timeout_s=LOOK_S)
 
 
 def links(host: Host) -> dict[str, Link]:
-    """All links of the host. Raises CommandFailed."""
-    done = dladm(host, "show-link", "-p", "-o", "link,class,state,over")
-    if not done.ok:
-        raise CommandFailed(done)
-    rows = [fields(line) for line in done.out.splitlines()]
+    """Return all datalinks of the host by name. Raises CommandFailed."""
+    result = dladm(host, "show-link", "-p", "-o", "link,class,state,over")
+    if not result.ok:
+        raise CommandFailed(result)
+    rows = [fields(line) for line in result.out.splitlines()]
     return {row[0]: Link(*row[1:4]) for row in rows if len(row) == 4}
 
 
-def find(listed: Mapping[str, Link], p: Params) -> Optional[Link]:
-    """The link of its name. Lent to a zone it keeps that on illumos (link_is_visible); Solaris 11.4 has ZONE/NAME."""
+def find(listed: Mapping[str, Link], params: Params) -> Optional[Link]:
+    """Return the VNIC's link.
+
+    One that is lent to a zone keeps its name on illumos (link_is_visible), but is ZONE/NAME on Solaris 11.4.
+    """
     lent = (
         link
         for name, link in listed.items()
-        if name.endswith(f"/{p.vnic}") and (link.kind, link.over) == ("vnic", p.over)
+        if name.endswith(f"/{params.vnic}") and (link.kind, link.over) == ("vnic", params.over)
     )
-    return listed.get(p.vnic) or next(lent, None)
+    return listed.get(params.vnic) or next(lent, None)
 
 
-def probe(host: Host, p: Params) -> State:
-    """As dladm says, by one command for all VNICs; a link without a cable is as ill as the VNIC over it."""
-    there = links(host)
-    mine = find(there, p)
-    if mine is None:
-        return State(Condition.OFFLINE, f"there is no {p.vnic} on this host")
-    if "down" in (mine.state, there[p.over].state if p.over in there else "down"):
-        return State(Condition.FAILED, f"{p.over}, which carries {p.vnic}, is down", MOVE)
-    return State(Condition.ONLINE, f"{p.vnic} is over {p.over}")
+def probe(host: Host, params: Params) -> State:
+    """Check that the VNIC exists and that the underlying link is up. One dladm command serves all VNICs."""
+    datalinks = links(host)
+    own_link = find(datalinks, params)
+    if own_link is None:
+        return State(Condition.OFFLINE, f"there is no {params.vnic} on this host")
+    if "down" in (own_link.state, datalinks[params.over].state if params.over in datalinks else "down"):
+        return State(Condition.FAILED, f"{params.over}, which carries {params.vnic}, is down", MOVE)
+    return State(Condition.ONLINE, f"{params.vnic} is over {params.over}")
 
 
-def holders(host: Host, p: Params, everybody: bool = False) -> list[str]:
-    """The addresses that are on it yet; `everybody`: those of the cluster, which go before it, too."""
-    there = [
-        one
-        for one in ipadm.addresses(host.run)
-        if one.interface == p.vnic and one.address and one.name != f"{p.vnic}/linklocal"
-    ]  # it came with an IPv6 address, and goes with the interface
+def holders(host: Host, params: Params, everybody: bool = False) -> list[str]:
+    """Describe the addresses that are still on the VNIC.
+
+    The cluster's own addresses are removed first, so they are listed only with `everybody`.
+    """
+    addresses = [
+        entry
+        for entry in ipadm.addresses(host.run)
+        if entry.interface == params.vnic and entry.address and entry.name != f"{params.vnic}/linklocal"
+    ]  # the link-local address came with an IPv6 address, and is deleted with the interface
     return [
-        f"address {one.address} is on {p.vnic}"
-        for one in there
-        if everybody or not one.name.endswith(f"/{label(one.address)}")
+        f"address {entry.address} is on {params.vnic}"
+        for entry in addresses
+        if everybody or not entry.name.endswith(f"/{label(entry.address)}")
     ]
 
 
-def brings(host: Host, p: Params) -> dict[str, str]:
-    """Its link, which a zone of the group may have its network on."""
+def brings(host: Host, params: Params) -> dict[str, str]:
+    """Return the datalink that the start creates, which a zone of the group may use."""
     from sundog.resource.parts import zoneneeds
 
-    return {zoneneeds.link(p.vnic): p.over}
+    return {zoneneeds.link(params.vnic): params.over}
 
 
-def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activity]:
-    """Is the VNIC on this host? Another link with its name is not the group's."""
-    there = links(host).get(p.vnic)
-    if there is None or (there.kind, there.over) != ("vnic", p.over):
+def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+    """Detect whether the VNIC exists on this host. Another kind of link with its name does not count."""
+    existing = links(host).get(params.vnic)
+    if existing is None or (existing.kind, existing.over) != ("vnic", params.over):
         return None
-    return Activity(f"VNIC {p.vnic} exists", f"dladm delete-vnic {p.vnic}", adoptable=True)
+    return Activity(f"VNIC {params.vnic} exists", f"dladm delete-vnic {params.vnic}", adoptable=True)
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    """Is there a link for it that works, and is its name free?"""
-    there = links(host)
-    if p.vnic in there:
-        return [
-            Problem(f"{p.vnic} is on this host although its group does not run here", f"dladm delete-vnic {p.vnic}")
-        ]
-    return prerequisites(host, p, known, {})
-
-
-def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
-    """Is there a link for it that works?"""
-    there = links(host)
-    if p.over not in there:
+def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
+    """Check that the VNIC's name is free and that the underlying link works."""
+    datalinks = links(host)
+    if params.vnic in datalinks:
         return [
             Problem(
-                f"this host has no link {p.over} for {p.vnic}",
-                f"dladm show-link; give a link that name: dladm rename-link LINK {p.over}",
+                f"{params.vnic} is on this host although its group does not run here",
+                f"dladm delete-vnic {params.vnic}",
             )
         ]
-    if there[p.over].kind in ("vnic", "vlan"):  # dladm_vnic_create
+    return prerequisites(host, params, known, {})
+
+
+def prerequisites(host: Host, params: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
+    """Check that the underlying link exists, can carry a VNIC and is up."""
+    datalinks = links(host)
+    if params.over not in datalinks:
         return [
             Problem(
-                f"{p.over} is of class {there[p.over].kind} on this host, and cannot carry {p.vnic}",
-                "name the link below it as `over`, and its VLAN as `vlan`",
+                f"this host has no link {params.over} for {params.vnic}",
+                f"dladm show-link; to give a link that name: dladm rename-link LINK {params.over}",
+            )
+        ]
+    if datalinks[params.over].kind in ("vnic", "vlan"):  # dladm_vnic_create
+        return [
+            Problem(
+                f"{params.over} is of class {datalinks[params.over].kind} on this host, and cannot carry {params.vnic}",
+                "set `over` to its underlying link, and `vlan` to its VLAN ID",
             )
         ]
     return (
-        [Problem(f"{p.over} is down, which is to carry {p.vnic}", f"dladm show-phys {p.over}")]
-        if there[p.over].state == "down"
+        [Problem(f"link {params.over}, which {params.vnic} needs, is down", f"dladm show-phys {params.over}")]
+        if datalinks[params.over].state == "down"
         else []
     )

@@ -1,7 +1,8 @@
-"""zpool: a ZFS pool that moves between hosts. Imported by permit, forced only if the permit says so.
+"""Resource type zpool: a ZFS pool that moves between hosts.
 
-It is known by its GUID from its first good import on (Permit.known), so another pool of its name is never taken for it.
-A pool with a mirror is not imported from stale devices alone (parts/poolcheck.py).
+The pool is imported only with a permit, and by force only if the permit allows that. From its first successful import
+on, it is identified by its GUID (`Permit.known`), so another pool of the same name is never mistaken for it. A mirrored
+pool is not imported from stale devices alone (resource/parts/poolcheck.py).
 """
 
 import contextlib
@@ -29,7 +30,8 @@ CARRIES = CLUSTER_WIDE = True
 
 #: An import may wait for the activity check of multihost (25 s a pool and more) and mount a thousand file systems.
 IMPORT_S = 1700.0
-#: As long as a stop may take (daemon/groups/doing.py), less what it takes to say why: shares and mounts go one by one.
+#: The time allowed for a stop (daemon/groups/doing.py), less the time to report why it failed. An export removes shares
+#: and mounts one by one.
 STOP_S = 580.0
 BUSY_PAUSES_S = (0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2.0, 2.0, 2.0, 2.0)
 WORKING = zpool.WORKING
@@ -37,81 +39,86 @@ WORKING = zpool.WORKING
 FULL = (98, 95, 90)
 DD = "/usr/bin/dd"
 READ_S = 5.0
-READ_MOST = 4  # of a pool's disks are read when ZFS does not answer
+READ_MOST = 4  # disks of a pool that are read directly when ZFS does not respond
 
 
 class Params(NamedTuple):
-    pool: Annotated[PoolName, "the pool, on disks that all nodes of the group see"]
+    pool: Annotated[PoolName, "the pool, on disks that all nodes of the group can access"]
 
 
-def thing(p: Params) -> str:
-    """The pool's name among what is known of a group."""
-    return f"pool {p.pool}"
+def thing(params: Params) -> str:
+    """Return the pool's key among the group's resource identities."""
+    return f"pool {params.pool}"
 
 
-def device_check(host: Host, p: Params, known: Mapping[str, str]) -> Optional["PoolCheck"]:
-    """None unless the ledger records the pool's current devices (core/ledger/devices.py)."""
-    if f"current {thing(p)}" not in known:
+def device_check(host: Host, params: Params, known: Mapping[str, str]) -> Optional["PoolCheck"]:
+    """Return the check for stale devices, or None if the ledger records no current devices (core/ledger/devices.py)."""
+    if f"current {thing(params)}" not in known:
         return None
-    from sundog.resource.parts.poolcheck import PoolCheck  # here: a pool without redundancy starts sooner without it
+    # imported late, so that a pool without redundancy starts sooner
+    from sundog.resource.parts.poolcheck import PoolCheck
 
-    return PoolCheck(host.run, p.pool, known)
+    return PoolCheck(host.run, params.pool, known)
 
 
-def start(host: Host, p: Params, permit: Permit) -> None:
-    """Import the pool, and verify that its file systems are mounted: the exit status of the import does not tell.
+def start(host: Host, params: Params, permit: Permit) -> None:
+    """Import the pool and verify that its file systems are mounted, which the import's exit status does not show.
 
     Raises PoolInUse, PoolNotFound, PoolForeign, PoolSuspended, PoolStale, PoolDiverged, PlaceTaken, CommandFailed.
     """
-    permit = restored.checked_permit(host, p.pool, permit)
-    guid = permit.known.get(thing(p), "")
-    here = zpool.pools(host.run).get(p.pool)
-    if here is None:
-        brought(host, p, permit, guid)
-    elif guid and here.guid not in ("", guid):
-        raise foreign(p, here.guid, guid)
+    permit = restored.checked_permit(host, params.pool, permit)
+    guid = permit.known.get(thing(params), "")
+    imported = zpool.pools(host.run).get(params.pool)
+    if imported is None:
+        brought(host, params, permit, guid)
+    elif guid and imported.guid not in ("", guid):
+        raise foreign(params, imported.guid, guid)
     else:
-        refuse_broken(p.pool, "SUSPENDED" if is_suspended(host, p, zpool.trouble(host.run)) else here.health)
-        # An import that was cut short, or could not mount everything, left the pool here; or who created it did.
-        zpool.uncache_pool(host.run, p.pool)
-    check = device_check(host, p, permit.known)
+        refuse_broken(
+            params.pool, "SUSPENDED" if is_suspended(host, params, zpool.trouble(host.run)) else imported.health
+        )
+        # The pool is still imported from its creation, or from an import that was interrupted or only partly mounted.
+        zpool.uncache_pool(host.run, params.pool)
+    check = device_check(host, params, permit.known)
     if check is not None:
         check.verify_imported()
-    unlocked(host, p)
-    mount_all(host, p)
+    unlocked(host, params)
+    mount_all(host, params)
 
 
-def unlocked(host: Host, p: Params) -> bool:
-    """Load the keys that its import has not; is there more to mount for that?"""
-    if not zpool.encrypts(host.run, p.pool):
+def unlocked(host: Host, params: Params) -> bool:
+    """Load the pool's encryption keys. Return True if this makes more datasets mountable."""
+    if not zpool.encrypts(host.run, params.pool):
         return False
-    from sundog.resource.parts import poolkeys  # here: most pools have none
+    from sundog.resource.parts import poolkeys  # imported late: most pools are not encrypted
 
-    return poolkeys.load(host, p.pool)
+    return poolkeys.load(host, params.pool)
 
 
-def mount_all(host: Host, p: Params) -> None:
-    """And share it: a share that is wrong keeps nobody from the data."""
-    poolmounts.forget(p.pool)
-    mounted = mounts.complete(host.run, p.pool)
+def mount_all(host: Host, params: Params) -> None:
+    """Mount and share the pool's file systems. A failed share is only logged, because the data is still available."""
+    poolmounts.forget(params.pool)
+    mounted = mounts.complete(host.run, params.pool)
     try:
-        wanted = zfs.wanted_shares(host.run, p.pool)
-        poolmounts.record(p.pool, poolmounts.Expected(mounted, wanted))
-        wrong = zfs.share_missing(host.run, wanted)
+        wanted = zfs.wanted_shares(host.run, params.pool)
+        poolmounts.record(params.pool, poolmounts.Expected(mounted, wanted))
+        errors = zfs.share_missing(host.run, wanted)
     except SundogError as error:
-        wrong = [str(error)]
-    for text in wrong:
-        log(f"sundog: pool {p.pool} is mounted, and not all of it shared: {text}")
+        errors = [str(error)]
+    for text in errors:
+        log(f"sundog: pool {params.pool} is mounted, but not all of its file systems are shared: {text}")
 
 
-def brought(host: Host, p: Params, permit: Permit, guid: str) -> None:
-    """Import the pool, from the disks where this host has seen it last if they still have it."""
-    own = pooldisks.folder(guid)
-    check = device_check(host, p, permit.known)
-    pooldisks.forget(p.pool)
-    if own and (check is None or check.is_complete_in(own)):
+def brought(host: Host, params: Params, permit: Permit, guid: str) -> None:
+    """Import the pool from the disks on which this host last saw it, or else search all disks."""
+    known_disks = pooldisks.folder(guid)
+    check = device_check(host, params, permit.known)
+    pooldisks.forget(params.pool)
+    if known_disks and (check is None or check.is_complete_in(known_disks)):
         try:
-            zpool.import_pool(host.run, p.pool, force=permit.force, timeout_s=IMPORT_S, guid=guid, folder=own)
+            zpool.import_pool(
+                host.run, params.pool, force=permit.force, timeout_s=IMPORT_S, guid=guid, folder=known_disks
+            )
             pooldisks.imported(guid)
             return
         except zpool.PoolNotFound:
@@ -121,29 +128,29 @@ def brought(host: Host, p: Params, permit: Permit, guid: str) -> None:
                 raise
     try:
         if check is None:
-            zpool.import_pool(host.run, p.pool, force=permit.force, timeout_s=IMPORT_S, guid=guid)
+            zpool.import_pool(host.run, params.pool, force=permit.force, timeout_s=IMPORT_S, guid=guid)
         else:
             check.import_pool(permit.force, IMPORT_S)
     except zpool.PoolNotFound:
-        other = next((one for one in zpool.found(host.run) if one.name == p.pool), None) if guid else None
+        other = next((entry for entry in zpool.found(host.run) if entry.name == params.pool), None) if guid else None
         if other is None:
             raise
-        raise foreign(p, other.guid, guid) from None
+        raise foreign(params, other.guid, guid) from None
 
 
-def foreign(p: Params, guid: str, wanted: str) -> zpool.PoolForeign:
+def foreign(params: Params, guid: str, wanted: str) -> zpool.PoolForeign:
     return zpool.PoolForeign(
-        f"the pool {p.pool} that this host sees is another one: its GUID is {guid}, the group's is {wanted}",
-        f"connect the disks of the right one; if it was replaced on purpose: {accept()}",
+        f"the pool {params.pool} that this host sees is a different pool: its GUID is {guid}, the group's is {wanted}",
+        f"connect the disks of the right pool; if it was replaced on purpose: {accept()}",
     )
 
 
-def came_up(host: Host, p: Params) -> bool:
-    """Is the pool imported where no start has been? The host's kernel has done that at boot; not again at the next."""
-    if zpool.health(host.run, p.pool) is None:
+def came_up(host: Host, params: Params) -> bool:
+    """Return whether the kernel imported the pool at boot, and keep it from doing so at the next boot."""
+    if zpool.health(host.run, params.pool) is None:
         return False
-    with contextlib.suppress(SundogError):  # an export takes it out of the cache file as well
-        zpool.uncache_pool(host.run, p.pool)
+    with contextlib.suppress(SundogError):  # an export also removes the pool from the cache file
+        zpool.uncache_pool(host.run, params.pool)
     return True
 
 
@@ -155,143 +162,162 @@ def refuse_broken(pool: str, health: str) -> None:
         )
 
 
-def is_suspended(host: Host, p: Params, trouble: zpool.Trouble) -> bool:
-    """During a resilver `zpool status` hides a suspension: then the kernel is asked, or else the disks are read."""
-    if p.pool in trouble.suspended:
+def is_suspended(host: Host, params: Params, trouble: zpool.Trouble) -> bool:
+    """Return whether the pool is suspended.
+
+    During a resilver, `zpool status` hides a suspension. The kernel is then queried, or failing that the disks are
+    read.
+    """
+    if params.pool in trouble.suspended:
         return True
-    if p.pool not in trouble.resilvering:
+    if params.pool not in trouble.resilvering:
         return False
-    refuses = zpool.refuses_io(host.run, p.pool)
-    return second_look(host, p).condition is Condition.FAILED if refuses is None else refuses
+    refuses = zpool.refuses_io(host.run, params.pool)
+    return second_look(host, params).condition is Condition.FAILED if refuses is None else refuses
 
 
-def stop(host: Host, p: Params) -> None:
-    """Export the pool; success if it is not imported. Raises PoolBusy, which names who holds it, PoolSuspended."""
-    health = zpool.health(host.run, p.pool)
+def stop(host: Host, params: Params) -> None:
+    """Export the pool if it is imported. Raises PoolBusy, which names the blocking processes, or PoolSuspended."""
+    health = zpool.health(host.run, params.pool)
     if health is None:
         return
-    if is_suspended(host, p, zpool.trouble(host.run)) or health == "SUSPENDED":
-        refuse_broken(p.pool, "SUSPENDED")
-    until = time.monotonic() + STOP_S
+    if is_suspended(host, params, zpool.trouble(host.run)) or health == "SUSPENDED":
+        refuse_broken(params.pool, "SUSPENDED")
+    deadline = time.monotonic() + STOP_S
     for pause_s in (*BUSY_PAUSES_S, None):
         try:
-            zpool.export_pool(host.run, p.pool, timeout_s=until - time.monotonic())
+            zpool.export_pool(host.run, params.pool, timeout_s=deadline - time.monotonic())
             return
         except zpool.PoolBusy as busy:
             if pause_s is None:
-                busy.what += held_by(host, p)
+                busy.what += held_by(host, params)
                 raise
-        # Processes that were told to end a moment ago may not be gone yet.
+        # Processes that were just signalled may not have exited yet.
         time.sleep(pause_s)
 
 
-def held_by(host: Host, p: Params) -> str:
-    """Who holds the pool, as the end of an error's sentence; "" if that is nobody."""
+def held_by(host: Host, params: Params) -> str:
+    """Return the blocking processes and mounts as a suffix for an error message, or "" if there are none."""
     try:
-        named = holders(host, p, everybody=True)
+        blockers = holders(host, params, everybody=True)
     except SundogError as error:
-        # Busy is what the operator must know first.
-        return f" (by whom could not be found out: {error.what})"
-    return f" ({', '.join(named)})" if named else ""
+        # Do not let this error hide the more important one, that the pool is busy.
+        return f" (cannot list the blocking processes: {error.what})"
+    return f" ({', '.join(blockers)})" if blockers else ""
 
 
-def probe(host: Host, p: Params) -> State:
-    """Its health, mounts and shares. Four commands for all pools of the host; none touches a disk of a healthy pool."""
-    here = zpool.pools(host.run).get(p.pool)
-    if here is None:
-        return State(Condition.OFFLINE, f"pool {p.pool} is not imported")
+def probe(host: Host, params: Params) -> State:
+    """Check the pool's health, mounts and shares.
+
+    Four commands serve all pools of the host, and none of them touches a disk of a healthy pool.
+    """
+    imported = zpool.pools(host.run).get(params.pool)
+    if imported is None:
+        return State(Condition.OFFLINE, f"pool {params.pool} is not imported")
     trouble = zpool.trouble(host.run)
-    health = "SUSPENDED" if is_suspended(host, p, trouble) else here.health
+    health = "SUSPENDED" if is_suspended(host, params, trouble) else imported.health
     if health not in WORKING:
-        # Not even an export works then: it waits for a write that never ends.
-        return State(Condition.FAILED, f"pool {p.pool} is {health} on this host", RESET)
-    found = poolmounts.check(host.run, p.pool)
-    if found.failure:
-        return State(Condition.FAILED, found.failure)
-    warnings = (found.warning, warning(host, p, health, bool(trouble.suspended)))
+        # Even an export cannot succeed then: it waits for a write that never completes.
+        return State(Condition.FAILED, f"pool {params.pool} is {health} on this host", RESET)
+    mount_health = poolmounts.check(host.run, params.pool)
+    if mount_health.failure:
+        return State(Condition.FAILED, mount_health.failure)
+    warnings = (mount_health.warning, warning(host, params, health, bool(trouble.suspended)))
     return State(Condition.ONLINE, health, warning="; ".join(filter(None, warnings)))
 
 
-def warning(host: Host, p: Params, health: str, others_hang: bool) -> str:
-    """In steps, so that a pool that fills up is told of three times and not with each percent."""
+def warning(host: Host, params: Params, health: str, others_hang: bool) -> str:
+    """Return a warning if the pool is nearly full or degraded, or else "".
+
+    Usage is reported in steps, so a pool that fills up causes three warnings instead of one for each percent.
+    """
     percent = 0
     if not others_hang:  # `zfs get` goes through all pools, and would wait for them
         with contextlib.suppress(SundogError):
-            percent = zfs.filled(host.run).get(p.pool, 0)
+            percent = zfs.filled(host.run).get(params.pool, 0)
     level = next((level for level in FULL if percent >= level), 0)
     if level:
-        return f"pool {p.pool} is {f'more than {level} % ' if percent < 100 else ''}full: free space, or add a disk"
-    return f"pool {p.pool} is DEGRADED, not all its disks work: zpool status {p.pool}" if health == "DEGRADED" else ""
+        return (
+            f"pool {params.pool} is {f'more than {level} % ' if percent < 100 else ''}full: free space, or add a disk"
+        )
+    return (
+        f"pool {params.pool} is DEGRADED, not all its disks work: zpool status {params.pool}"
+        if health == "DEGRADED"
+        else ""
+    )
 
 
-def lost(host: Host, p: Params) -> str:
-    """Why only a reset of this host ends it; "" if it can be stopped. Raises SundogError."""
+def lost(host: Host, params: Params) -> str:
+    """Return why only a host reset can stop the pool, or "" if it can be stopped. Raises SundogError."""
     try:
-        state = probe(host, p)
+        state = probe(host, params)
     except SundogError:
-        state = second_look(host, p)
+        state = second_look(host, params)
     return state.detail if state.condition is Condition.FAILED and state.cure == RESET else ""
 
 
-def second_look(host: Host, p: Params) -> State:
-    """Past ZFS, which does not answer as long as one pool of the host hangs in an export: are the disks there?"""
-    disks: Sequence[str] = pooldisks.raw(p.pool)
+def second_look(host: Host, params: Params) -> State:
+    """Read the pool's disks directly. ZFS does not respond while any pool of the host hangs in an export."""
+    disks: Sequence[str] = pooldisks.raw(params.pool)
     step = max(1, len(disks) // READ_MOST)
-    asked = disks[::step][:READ_MOST]
-    if not asked:
-        return State(Condition.UNKNOWN, f"it is not known on which disks pool {p.pool} is")
-    lost = [
+    sample = disks[::step][:READ_MOST]
+    if not sample:
+        return State(Condition.UNKNOWN, f"the disks of pool {params.pool} are unknown")
+    unreadable = [
         disk
-        for disk in asked
+        for disk in sample
         if not host.run([DD, f"if={disk}", "of=/dev/null", "bs=8k", "count=1"], timeout_s=READ_S).ok
     ]
-    if 2 * len(lost) > len(asked):
-        return State(Condition.FAILED, f"pool {p.pool}: this host cannot read {', '.join(lost)}", RESET)
-    return State(Condition.ONLINE, "zpool does not answer, and the disks can be read")
+    if 2 * len(unreadable) > len(sample):
+        return State(Condition.FAILED, f"pool {params.pool}: this host cannot read {', '.join(unreadable)}", RESET)
+    return State(Condition.ONLINE, "zpool does not respond, but the disks can be read")
 
 
-def known(host: Host, p: Params) -> dict[str, str]:
-    """The GUID of the pool, if it is imported here. Notes where its disks are and where it is mounted, for later."""
+def known(host: Host, params: Params) -> dict[str, str]:
+    """Return the pool's GUID if it is imported here, and record its disks and mount points for later starts."""
     from sundog.resource.parts import poolkeys
 
-    here = zpool.pools(host.run).get(p.pool)
-    if here is None or not here.guid or here.health not in WORKING:
+    imported = zpool.pools(host.run).get(params.pool)
+    if imported is None or not imported.guid or imported.health not in WORKING:
         return {}
-    pooldisks.note_imported(host.run, p.pool, here.guid)
-    if pooldisks.mounts_are_old(here.guid):
-        pooldisks.note_mounts(here.guid, [one.mountpoint for one in zfs.file_systems(host.run, p.pool) if one.wanted])
-    return {thing(p): here.guid, **poolkeys.told(host, p.pool)}
+    pooldisks.note_imported(host.run, params.pool, imported.guid)
+    if pooldisks.mounts_are_old(imported.guid):
+        pooldisks.note_mounts(
+            imported.guid,
+            [file_system.mountpoint for file_system in zfs.file_systems(host.run, params.pool) if file_system.wanted],
+        )
+    return {thing(params): imported.guid, **poolkeys.told(host, params.pool)}
 
 
-def is_other(host: Host, p: Params, known: Mapping[str, str]) -> bool:
-    """Has it another GUID than it was known by? The probe has asked the same command."""
-    here = zpool.pools(host.run).get(p.pool)
-    return here is not None and here.guid not in ("", known.get(thing(p), here.guid))
+def is_other(host: Host, params: Params, known: Mapping[str, str]) -> bool:
+    """Return whether the pool's GUID differs from the recorded one. This shares its command with the probe."""
+    imported = zpool.pools(host.run).get(params.pool)
+    return imported is not None and imported.guid not in ("", known.get(thing(params), imported.guid))
 
 
-def holders(host: Host, p: Params, everybody: bool = False) -> list[str]:
-    """Who uses the pool's file systems, and what is mounted in them; `everybody`: the cluster's own, too."""
+def holders(host: Host, params: Params, everybody: bool = False) -> list[str]:
+    """Describe the processes, mounts and logical units that block an export; with `everybody`, the cluster's too."""
     from sundog.resource.parts import holding
 
-    places = holding.of_pool(host, p.pool)
+    mountpoints = holding.of_pool(host, params.pool)
     return [
-        *holding.processes(host, places, everybody),
-        *holding.mounts(host, places, p.pool, everybody),
-        *holding.volumes(host, p.pool, everybody),
+        *holding.processes(host, mountpoints, everybody),
+        *holding.mounts(host, mountpoints, params.pool, everybody),
+        *holding.volumes(host, params.pool, everybody),
     ]
 
 
-def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activity]:
-    """Is the group's pool imported here, under any name? Another pool with its name does not count."""
-    guid = known.get(thing(p), "")
-    for name, here in zpool.pools(host.run).items():
-        if here.guid == guid if guid and here.guid else name == p.pool:
+def activity(host: Host, params: Params, known: Mapping[str, str]) -> Optional[Activity]:
+    """Detect whether the group's pool is imported here, under any name. Another pool with its name does not count."""
+    guid = known.get(thing(params), "")
+    for name, imported in zpool.pools(host.run).items():
+        if imported.guid == guid if guid and imported.guid else name == params.pool:
             try:
-                unusual = how_imported(host, p, name, here.health, known)
+                unusual = how_imported(host, params, name, imported.health, known)
             except SundogError:
                 unusual = ["and cannot be checked"]
             return Activity(
-                " ".join([f"pool {p.pool} is imported", *unusual]),
+                " ".join([f"pool {params.pool} is imported", *unusual]),
                 f"zpool export {name}",
                 adoptable=not unusual,
                 writes=f"with {zpool.READ_ONLY}" not in unusual,
@@ -299,42 +325,42 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
     return None
 
 
-def how_imported(host: Host, p: Params, name: str, health: str, known: Mapping[str, str]) -> list[str]:
-    """What keeps a start from adopting the pool that is imported as `name`. Raises SundogError."""
-    renamed = [f"as {name}"] if name != p.pool else []
+def how_imported(host: Host, params: Params, name: str, health: str, known: Mapping[str, str]) -> list[str]:
+    """Return the reasons why a start cannot adopt the pool that is imported as `name`. Raises SundogError."""
+    renamed = [f"as {name}"] if name != params.pool else []
     if health not in WORKING:
         return [*renamed, f"and {health}"]
     unusual = [*renamed, *(f"with {option}" for option in zpool.import_options(host.run, name))]
-    check = None if unusual else device_check(host, p, known)
+    check = None if unusual else device_check(host, params, known)
     return ["from stale devices alone"] if check is not None and check.judge_imported().stale else unusual
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
-    """Is the group's own pool to be seen from here, and would this host be known by its own hostid?"""
+def preflight(host: Host, params: Params, known: Mapping[str, str] = {}) -> list[Problem]:
+    """Check that this host sees the group's pool and has a hostid."""
     from sundog.resource.parts import poolkeys
 
-    problems = [*poolkeys.problems(p.pool, known)]
+    problems = [*poolkeys.problems(params.pool, known)]
     if int(host.hostid(), 16) == 0:
         problems.append(
             Problem(
                 "this host has no hostid, by which a pool knows its owner",
-                "svcadm restart svc:/system/hostid, then reboot",
+                "this host has no hostid, which a pool needs to identify its owner",
             )
         )
-    if zpool.health(host.run, p.pool) is not None:
+    if zpool.health(host.run, params.pool) is not None:
         return [
             *problems,
             Problem(
-                f"pool {p.pool} is imported here although its group does not run here",
-                f"zpool export {p.pool}; but if another host has it too, both write to it: end this "
-                "one at once, by 'uadmin 5 1'",
+                f"pool {params.pool} is imported here although its group does not run here",
+                f"zpool export {params.pool}; but if another host has also imported it, both write to it: halt this "
+                "host at once with 'uadmin 5 1'",
             ),
         ]
-    check = device_check(host, p, known)
+    check = device_check(host, params, known)
     try:
         if check is not None and check.select().has_outsiders:
             # A listing would show the pool as a former device remembers it.
-            return [*problems, *taken(host, p, known.get(thing(p), ""))]
+            return [*problems, *taken(host, params, known.get(thing(params), ""))]
     except ConfigProblem as refused:
         return [*problems, Problem(refused.what, refused.remedy)]
     try:
@@ -344,66 +370,70 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Prob
         if failed.done.timed_out:
             return problems
         raise
-    problems += restored.problems(p.pool, listed, known)
-    return [*problems, *unseen(p, listed, known.get(thing(p), "")), *taken(host, p, known.get(thing(p), ""))]
+    problems += restored.problems(params.pool, listed, known)
+    return [
+        *problems,
+        *unseen(params, listed, known.get(thing(params), "")),
+        *taken(host, params, known.get(thing(params), "")),
+    ]
 
 
-def unseen(p: Params, listed: Sequence[zpool.Importable], guid: str) -> list[Problem]:
-    """What is wrong with the pool as `zpool import` lists it. Notes its disks."""
-    named = [one for one in listed if one.name == p.pool]
-    mine = [one for one in listed if one.guid == guid] if guid else named
-    if not mine and named:
-        other = foreign(p, named[0].guid, guid)
+def unseen(params: Params, listed: Sequence[zpool.Importable], guid: str) -> list[Problem]:
+    """Return the pool's problems in the listing of `zpool import`, and record its disks."""
+    named = [entry for entry in listed if entry.name == params.pool]
+    matches = [entry for entry in listed if entry.guid == guid] if guid else named
+    if not matches and named:
+        other = foreign(params, named[0].guid, guid)
         return [Problem(other.what, other.remedy)]
-    if not mine:
+    if not matches:
         return [
             Problem(
-                f"pool {p.pool} is on no device that this host sees",
+                f"pool {params.pool} is not on any device that this host sees",
                 "compare 'zpool import' and 'format' here with a host that sees it",
             )
         ]
-    if len(mine) > 1:
+    if len(matches) > 1:
         return [
             Problem(
-                f"this host sees {len(mine)} pools {p.pool}, and which is the group's is not known yet: "
-                + ", ".join(one.guid for one in mine),
-                "give the others another name: zpool import ID NEWNAME && zpool export NEWNAME",
+                f"this host sees {len(matches)} pools named {params.pool}, and the group's GUID is not known yet: "
+                + ", ".join(entry.guid for entry in matches),
+                "rename the others: zpool import ID NEWNAME && zpool export NEWNAME",
             )
         ]
-    pooldisks.note(mine[0])
-    for one in listed:
-        spare = next((disk for disk in mine[0].spares if disk in one.spares and one is not mine[0]), None)
+    pooldisks.note(matches[0])
+    for entry in listed:
+        spare = next((disk for disk in matches[0].spares if disk in entry.spares and entry is not matches[0]), None)
         if spare is not None:
             return [
                 Problem(
-                    f"disk {spare} is a spare of pool {p.pool} and of pool {one.name}: two hosts could use it "
+                    f"disk {spare} is a spare of pool {params.pool} and of pool {entry.name}: two hosts could use it "
                     "at once, and a pool that uses it cannot be exported",
-                    f"zpool remove {p.pool} {spare}, where the pool is imported",
+                    f"zpool remove {params.pool} {spare}, where the pool is imported",
                 )
             ]
-    if mine[0].newer:
+    if matches[0].newer:
         return [
             Problem(
-                f"pool {p.pool} has been upgraded, and the ZFS of this host is too old for it",
-                "update this host; 'zpool import' names the features that it lacks",
+                f"pool {params.pool} has been upgraded, and the ZFS of this host is too old for it",
+                "update this host; 'zpool import' lists the missing features",
             )
         ]
-    if mine[0].state not in WORKING and not mine[0].elsewhere:
+    if matches[0].state not in WORKING and not matches[0].elsewhere:
         return [
             Problem(
-                f"pool {p.pool} would be {mine[0].state or 'unreadable'} here: {mine[0].status}",
-                "zpool import tells which devices are missing",
+                f"pool {params.pool} would be {matches[0].state or 'unreadable'} here: {matches[0].status}",
+                "'zpool import' shows which devices are missing",
             )
         ]
     return []
 
 
-def taken(host: Host, p: Params, guid: str) -> list[Problem]:
-    """Is something in the places where the pool was mounted on this host?"""
+def taken(host: Host, params: Params, guid: str) -> list[Problem]:
+    """Check that the mount points that the pool last had on this host are free."""
     problems = []
-    for place in pooldisks.mounts(guid):
+    for mountpoint in pooldisks.mounts(guid):
         try:
-            mounts.refuse_taken(host.run, p.pool, place)
-        except mounts.PlaceTaken as wrong:
-            problems.append(Problem(wrong.what, wrong.remedy))
+            mounts.refuse_taken(host.run, params.pool, mountpoint)
+        except mounts.PlaceTaken as error:
+            problems.append(Problem(error.what, error.remedy))
     return problems

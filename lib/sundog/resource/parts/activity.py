@@ -1,4 +1,7 @@
-"""Asks whether resources are active on this host, by their types or by an operator's probe command. Calls block."""
+"""Checks whether resources are active on this host, through their types or a user-defined probe command.
+
+All calls block.
+"""
 
 from typing import Any, Mapping, Optional, Sequence
 
@@ -13,47 +16,47 @@ from sundog.solaris.run import Done, Run
 Question = tuple[Resource, Mapping[str, str]]
 
 
-def check_resources(host: Host, questions: Sequence[Question]) -> dict[int, Optional[Activity]]:
-    """Return the answers by the position of their questions. A check that fails has no answer."""
-    answers = {}
-    for position, (one, known) in enumerate(questions):
+def check_resources(host: Host, queries: Sequence[Question]) -> dict[int, Optional[Activity]]:
+    """Return the results by the position of their queries. A check that fails has no result."""
+    results = {}
+    for position, (config, known) in enumerate(queries):
         try:
-            answers[position] = resource.module(one.type).activity(host, one.params, known)
+            results[position] = resource.module(config.type).activity(host, config.params, known)
         except Exception:  # noqa: BLE001 (the preflight reports a failing command or a defective type)
             continue
-    return answers
+    return results
 
 
-def probe_command(one: Resource) -> str:
+def probe_command(config: Resource) -> str:
     """Return the operator's probe command if it may run where the resource is stopped, else ""."""
-    command = _hook(one, "probe_command")
-    return str(command(one.params)) if command is not None and one.watch.on and one.watch.standby else ""
+    command = _hook(config, "probe_command")
+    return str(command(config.params)) if command is not None and config.watch.on and config.watch.standby else ""
 
 
-def has_check(one: Resource) -> bool:
-    """Can its type tell whether it is active here?"""
-    return one.watch.standby and _hook(one, "activity") is not None
+def has_check(config: Resource) -> bool:
+    """Return whether the resource can be checked for activity on a standby."""
+    return config.watch.standby and _hook(config, "activity") is not None
 
 
-def run_probe(run: Run, one: Resource) -> Optional[bool]:
-    """Run the probe command. Return whether it says that the resource runs, or None if it cannot tell."""
+def run_probe(run: Run, config: Resource) -> Optional[bool]:
+    """Run the probe command. Return whether the resource is running, or None if that is unknown."""
     try:
-        condition = resource.module(one.type).probe(_ProbeHost(run, one.watch.within_s), one.params).condition
+        condition = resource.module(config.type).probe(_ProbeHost(run, config.watch.within_s), config.params).condition
     except Exception:  # noqa: BLE001 (as above)
         return None
     return {Condition.ONLINE: True, Condition.OFFLINE: False}.get(condition)
 
 
-def _hook(one: Resource, name: str) -> Any:
-    """A type that cannot be loaded has no hooks, and must not end the coordinator."""
+def _hook(config: Resource, name: str) -> Any:
+    """Return a hook, or None. A type that cannot be loaded has no hooks, and must not crash the coordinator."""
     try:
-        return resource.hook(one.type, name)
+        return resource.hook(config.type, name)
     except ConfigProblem:
         return None
 
 
 class _ProbeHost(Host):
-    """A host on which an operator's command has the time of one health check."""
+    """A Host that limits a user-defined command to the timeout of one health check."""
 
     def __init__(self, run: Run, within_s: float) -> None:
         super().__init__(run)

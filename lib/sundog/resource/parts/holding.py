@@ -1,7 +1,7 @@
-"""Who would hold up the stop of a pool or a zone: whoever uses its file systems.
+"""Finds the processes, mounts and logical units that would block the stop of a pool, file system or zone.
 
-Before a stop what the cluster's own resources have begun and mounted is left out, as it stops with them; after one that
-has failed `everybody` is named.
+Before a stop, those that belong to the cluster's own resources are omitted, because they stop with the group. After a
+failed stop, the caller passes `everybody` to list them all.
 """
 
 from typing import Collection, Sequence
@@ -21,63 +21,68 @@ RESOURCES = OURS + "resource/*"
 MOST = 5
 
 
-def processes(host: Host, places: Sequence[str], everybody: bool = False) -> list[str]:
-    """ "process 312 (sh) of ann sits in /tank/home", for each of them. Raises SundogError."""
-    found = users.users(host.run, places)
-    if found and not everybody:
+def processes(host: Host, mountpoints: Sequence[str], everybody: bool = False) -> list[str]:
+    """Describe each process that uses one of the mount points, with its ID, name and user. Raises SundogError."""
+    blockers = users.users(host.run, mountpoints)
+    if blockers and not everybody:
         owners = contract.owners(host.run)
-        switched = smf.each(host.run, "sundog/fmri", SERVICES).values()
-        # What is in a zone stops with it; what has no service at all was begun by the kernel.
-        found = [
-            one
-            for one in found
-            if one.pid not in owners
-            or owners[one.pid]
-            and not owners[one.pid].startswith(OURS)
-            and owners[one.pid] not in switched
+        managed_services = smf.each(host.run, "sundog/fmri", SERVICES).values()
+        # A process in a zone stops with the zone. A process without any service was started by the kernel.
+        blockers = [
+            user
+            for user in blockers
+            if user.pid not in owners
+            or owners[user.pid]
+            and not owners[user.pid].startswith(OURS)
+            and owners[user.pid] not in managed_services
         ]
-    known = users.names(host.run, [one.pid for one in found])
-    named = [
-        f"process {one.pid}{f' ({known[one.pid]})' if one.pid in known else ''}"
-        f"{f' of {one.login}' if one.login else ''} {one.how} {one.place}"
-        for one in found
+    names = users.names(host.run, [user.pid for user in blockers])
+    descriptions = [
+        f"process {user.pid}{f' ({names[user.pid]})' if user.pid in names else ''}"
+        f"{f' of {user.login}' if user.login else ''} {user.how} {user.place}"
+        for user in blockers
     ]
-    return [*named[:MOST], f"{len(named) - MOST} more processes use it"] if len(named) > MOST + 1 else named
+    return (
+        [*descriptions[:MOST], f"{len(descriptions) - MOST} more processes use it"]
+        if len(descriptions) > MOST + 1
+        else descriptions
+    )
 
 
-def mounts(host: Host, places: Sequence[str], pool: str, everybody: bool = False) -> list[str]:
-    """What else is mounted in the places of a pool, or shows them elsewhere. Raises SundogError."""
-    within = [
-        one
-        for one in mnttab.mounts(host.run)
-        if one.place not in places
-        and not one.in_zone
-        and any(is_below(one.source if one.kind == "lofs" else one.place, place) for place in places)
+def mounts(host: Host, mountpoints: Sequence[str], pool: str, everybody: bool = False) -> list[str]:
+    """Describe the other mounts below these mount points, and loopback mounts of them. Raises SundogError."""
+    nested = [
+        mount
+        for mount in mnttab.mounts(host.run)
+        if mount.place not in mountpoints
+        and not mount.in_zone
+        and any(is_below(mount.source if mount.kind == "lofs" else mount.place, place) for place in mountpoints)
     ]
-    ours = within and not everybody
-    pools = [pool, *(smf.each(host.run, "sundog/pool", POOLS).values() if ours else ())]
-    lower: Collection[str] = given(host, "mountpoint") if ours else ()
+    should_skip_managed = nested and not everybody
+    pools = [pool, *(smf.each(host.run, "sundog/pool", POOLS).values() if should_skip_managed else ())]
+    managed_mountpoints: Collection[str] = given(host, "mountpoint") if should_skip_managed else ()
     return [
-        f"{one.source} is mounted on {one.place} ({one.kind})"
-        for one in within
-        if (one.kind != "zfs" or one.source.partition("/")[0] not in pools) and one.place not in lower
+        f"{mount.source} is mounted on {mount.place} ({mount.kind})"
+        for mount in nested
+        if (mount.kind != "zfs" or mount.source.partition("/")[0] not in pools)
+        and mount.place not in managed_mountpoints
     ]
 
 
 def volumes(host: Host, pool: str, everybody: bool = False) -> list[str]:
-    """The pool's volumes that COMSTAR serves, each with how to end that. Raises SundogError."""
+    """Describe the pool's volumes that COMSTAR serves, each with the command that frees it. Raises SundogError."""
     served = units.of(host.run, pool)
     lists = given(host, "volumes") if served and not everybody else ()
-    ours = {volume for text in lists for volume in text.split(",")}
+    managed = {volume for text in lists for volume in text.split(",")}
     return [
-        f"{volume} is served as logical unit {unit}, until stmfadm delete-lu -k {unit}"
+        f"{volume} is served as logical unit {unit} (to release it: stmfadm delete-lu -k {unit})"
         for volume, unit in served.items()
-        if volume not in ours
+        if volume not in managed
     ]
 
 
 def given(host: Host, key: str) -> set[str]:
-    """What the cluster's resources have for a key of cluster.yaml. Raises CommandFailed."""
+    """Return the values that the cluster's resources have for a key of cluster.yaml. Raises CommandFailed."""
     try:
         return {decoded(value) for value in smf.each(host.run, f"sundog/{key}", RESOURCES).values()}
     except CommandFailed as failed:
@@ -87,25 +92,28 @@ def given(host: Host, key: str) -> set[str]:
 
 
 def below(host: Host, path: str) -> list[str]:
-    """The file systems of ZFS that are mounted at a path or below it. Raises SundogError."""
-    return [one.place for one in mnttab.mounts(host.run) if one.kind == "zfs" and is_below(one.place, path)]
+    """Return the ZFS mount points at or below a path. Raises SundogError."""
+    return [mount.place for mount in mnttab.mounts(host.run) if mount.kind == "zfs" and is_below(mount.place, path)]
 
 
 def of_pool(host: Host, pool: str) -> list[str]:
-    """Where a pool is mounted. Not as zfs(8) has it: the mount point of what a zone was given is one within that zone,
-    and the host may have a place of that name, as /export/home. Raises SundogError."""
+    """Return the pool's mount points in the global zone, from the mount table. Raises SundogError.
+
+    zfs(8) would show the mount point of a delegated dataset relative to its zone, and the host may have a directory of
+    the same name, such as /export/home.
+    """
     return [
-        one.place
-        for one in mnttab.mounts(host.run)
-        if one.kind == "zfs" and one.source.partition("/")[0] == pool and not one.in_zone
+        mount.place
+        for mount in mnttab.mounts(host.run)
+        if mount.kind == "zfs" and mount.source.partition("/")[0] == pool and not mount.in_zone
     ]
 
 
-def sentence(host: Host, places: Sequence[str]) -> str:
-    """The processes as the end of an error's sentence; "" if there are none, or nobody can tell."""
+def sentence(host: Host, mountpoints: Sequence[str]) -> str:
+    """Return the blocking processes as a suffix for an error message, or "" if there are none."""
     try:
-        named = processes(host, places, everybody=True)
+        descriptions = processes(host, mountpoints, everybody=True)
     except SundogError as error:
-        # Busy is what the operator must know first.
-        return f" (by whom could not be found out: {error.what})"
-    return f" ({', '.join(named)})" if named else ""
+        # Do not let this error hide the more important one, that the file system is busy.
+        return f" (cannot list the blocking processes: {error.what})"
+    return f" ({', '.join(descriptions)})" if descriptions else ""

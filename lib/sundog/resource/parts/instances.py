@@ -1,8 +1,8 @@
-"""The SMF instances of a configuration, as one batch of svccfg(8) subcommands.
+"""Generates the svccfg(8) subcommands that define the SMF instances of a configuration.
 
-Every parameter of a type is written on each instance, empty where it is absent, and the needs of an instance are one
-dependency group: so a change is only ever setprop, and nothing has to be known of what was there but the names of the
-instance and of its property groups. layout.py gives the batches to the host.
+Every parameter of a type is written on each instance, empty if it is absent, and all dependencies of an instance form
+one property group. A change therefore needs only setprop, and needs no knowledge of the previous state except the names
+of the instance and its property groups. resource/parts/layout.py runs the batches.
 """
 
 from typing import AbstractSet, Mapping, NamedTuple, Optional, Sequence
@@ -23,16 +23,16 @@ METHOD = "/lib/svc/method/sundog-resource"
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 GROUPS = "svc:/system/sundog/group:"
 GROUP_METHODS_S = (60, 60)
-#: For each service. `recovery.restarts` limits restarts; illumos would also refuse any fifth start within 40 minutes.
+#: Set on each service. `recovery.restarts` limits restarts; illumos would also refuse a fifth start in 40 minutes.
 NO_THROTTLE = (
     "setprop startd/critical_failure_count = integer: 1000000\nsetprop startd/critical_failure_period = integer: 1\n"
 )
 
 
 class Present(NamedTuple):
-    """What the repository has. An instance that `property_groups` does not name has all of its groups.
+    """The contents of the SMF repository. An instance that is not in `property_groups` has all its property groups.
 
-    `unfinished`: instances that svc.startd has not taken up yet.
+    `unfinished` are the instances that svc.startd does not manage yet.
     """
 
     instances: AbstractSet[str] = frozenset()
@@ -41,28 +41,28 @@ class Present(NamedTuple):
 
 
 class Settings(NamedTuple):
-    """Of one instance: its property groups as "NAME TYPE", and the subcommands that set all its properties."""
+    """The property groups of one instance as "NAME TYPE", and the subcommands that set all its properties."""
 
     property_groups: list[str]
     lines: list[str]
 
 
-def batch(cluster: Cluster, existing: AbstractSet[str], made: Mapping[str, Group] = {}) -> str:
-    """What makes the instances those of `cluster`; `existing` are the FMRIs that there are of ours now.
+def batch(cluster: Cluster, existing: AbstractSet[str], previous: Mapping[str, Group] = {}) -> str:
+    """Return the batch that makes the instances match `cluster`. `existing` are Sundog's current FMRIs.
 
-    Instances of groups that are gone are deleted last, and only if they do not run: svccfg refuses otherwise.
-    `made`: the groups that the existing instances were made from; properties that stay the same are left out.
+    Obsolete instances are deleted last, and svccfg refuses to delete one that is running. `previous` has the groups
+    from which the existing instances were generated, so that unchanged properties can be omitted.
     """
     groups = cluster.groups.values()
     wanted = {fmri for group in groups for fmri in of_group(group)}
-    return "".join(group_batch(group, Present(existing), made.get(group.name)) for group in groups) + deletion(
+    return "".join(group_batch(group, Present(existing), previous.get(group.name)) for group in groups) + deletion(
         existing - wanted
     )
 
 
-def group_batch(group: Group, present: Present, made_from: Optional[Group] = None) -> str:
-    """The part of `batch` for one group."""
-    before = settings(made_from) if made_from is not None else {}
+def group_batch(group: Group, present: Present, previous: Optional[Group] = None) -> str:
+    """Return the part of `batch` for one group."""
+    before = settings(previous) if previous is not None else {}
     lines: list[str] = []
     for fmri, wanted in settings(group).items():
         if fmri not in present.instances:
@@ -79,7 +79,11 @@ def group_batch(group: Group, present: Present, made_from: Optional[Group] = Non
         if fmri in present.property_groups:
             changes = _rewritten(wanted, present.property_groups[fmri])
         elif fmri in before:
-            changes = [f"addpg {one}" for one in wanted.property_groups if one not in before[fmri].property_groups]
+            changes = [
+                f"addpg {property_group}"
+                for property_group in wanted.property_groups
+                if property_group not in before[fmri].property_groups
+            ]
             changes += [line for line in wanted.lines if line not in before[fmri].lines]
         else:
             changes = wanted.lines
@@ -89,57 +93,65 @@ def group_batch(group: Group, present: Present, made_from: Optional[Group] = Non
 
 
 def _rewritten(wanted: Settings, property_groups: AbstractSet[str]) -> list[str]:
-    return [*(f"addpg {one}" for one in wanted.property_groups if one.split()[0] not in property_groups), *wanted.lines]
+    return [
+        *(
+            f"addpg {property_group}"
+            for property_group in wanted.property_groups
+            if property_group.split()[0] not in property_groups
+        ),
+        *wanted.lines,
+    ]
 
 
 def _finished(fmri: str) -> list[str]:
-    """These come last: svc.startd takes the instance up at once, and puts it in maintenance if `needs` is half written.
+    """Return the lines that complete a new instance. Solaris also needs general/complete, which illumos ignores.
 
-    Solaris also wants general/complete, which illumos ignores.
+    They must come last: svc.startd then manages the instance at once, and puts it in maintenance if `needs` is only
+    partly written.
     """
     return [f"setprop general/complete = astring: {quoted(fmri)}", "setprop general/enabled = boolean: false"]
 
 
 def settings(group: Group) -> dict[str, Settings]:
-    """By FMRI, for each instance of the group."""
-    found = {}
+    """Return the definition of each instance of the group, by FMRI."""
+    definitions = {}
     allowed = authorisation(group_authorisations(group.name, zones_of(group)))
     for resource in group.resources:
         common = instance(properties(group, resource), needed(group, resource))
-        own = own_groups(resource)
-        found[resource.instance(group.name)] = Settings(
-            common.property_groups + own.property_groups, [*common.lines, *own.lines, allowed]
+        extra = own_groups(resource)
+        definitions[resource.instance(group.name)] = Settings(
+            common.property_groups + extra.property_groups, [*common.lines, *extra.lines, allowed]
         )
     if group.rules.before or group.rules.together:
-        # Its stop or move takes other groups along, and SMF cannot ask for the rights to several.
+        # Stopping or moving this group affects other groups, and SMF cannot require authorisations for several.
         allowed = authorisation([AUTHORISATIONS[MANAGE], AUTHORISATIONS[CONFIGURE]])
-    common = instance({"group": group.name, "resource": ""}, list(found))
-    return {**found, group.instance: Settings(common.property_groups, [*common.lines, allowed])}
+    common = instance({"group": group.name, "resource": ""}, list(definitions))
+    return {**definitions, group.instance: Settings(common.property_groups, [*common.lines, allowed])}
 
 
 def of_group(group: Group) -> list[str]:
-    """The FMRIs of its instances."""
-    return [*(one.instance(group.name) for one in group.resources), group.instance]
+    """Return the FMRIs of the group's resources, followed by that of the group itself."""
+    return [*(member.instance(group.name) for member in group.resources), group.instance]
 
 
 def types_of(group: Group) -> set[str]:
-    """The types of its instances; "group" is that of its own."""
-    return {"group", *(one.type for one in group.resources)}
+    """Return the types of the group's instances, including "group" for the group's own instance."""
+    return {"group", *(member.type for member in group.resources)}
 
 
 def service_batch(type_name: str) -> str:
-    """What gives the service of a type the methods and parameters of its manifest in this release.
+    """Return the batch that gives a type's service the methods and parameters of this release's manifest.
 
-    svccfg ignores a changed manifest for a service that has instances of which none came from a manifest
-    (lscf_service_import). An instance gets the change with its next refresh.
+    svccfg ignores a changed manifest for a service that has instances, none of which came from a manifest
+    (lscf_service_import). An instance gets the change at its next refresh.
     """
     is_group = type_name == "group"
     lines = [f"select {GROUPS.rstrip(':') if is_group else fmris.RESOURCES + type_name}"]
     lines += [f'setprop sundog/{key} = astring: ""' for key in _keys(type_name)]
-    for method, limit_s in zip(("start", "stop"), GROUP_METHODS_S if is_group else trait(type_name, "METHODS_S")):
+    for method, timeout_s in zip(("start", "stop"), GROUP_METHODS_S if is_group else trait(type_name, "METHODS_S")):
         lines += [
             f"setprop {method}/exec = astring: {quoted(method_line(type_name, method))}",
-            f"setprop {method}/timeout_seconds = count: {limit_s}",
+            f"setprop {method}/timeout_seconds = count: {timeout_s}",
         ]
     in_contract = not is_group and trait(type_name, "IN_CONTRACT")
     lines.append(f"setprop startd/duration = astring: {'contract' if in_contract else 'transient'}")
@@ -147,7 +159,7 @@ def service_batch(type_name: str) -> str:
 
 
 def zones_of(group: Group) -> list[str]:
-    """The names of the zones that the group boots."""
+    """Return the names of the zones that the group boots."""
     return [
         value
         for resource in group.resources
@@ -157,53 +169,58 @@ def zones_of(group: Group) -> list[str]:
 
 
 def authorisation(names: Sequence[str]) -> str:
-    """The line by which svcadm asks for any of these."""
-    # svc.configd compares whole names: unlike chkauthattr, it does not take one without /OBJECT for all objects.
+    """Return the line that makes svcadm require any one of these authorisations."""
+    # svc.configd compares whole names. Unlike chkauthattr, it does not let a name without /OBJECT cover all objects.
     names = list(dict.fromkeys([*names, *(name.partition("/")[0] for name in names)]))
     return f"setprop general/action_authorization = astring: ({' '.join(map(quoted, names))})"
 
 
 def time_limits(cluster: Cluster, factors: Mapping[str, float]) -> str:
-    """What gives SMF's limits of methods these factors, by group. Those of a service are shared, and get the most."""
-    most = max(factors.values(), default=1.0)
+    """Return the batch that applies each group's timeout multiplier to its SMF method timeouts.
+
+    The timeouts of a service are shared by all groups, so they get the largest multiplier.
+    """
+    largest = max(factors.values(), default=1.0)
     lines = []
-    every = [(group.name, one) for group in cluster.groups.values() for one in group.resources]
-    for service, kind in {one.instance(group).rpartition(":")[0]: one.type for group, one in every}.items():
+    resources = [(group.name, member) for group in cluster.groups.values() for member in group.resources]
+    for service, type_name in {
+        member.instance(group).rpartition(":")[0]: member.type for group, member in resources
+    }.items():
         lines.append(f"select {service}")
         lines += [
-            f"setprop {method}/timeout_seconds = count: {limit_s * most:.0f}"
-            for method, limit_s in zip(("start", "stop"), trait(kind, "METHODS_S"))
+            f"setprop {method}/timeout_seconds = count: {timeout_s * largest:.0f}"
+            for method, timeout_s in zip(("start", "stop"), trait(type_name, "METHODS_S"))
         ]
-    for group, one in every:
-        lines.append(f"select {one.instance(group)}")
+    for group, member in resources:
+        lines.append(f"select {member.instance(group)}")
         lines += [
-            f"setprop {method}/timeout_seconds = count: {limit_s * factors.get(group, 1.0):.0f}"
-            for method, limit_s in _own_limits_s(one).items()
+            f"setprop {method}/timeout_seconds = count: {timeout_s * factors.get(group, 1.0):.0f}"
+            for method, timeout_s in _own_limits_s(member).items()
         ]
         lines.append("refresh")
     return "".join(line + "\n" for line in lines)
 
 
 def _own_limits_s(resource: Resource) -> dict[str, int]:
-    """By method, the time limits that its instance has in place of its service's."""
-    own = hook(resource.type, "in_smf")
-    groups = own(resource.params) if own is not None else {}
+    """Return, by method, the timeouts with which the instance overrides those of its service."""
+    in_smf = hook(resource.type, "in_smf")
+    groups = in_smf(resource.params) if in_smf is not None else {}
     limits = {method: groups.get(f"{method} method", {}).get("timeout_seconds") for method in ("start", "stop")}
     return {method: int(limit.removeprefix("count: ")) for method, limit in limits.items() if limit}
 
 
 def running(run: Run) -> list[str]:
-    """The names of the groups that run on this host, or are about to. Raises CommandFailed."""
-    found = smf.states(run, f"{GROUPS}*")
+    """Return the names of the groups that are running or starting on this host. Raises CommandFailed."""
+    states = smf.states(run, f"{GROUPS}*")
     return sorted(
         fmri[len(GROUPS) :]
-        for fmri, seen in found.items()
-        if seen.state not in (smf.DISABLED, *smf.UNFINISHED) or seen.moving
+        for fmri, status in states.items()
+        if status.state not in (smf.DISABLED, *smf.UNFINISHED) or status.moving
     )
 
 
 def deletion(obsolete: AbstractSet[str]) -> str:
-    """Groups before what they depend on."""
+    """Return the batch that deletes instances. Sorting puts groups before the resources that they depend on."""
     return "".join(f"delete {fmri}\n" for fmri in sorted(obsolete))
 
 
@@ -217,14 +234,15 @@ def names(type_name: str) -> Sequence[str]:
 
 
 def needed(group: Group, resource: Resource) -> list[str]:
-    by_name = {one.name: one.instance(group.name) for one in group.resources}
+    by_name = {member.name: member.instance(group.name) for member in group.resources}
     return [by_name[name] for name in resource.needs]
 
 
 def instance(values: Mapping[str, str], needs: Sequence[str]) -> Settings:
-    """What every instance has: its parameters and its needs."""
+    """Return the part of the definition that every instance has: its parameters and dependencies."""
     lines = [f"setprop sundog/{key} = astring: {quoted(value)}" for key, value in values.items()]
-    # What needs nothing of its group needs the coordinator, to ask it; it goes on when that is restarted.
+    # An instance without dependencies in its group depends on the coordinator, which grants its permit. It keeps
+    # running when the coordinator restarts.
     entities, restart_on = (needs, "restart") if needs else ([COORDINATOR], "none")
     lines += [
         "setprop needs/grouping = astring: require_all",
@@ -236,9 +254,9 @@ def instance(values: Mapping[str, str], needs: Sequence[str]) -> Settings:
 
 
 def own_groups(resource: Resource) -> Settings:
-    """The property groups that a type gives its instances besides."""
-    own = hook(resource.type, "in_smf")
-    groups = own(resource.params) if own is not None else {}
+    """Return the additional property groups that the resource's type defines."""
+    in_smf = hook(resource.type, "in_smf")
+    groups = in_smf(resource.params) if in_smf is not None else {}
     return Settings(
         list(groups),
         [
@@ -250,7 +268,7 @@ def own_groups(resource: Resource) -> Settings:
 
 
 def method_line(type_name: str, method: str) -> str:
-    """The command of a method as the manifest of its type has it, with svc.startd's tokens."""
+    """Return a method's command line as it appears in the type's manifest, with svc.startd's tokens."""
     return f"{METHOD} {type_name} {method} " + " ".join(f"{key}=%{{sundog/{key}}}" for key in _keys(type_name))
 
 

@@ -1,7 +1,7 @@
-"""Creates, changes and deletes this host's SMF instances, so that they match a configuration. All calls block.
+"""Creates, changes and deletes this host's SMF instances so that they match a configuration. All calls block.
 
-All groups go to svccfg in one batch. svccfg stops at its first error and keeps what it has done, so after an error
-each group gets a batch of its own: a group that SMF refuses does not cost the others their instances.
+All groups go to svccfg in one batch. svccfg stops at its first error and keeps the earlier changes, so after an error
+each group is retried in its own batch. A group that SMF rejects therefore does not affect the others.
 """
 
 import contextlib
@@ -21,7 +21,7 @@ OURS = (f"{fmris.RESOURCES}*", f"{instances.GROUPS}*")
 
 
 class LayoutFailed(SundogError):
-    """`causes`: group -> why its instances do not match the configuration. Those of all other groups do."""
+    """The instances of some groups do not match the configuration. `causes` maps each such group to the reason."""
 
     def __init__(self, causes: Mapping[str, str]) -> None:
         groups: dict[str, list[str]] = {}
@@ -36,15 +36,15 @@ class LayoutFailed(SundogError):
 
 
 class Layout:
-    """What one run of the coordinator has written to SMF. Its first `apply` writes everything."""
+    """Writes instances to SMF, and remembers what this coordinator has written. The first `apply` writes everything."""
 
     def __init__(self) -> None:
-        self._made: dict[str, Group] = {}  # what the instances were made from, where that is certain
+        self._made: dict[str, Group] = {}  # the groups whose instances are known to be written
         self._services: set[str] = set()  # types whose service has this release's methods
         self._factors: Mapping[str, float] = {}
 
     def apply(self, run: Run, cluster: Cluster) -> None:
-        """Raises LayoutFailed."""
+        """Make the SMF instances match the configuration. Raises LayoutFailed."""
         groups = [group for group in cluster.groups.values() if self._made.get(group.name) is not group]
         self._made = {name: group for name, group in self._made.items() if name in cluster.groups}
         try:
@@ -54,12 +54,12 @@ class Layout:
                 raise
             causes = {group.name: _cause(error) for group in groups}
         if self._factors:
-            self.stretch(run, cluster, self._factors)  # the batch has written the limits without their factors
+            self.stretch(run, cluster, self._factors)  # the batch wrote the timeouts without their multipliers
         if causes:
             raise LayoutFailed(causes)
 
     def stretch(self, run: Run, cluster: Cluster, factors: Mapping[str, float]) -> None:
-        """Multiply SMF's time limits of methods by these factors, by group. Raises CommandFailed."""
+        """Apply each group's timeout multiplier to its SMF method timeouts. Raises CommandFailed."""
         self._factors = factors
         states = smf.states(run, *OURS)
         present = {
@@ -70,7 +70,10 @@ class Layout:
         smf.configure(run, instances.time_limits(replace(cluster, groups=present), factors))
 
     def _write_all(self, run: Run, cluster: Cluster, groups: Sequence[Group]) -> dict[str, str]:
-        """Group -> why its batch failed. Raises SundogError if SMF does not answer."""
+        """Write the groups, and return the reason for each one that failed.
+
+        Raises SundogError if SMF does not respond.
+        """
         states = smf.states(run, *OURS)
         try:
             self._write(run, groups, states, set().union(*_obsolete(cluster, states).values()))
@@ -91,30 +94,32 @@ class Layout:
         return causes
 
     def _write(self, run: Run, groups: Sequence[Group], states: Mapping[str, smf.Seen], obsolete: set[str]) -> None:
-        made = {group.name: self._made.pop(group.name) for group in groups if group.name in self._made}
-        known = {fmri for group in made.values() for fmri in instances.of_group(group) if fmri in states}
+        previous = {group.name: self._made.pop(group.name) for group in groups if group.name in self._made}
+        known = {fmri for group in previous.values() for fmri in instances.of_group(group) if fmri in states}
         others = [fmri for group in groups for fmri in instances.of_group(group) if fmri not in known]
-        types = {kind for group in groups for kind in instances.types_of(group)} - self._services
-        svccfg.run_batch(run, "".join(_service_batch(kind) for kind in sorted(types)))
+        types = {type_name for group in groups for type_name in instances.types_of(group)} - self._services
+        svccfg.run_batch(run, "".join(_service_batch(type_name) for type_name in sorted(types)))
         self._services |= types
-        # Solaris may create `general` with the instance, and an interrupted batch leaves any part of one.
-        found = svccfg.add_instances(run, others, existing=states.keys())
+        # Solaris may create `general` with the instance, and an interrupted batch can leave an instance incomplete.
+        property_groups = svccfg.add_instances(run, others, existing=states.keys())
         unfinished = {fmri for fmri in others if fmri not in states or states[fmri].state in smf.UNFINISHED}
-        present = instances.Present(known | set(others), found, unfinished)
+        present = instances.Present(known | set(others), property_groups, unfinished)
         svccfg.run_batch(
-            run, "".join(_group_batch(group, present, made) for group in groups) + instances.deletion(obsolete)
+            run, "".join(_group_batch(group, present, previous) for group in groups) + instances.deletion(obsolete)
         )
         self._made.update({group.name: group for group in groups})
 
 
 def fingerprint(cluster: Cluster) -> str:
-    """Differs if this release would write anything else for the configuration than another has."""
+    """Return a digest of everything that this release writes to SMF for the configuration."""
     digest = hashlib.sha256()
     for group in cluster.groups.values():
         with contextlib.suppress(SundogError):  # `apply` reports it
             digest.update(_group_batch(group, instances.Present(), {}).encode())
-    for kind in sorted({kind for group in cluster.groups.values() for kind in instances.types_of(group)}):
-        digest.update(_service_batch(kind).encode())
+    for type_name in sorted(
+        {type_name for group in cluster.groups.values() for type_name in instances.types_of(group)}
+    ):
+        digest.update(_service_batch(type_name).encode())
     return digest.hexdigest()
 
 
@@ -122,26 +127,26 @@ def _service_batch(type_name: str) -> str:
     return instances.service_batch(type_name) + instances.NO_THROTTLE
 
 
-def _group_batch(group: Group, present: instances.Present, made: Mapping[str, Group]) -> str:
+def _group_batch(group: Group, present: instances.Present, previous: Mapping[str, Group]) -> str:
     try:
-        return instances.group_batch(group, present, made.get(group.name))
+        return instances.group_batch(group, present, previous.get(group.name))
     except SundogError:
         raise
     except Exception as error:
-        raise defect(" or ".join(sorted({one.type for one in group.resources})), error) from error
+        raise defect(" or ".join(sorted({resource.type for resource in group.resources})), error) from error
 
 
 def _obsolete(cluster: Cluster, existing: Iterable[str]) -> dict[str, set[str]]:
-    """The instances that the configuration does not have, by the group that they belonged to."""
+    """Return the instances that are no longer in the configuration, by the group that they belonged to."""
     wanted = {fmri for group in cluster.groups.values() for fmri in instances.of_group(group)}
-    found: dict[str, set[str]] = {}
+    by_group: dict[str, set[str]] = {}
     for fmri in set(existing) - wanted:
-        found.setdefault(fmris.parts(fmri)[1] or fmri.rpartition(":")[2], set()).add(fmri)
-    return dict(sorted(found.items()))
+        by_group.setdefault(fmris.parts(fmri)[1] or fmri.rpartition(":")[2], set()).add(fmri)
+    return dict(sorted(by_group.items()))
 
 
 def _timed_out(error: SundogError) -> bool:
-    """SMF hangs, and a batch for each group would only wait as long again."""
+    """Return whether SMF hangs, in which case a batch for each group would only time out again."""
     return isinstance(error, CommandFailed) and error.done.timed_out
 
 

@@ -1,7 +1,8 @@
-"""What the types that mount share: is it mounted, mount it, unmount it or say who is in the way, does it answer.
+"""Mounts, unmounts and checks file systems for the types dataset, filesystem and nas.
 
-A look reads the mount table, which asks no file system; only then df(1) asks the one it is about, in a process that is
-ended in time. df finds that by the device numbers of the table (df.c, devid_matches), so no other one can hang it.
+A health check first reads the mount table, which touches no file system. It then runs df(1) on the one file system, in
+a process with a timeout. df finds the file system by the device numbers in the table (df.c, devid_matches), so no other
+file system can hang it.
 """
 
 import os
@@ -23,27 +24,27 @@ UNMOUNT_S = 120.0
 ANSWER_S = 10.0
 SECOND_LOOK_S = 600.0  # watch.within shortens it
 BUSY_PAUSES_S = (0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2.0, 2.0, 2.0)
-FULL = 95  # percent, from which an operator is told
+FULL = 95  # usage from which the health check warns
 
 
 class PlaceTaken(ConfigProblem):
-    """Another file system is mounted where this one is to be."""
+    """Another file system is mounted on the mount point."""
 
 
 class FileSystemBusy(SundogError):
-    """It cannot be unmounted: somebody uses it."""
+    """The file system cannot be unmounted because it is in use."""
 
 
 class Mountpoint(TablePath):
-    """Where a file system is mounted."""
+    """The mount point of a file system."""
 
-    kind = "the place of a file system"
+    kind = "a mount point"
     example = "/shop"
     exclusive = "mountpoint"
 
 
 class MountOptions(Field):
-    """What follows -o of mount(8)."""
+    """The argument of `mount -o`."""
 
     kind = "options of mount(8)"
     example = "noatime,logging"
@@ -51,127 +52,148 @@ class MountOptions(Field):
     @classmethod
     def objection(cls, text: str) -> str:
         if "bg" in text.split(","):
-            return "with bg a mount that fails counts as made, and what needs it would write to the empty folder"
+            return (
+                "with bg, a failed mount counts as a success, and dependent resources would write to the empty "
+                "directory"
+            )
         return strangers(text, ",=_-.:/") if text else "it is empty"
 
     @property
     def refusal(self) -> str:
-        """mount(8) succeeds with m (ufs/mount/mount.c, MS_NOMNTTAB), and the next host would mount it as well."""
+        """Refuse m: mount(8) accepts it (ufs/mount/mount.c, MS_NOMNTTAB), and the next owner would mount it too."""
         hidden = "m" in self.split(",")
         return "with m the mount table does not list the mount, so a stop would leave it mounted" if hidden else ""
 
 
-def there(host: Host, place: str) -> Optional[mnttab.Mount]:
-    """What is mounted at a place; the last one hides the others. Raises CommandFailed."""
-    return next((one for one in reversed(mnttab.mounts(host.run)) if one.place == place), None)
+def there(host: Host, mountpoint: str) -> Optional[mnttab.Mount]:
+    """Return the topmost mount on a mount point, or None. Raises CommandFailed."""
+    return next((entry for entry in reversed(mnttab.mounts(host.run)) if entry.place == mountpoint), None)
 
 
-def is_mounted(host: Host, source: str, place: str) -> bool:
-    """Raises PlaceTaken where something else is, CommandFailed."""
-    found = there(host, place)
-    if found is not None and found.source != source:
-        raise PlaceTaken(f"{found.source} is mounted on {place}, where {source} is to be", f"umount {place}")
-    return found is not None
+def is_mounted(host: Host, source: str, mountpoint: str) -> bool:
+    """Return whether `source` is mounted there. Raises PlaceTaken if something else is, or CommandFailed."""
+    current = there(host, mountpoint)
+    if current is not None and current.source != source:
+        raise PlaceTaken(
+            f"{current.source} is mounted on {mountpoint}, the mount point of {source}", f"umount {mountpoint}"
+        )
+    return current is not None
 
 
-def refuse_link(place: str) -> None:
-    """Raises ConfigProblem."""
-    if os.path.realpath(place) != place:
+def refuse_link(mountpoint: str) -> None:
+    """Raise ConfigProblem if the path contains a symbolic link."""
+    if os.path.realpath(mountpoint) != mountpoint:
         raise ConfigProblem(
-            f"a part of {place} is a symbolic link, and this host does not list it by that name",
-            f"write {os.path.realpath(place)}",
+            f"{mountpoint} contains a symbolic link, so this host lists it under another path",
+            f"write {os.path.realpath(mountpoint)}",
         )
 
 
-def mount(host: Host, kind: str, source: str, place: str, options: str, timeout_s: float) -> Done:
-    """What mount(8) says of it; a folder for it is made where there is none. Raises ConfigProblem, OSError."""
+def mount(host: Host, fstype: str, source: str, mountpoint: str, options: str, timeout_s: float) -> Done:
+    """Create the mount point if it is missing, run mount(8) and return its result. Raises ConfigProblem, OSError."""
     refusal = MountOptions(options).refusal
     if refusal:
-        raise ConfigProblem(f"{source} is not mounted: {refusal}", "remove that option")
-    refuse_link(place)
-    os.makedirs(place, 0o755, exist_ok=True)
+        raise ConfigProblem(f"cannot mount {source}: {refusal}", "remove that option")
+    refuse_link(mountpoint)
+    os.makedirs(mountpoint, 0o755, exist_ok=True)
     return host.run(
-        [mnttab.MOUNT, "-F", kind, *(["-o", options] if options else []), source, place], timeout_s=timeout_s
+        [mnttab.MOUNT, "-F", fstype, *(["-o", options] if options else []), source, mountpoint], timeout_s=timeout_s
     )
 
 
-def unmount(host: Host, source: str, place: str, within_s: float = UNMOUNT_S, deaf: bool = False) -> None:
-    """Success if it is not mounted. `deaf`: by force, if it does not answer. Raises FileSystemBusy, CommandFailed."""
+def unmount(host: Host, source: str, mountpoint: str, timeout_s: float = UNMOUNT_S, deaf: bool = False) -> None:
+    """Unmount `source` if it is mounted. With `deaf`, use force if it does not respond.
+
+    Raises FileSystemBusy, CommandFailed.
+    """
     for pause_s in (*BUSY_PAUSES_S, None):
-        found = there(host, place)
-        if found is None or found.source != source:
+        current = there(host, mountpoint)
+        if current is None or current.source != source:
             return
-        done = host.run([UMOUNT, place], timeout_s=within_s)
-        # What waits for a silent server keeps the mount busy for ever.
-        if deaf and not done.ok and (done.timed_out or look(host, source, place).condition is not Condition.ONLINE):
-            done = host.run([UMOUNT, "-f", place], timeout_s=within_s)
-        if done.ok:
+        result = host.run([UMOUNT, mountpoint], timeout_s=timeout_s)
+        # A process that waits for an unresponsive server keeps the mount busy indefinitely.
+        if (
+            deaf
+            and not result.ok
+            and (result.timed_out or look(host, source, mountpoint).condition is not Condition.ONLINE)
+        ):
+            result = host.run([UMOUNT, "-f", mountpoint], timeout_s=timeout_s)
+        if result.ok:
             return
-        if "busy" not in done.said.lower():
-            # NFSv3 unmounts first, and then waits to tell the server (nfs/umount/umount.c, inform_server).
-            if there(host, place) != found:
+        if "busy" not in result.said.lower():
+            # NFSv3 unmounts first, and then blocks while it informs the server (nfs/umount/umount.c, inform_server).
+            if there(host, mountpoint) != current:
                 return
-            raise CommandFailed(done)
+            raise CommandFailed(result)
         if pause_s is None:
             break
-        # Processes that were told to end a moment ago may not be gone yet.
+        # Processes that were just signalled may not have exited yet.
         time.sleep(pause_s)
-    raise busy(host, source, place)
+    raise busy(host, source, mountpoint)
 
 
-def busy(host: Host, source: str, place: str, pool: str = "") -> FileSystemBusy:
-    """With those who use it."""
+def busy(host: Host, source: str, mountpoint: str, pool: str = "") -> FileSystemBusy:
+    """Return the error for a busy file system, with the blocking processes and mounts."""
     try:
-        named = ", ".join(holders(host, place, pool, everybody=True))
+        blockers = ", ".join(holders(host, mountpoint, pool, everybody=True))
     except SundogError as error:
-        # Busy is what the operator must know first.
-        named = f"by whom could not be found out: {error.what}"
+        # Do not let this error hide the more important one, that the file system is busy.
+        blockers = f"cannot list the blocking processes: {error.what}"
     return FileSystemBusy(
-        f"{source} is not unmounted: {place} is in use{f' ({named})' if named else ''}",
-        f"end what uses it: fuser -cu {place}",
+        f"cannot unmount {source}: {mountpoint} is in use{f' ({blockers})' if blockers else ''}",
+        f"stop the processes that use it: fuser -cu {mountpoint}",
     )
 
 
-def holders(host: Host, place: str, pool: str = "", everybody: bool = False) -> list[str]:
-    """Who would hold up the unmount; nobody where nothing is mounted: fuser would name the users of what is above.
+def holders(host: Host, mountpoint: str, pool: str = "", everybody: bool = False) -> list[str]:
+    """Describe the processes and mounts that would block the unmount.
 
-    `pool`: what is mounted of it below goes along.
+    The list is empty if nothing is mounted, because fuser would then report the users of the parent file system. Mounts
+    of `pool` below the mount point do not count, because they are unmounted too.
     """
-    if there(host, place) is None:
+    if there(host, mountpoint) is None:
         return []
-    return [*holding.processes(host, [place], everybody), *holding.mounts(host, [place], pool, everybody)]
+    return [*holding.processes(host, [mountpoint], everybody), *holding.mounts(host, [mountpoint], pool, everybody)]
 
 
-def look(host: Host, source: str, place: str) -> State:
-    """Is it mounted there, and does it answer? Raises CommandFailed, CommandNotRun."""
-    found = there(host, place)
-    if found is None:
-        return State(Condition.OFFLINE, f"{source} is not mounted on {place}")
-    if found.source != source:
-        return State(Condition.FAILED, f"{found.source} is mounted on {place}, not {source}")
-    done = host.run([DF, "-k", place], timeout_s=ANSWER_S)
-    if done.timed_out:
-        return State(Condition.UNKNOWN, f"{source} does not answer on {place}")
-    if not done.ok:
-        return State(Condition.FAILED, f"{place}: {done.last_line}")
-    used = re.search(r"\s(\d+)%", done.out)
+def look(host: Host, source: str, mountpoint: str) -> State:
+    """Check that `source` is mounted on its mount point and responds. Raises CommandFailed, CommandNotRun."""
+    current = there(host, mountpoint)
+    if current is None:
+        return State(Condition.OFFLINE, f"{source} is not mounted on {mountpoint}")
+    if current.source != source:
+        return State(Condition.FAILED, f"{current.source} is mounted on {mountpoint}, not {source}")
+    result = host.run([DF, "-k", mountpoint], timeout_s=ANSWER_S)
+    if result.timed_out:
+        return State(Condition.UNKNOWN, f"{source} does not respond on {mountpoint}")
+    if not result.ok:
+        return State(Condition.FAILED, f"{mountpoint}: {result.last_line}")
+    used = re.search(r"\s(\d+)%", result.out)
     full = used is not None and int(used[1]) >= FULL
     return State(
         Condition.ONLINE,
-        f"mounted on {place}",
-        warning=f"{source} is more than {FULL - 1} % full: free space on {place}" if full else "",
+        f"mounted on {mountpoint}",
+        warning=f"{source} is more than {FULL - 1} % full: free space on {mountpoint}" if full else "",
     )
 
 
-def left_here(host: Host, source: str, place: str) -> list[Problem]:
-    """What a standby says of its place: it must be free there, and no link."""
-    found = there(host, place)
-    if found is None:
+def left_here(host: Host, source: str, mountpoint: str) -> list[Problem]:
+    """Check on a standby that the mount point is free and contains no symbolic link."""
+    current = there(host, mountpoint)
+    if current is None:
         try:
-            refuse_link(place)
-        except ConfigProblem as wrong:
-            return [Problem(wrong.what, wrong.remedy)]
+            refuse_link(mountpoint)
+        except ConfigProblem as error:
+            return [Problem(error.what, error.remedy)]
         return []
-    if found.source == source:
-        return [Problem(f"{source} is mounted on {place} here although its group does not run here", f"umount {place}")]
-    return [Problem(f"{found.source} is mounted on {place} here, where {source} is to be", f"umount {place}")]
+    if current.source == source:
+        return [
+            Problem(
+                f"{source} is mounted on {mountpoint} here although its group does not run here", f"umount {mountpoint}"
+            )
+        ]
+    return [
+        Problem(
+            f"{current.source} is mounted on {mountpoint} here, the mount point of {source}", f"umount {mountpoint}"
+        )
+    ]

@@ -1,4 +1,4 @@
-"""The places where a pool's file systems are mounted: what is in the way there, and what may be cleared away."""
+"""Mounts the file systems that a pool's import has missed, and checks and clears their mount points."""
 
 import contextlib
 import os
@@ -13,108 +13,120 @@ from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage.pooldisks import is_below
 
 SHOWN = 3
-#: OmniOS says so in the place of a zone itself when it boots without the zone's pool: each host that has crashed with
-#: one does that (svc-zones, sysboot; omniosorg/pkg5, shared/log.ksh).
+#: OmniOS writes this log below the zonepath when it boots without the zone's pool, as every host does that crashed
+#: while it ran the zone (svc-zones, sysboot; omniosorg/pkg5, shared/log.ksh).
 TRACE = "/log/zone.log"
 
 
 class PlaceTaken(ConfigProblem):
-    """Something is in a place where a file system is to be mounted: it would be hidden, so ZFS refuses."""
+    """The mount point is not empty. ZFS refuses a mount that would hide its contents."""
 
 
 def complete(run: Run, pool: str) -> list[str]:
-    """Mount what an import should mount and is not mounted. Returns the names of all such file systems, sorted.
+    """Mount the file systems that the import should have mounted. Return the sorted names of all that are mounted.
 
     Raises PlaceTaken, CommandFailed.
     """
-    systems = zfs.file_systems(run, pool)
-    mounted = {one.name for one in systems if one.wanted and one.mounted}
-    lacking = zfs.unmounted(run, systems)
-    if not lacking:
+    file_systems = zfs.file_systems(run, pool)
+    mounted = {entry.name for entry in file_systems if entry.wanted and entry.mounted}
+    missing = zfs.unmounted(run, file_systems)
+    if not missing:
         return sorted(mounted)
-    places = [one.mountpoint for one in lacking]
-    # Where the upper one could not be mounted, ZFS has made folders in its place, and mounted the lower ones there.
-    lower = [one for one in systems if one.mounted and any(is_below(one.mountpoint, place) for place in places)]
-    guests = [
-        one
-        for one in mnttab.mounts(run)
-        if any(is_below(one.place, place) for place in places) and _is_clusters(run, pool, one)
+    mountpoints = [entry.mountpoint for entry in missing]
+    # If a parent could not be mounted, ZFS has created directories in its mount point and mounted the children there.
+    descendants = [
+        entry
+        for entry in file_systems
+        if entry.mounted and any(is_below(entry.mountpoint, mountpoint) for mountpoint in mountpoints)
     ]
-    for place in places:
-        refuse_taken(run, pool, place, [*(one.mountpoint for one in systems), *(one.place for one in guests)])
+    other_pool_mounts = [
+        entry
+        for entry in mnttab.mounts(run)
+        if any(is_below(entry.place, mountpoint) for mountpoint in mountpoints) and _is_clusters(run, pool, entry)
+    ]
+    for mountpoint in mountpoints:
+        refuse_taken(
+            run,
+            pool,
+            mountpoint,
+            [*(entry.mountpoint for entry in file_systems), *(entry.place for entry in other_pool_mounts)],
+        )
     moved: list[str] = []
     try:
-        for guest in sorted(guests, key=lambda one: one.place, reverse=True):
-            zfs.unmount(run, guest.source)
-            moved.insert(0, guest.source)
-        for one in sorted(lower, key=_place, reverse=True):
-            zfs.unmount(run, one.name)
-        for one in sorted([*lacking, *lower], key=_place):
-            clear(one.mountpoint)
+        for other_mount in sorted(other_pool_mounts, key=lambda entry: entry.place, reverse=True):
+            zfs.unmount(run, other_mount.source)
+            moved.insert(0, other_mount.source)
+        for entry in sorted(descendants, key=_place, reverse=True):
+            zfs.unmount(run, entry.name)
+        for entry in sorted([*missing, *descendants], key=_place):
+            clear(entry.mountpoint)
             try:
-                zfs.mount(run, one.name)
-                mounted.add(one.name)
-            except zfs.LeftOut as left:
-                log(f"sundog: {one.name} is left out: {left.what}")
+                zfs.mount(run, entry.name)
+                mounted.add(entry.name)
+            except zfs.LeftOut as skipped:
+                log(f"sundog: skipping {entry.name}: {skipped.what}")
     finally:
         for name in moved:
             zfs.mount(run, name)
     return sorted(mounted)
 
 
-def _is_clusters(run: Run, pool: str, one: mnttab.Mount) -> bool:
-    """Is it of another pool of a group, which has been faster to start?"""
-    other = one.source.partition("/")[0]
-    return one.kind == "zfs" and other != pool and other in smf.each(run, "sundog/pool", POOLS).values()
+def _is_clusters(run: Run, pool: str, mount: mnttab.Mount) -> bool:
+    """Return whether the mount belongs to another pool of the cluster, which happened to start first."""
+    other = mount.source.partition("/")[0]
+    return mount.kind == "zfs" and other != pool and other in smf.each(run, "sundog/pool", POOLS).values()
 
 
-def _place(one: zfs.FileSystem) -> str:
-    return one.mountpoint
+def _place(file_system: zfs.FileSystem) -> str:
+    return file_system.mountpoint
 
 
-def refuse_taken(run: Run, pool: str, place: str, own: Sequence[str] = ()) -> None:
-    """Raises PlaceTaken if anything but empty folders, and what is mounted of the pool itself, is in the place."""
+def refuse_taken(run: Run, pool: str, mountpoint: str, own: Sequence[str] = ()) -> None:
+    """Raise PlaceTaken if the mount point contains anything but empty directories and the mounts in `own`."""
     mounted = mnttab.mounts(run)
-    for one in mounted:
-        if one.place in own or one.place == place or not is_below(one.place, place):
+    for mount in mounted:
+        if mount.place in own or mount.place == mountpoint or not is_below(mount.place, mountpoint):
             continue
-        pools = one.kind == "zfs"
-        other = one.source.partition("/")[0] if pools else one.source
+        is_zfs = mount.kind == "zfs"
+        other = mount.source.partition("/")[0] if is_zfs else mount.source
         raise PlaceTaken(
-            f"{place}, where pool {pool} is to be mounted, has {one.place} of {'pool ' if pools else ''}{other} in it",
-            f"give one another place: zfs set mountpoint=PLACE {one.source}" if pools else f"umount {one.place}",
+            f"{mountpoint}, a mount point of pool {pool}, contains the mount {mount.place} of "
+            f"{'pool ' if is_zfs else ''}{other}",
+            f"change one of the mount points: zfs set mountpoint=PLACE {mount.source}"
+            if is_zfs
+            else f"umount {mount.place}",
         )
-    things = contents(place, frozenset(one.place for one in mounted))
-    if things:
-        more = f" and {len(things) - SHOWN} more" if len(things) > SHOWN else ""
+    entries = contents(mountpoint, frozenset(mount.place for mount in mounted))
+    if entries:
+        more = f" and {len(entries) - SHOWN} more" if len(entries) > SHOWN else ""
         raise PlaceTaken(
-            f"{place}, where pool {pool} is to be mounted, is not empty on this host: it has "
-            f"{', '.join(things[:SHOWN])}{more}",
-            f"look at it and move it away: ls -la {place}",
+            f"{mountpoint}, a mount point of pool {pool}, is not empty on this host: it contains "
+            f"{', '.join(entries[:SHOWN])}{more}",
+            f"inspect the contents and move them away: ls -la {mountpoint}",
         )
 
 
-def contents(place: str, mounted: AbstractSet[str]) -> list[str]:
-    """What is in a folder, without empty folders, traces and what is mounted below it; by the paths within."""
-    found: list[str] = []
-    for path, folders, files in os.walk(place):
-        folders[:] = sorted(name for name in folders if os.path.join(path, name) not in mounted)
-        links = [name for name in folders if os.path.islink(os.path.join(path, name))]
-        found += [
-            os.path.relpath(os.path.join(path, name), place)
+def contents(mountpoint: str, mounted: AbstractSet[str]) -> list[str]:
+    """Return the relative paths in a directory, except empty directories, zone boot logs and other mounts."""
+    entries: list[str] = []
+    for path, directories, files in os.walk(mountpoint):
+        directories[:] = sorted(name for name in directories if os.path.join(path, name) not in mounted)
+        links = [name for name in directories if os.path.islink(os.path.join(path, name))]
+        entries += [
+            os.path.relpath(os.path.join(path, name), mountpoint)
             for name in sorted([*files, *links])
             if not os.path.join(path, name).endswith(TRACE)
         ]
-        if len(found) > 100:
+        if len(entries) > 100:
             break
-    return found
+    return entries
 
 
-def clear(place: str) -> None:
-    """Remove traces and the empty folders in a place that has nothing else."""
-    for path, _, files in os.walk(place, topdown=False):
-        for trace in [name for name in files if os.path.join(path, name).endswith(TRACE)]:
-            os.unlink(os.path.join(path, trace))
-        if path != place:
+def clear(mountpoint: str) -> None:
+    """Remove zone boot logs and empty directories from a mount point that contains nothing else."""
+    for path, _, files in os.walk(mountpoint, topdown=False):
+        for boot_log in [name for name in files if os.path.join(path, name).endswith(TRACE)]:
+            os.unlink(os.path.join(path, boot_log))
+        if path != mountpoint:
             with contextlib.suppress(OSError):
                 os.rmdir(path)

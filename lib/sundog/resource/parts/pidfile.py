@@ -1,7 +1,7 @@
-"""The pid file of a server that an `exec` starts.
+"""Reads and validates the pid file of a server that an `exec` resource starts.
 
-The server writes the file; Sundog never does. A number in it counts only while that process is in a contract of the
-resource's instance. So a stale file never makes a resource look healthy, and no other process gets a signal.
+The server writes the file; Sundog never does. A pid counts only while that process is in a contract of the resource's
+instance. A stale file therefore never makes a resource look healthy, and no unrelated process gets a signal.
 """
 
 import contextlib
@@ -23,28 +23,31 @@ _ELAPSED = re.compile(r"(?:(\d+)-)?(?:(\d+):)?(\d+):(\d+)")  # ps -o etime: [[dd
 
 
 class Content(NamedTuple):
-    """`pid` is 0 if the file names none, and `problem` says why. `version` changes whenever the file is written."""
+    """The content of a pid file.
+
+    `pid` is 0 if the file names no process, and `problem` then gives the reason. `version` changes with every write.
+    """
 
     pid: int
     problem: str = ""
     version: Optional[tuple[int, int]] = None
-    has_more: bool = False  # than the number, as PostgreSQL's file has
+    has_more: bool = False  # the file has more lines, as PostgreSQL's does
 
 
 def read(path: str) -> Content:
-    """The number on its first line. Raises OSError if the file is there and cannot be read."""
+    """Read the pid on the file's first line. Raises OSError if the file exists but cannot be read."""
     try:
         fd = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_NOCTTY)
     except (FileNotFoundError, NotADirectoryError):
         return Content(0, f"pid file {path} does not exist")
     try:
-        found = os.fstat(fd)
-        if not stat.S_ISREG(found.st_mode):
+        status = os.fstat(fd)
+        if not stat.S_ISREG(status.st_mode):
             return Content(0, f"pid file {path} is not a regular file")
         first, _, rest = os.read(fd, _LONGEST).lstrip().partition(b"\n")
     finally:
         os.close(fd)
-    version = (found.st_ino, found.st_mtime_ns)
+    version = (status.st_ino, status.st_mtime_ns)
     number = first.strip()
     if not number.isdigit() or not 0 < int(number) < 2**31:
         return Content(0, f"pid file {path} does not begin with a process id", version)
@@ -52,66 +55,67 @@ def read(path: str) -> Content:
 
 
 def main_process(run: Run, fmri: str, path: str) -> Content:
-    """As `read`, but only a running process of the instance counts. Raises OSError, CommandFailed."""
-    found = read(path)
-    if found.pid and (found.pid == os.getpid() or found.pid not in contract.members(run, fmri)):
-        what = "was not started by this resource" if contract.exists(found.pid) else "does not run"
-        return found._replace(pid=0, problem=f"pid file {path} names process {found.pid}, which {what}")
-    return found
+    """Like `read`, but accept only a running process of the instance. Raises OSError, CommandFailed."""
+    content = read(path)
+    if content.pid and (content.pid == os.getpid() or content.pid not in contract.members(run, fmri)):
+        problem = "was not started by this resource" if contract.exists(content.pid) else "is not running"
+        return content._replace(pid=0, problem=f"pid file {path} names process {content.pid}, which {problem}")
+    return content
 
 
 def remove_if_reused(run: Run, fmri: str, path: str) -> None:
-    """Remove a file whose number now belongs to a process that began after it was written, as after a reboot.
+    """Remove the file if its pid now belongs to a process that started after the file was written, as after a reboot.
 
-    A start script would take that process for its server, and a stop script would kill it. Raises OSError, SundogError.
+    A start script would mistake that process for its server, and a stop script would kill it. Raises OSError,
+    SundogError.
     """
-    found = read(path)
-    if not found.pid or found.has_more or found.version is None or not contract.exists(found.pid):
+    content = read(path)
+    if not content.pid or content.has_more or content.version is None or not contract.exists(content.pid):
         return
     asked_at = time.time()
     elapsed = _ELAPSED.fullmatch(
-        run([contract.PS, "-o", "etime=", "-p", str(found.pid)], timeout_s=contract.LOOK_S).out.strip()
+        run([contract.PS, "-o", "etime=", "-p", str(content.pid)], timeout_s=contract.LOOK_S).out.strip()
     )
     if elapsed is None:
         return
     age_s = sum(int(number or 0) * unit_s for number, unit_s in zip(elapsed.groups(), (86400, 3600, 60, 1)))
-    is_younger = asked_at - age_s > found.version[1] / 1e9 + _SKEW_S
-    if is_younger and found.pid not in contract.members(run, fmri) and read(path) == found:
+    is_younger = asked_at - age_s > content.version[1] / 1e9 + _SKEW_S
+    if is_younger and content.pid not in contract.members(run, fmri) and read(path) == content:
         os.unlink(path)
 
 
 def remove_if_stale(path: str) -> Content:
-    """Before a start: many start scripts refuse while the file exists. Returns what is left. Raises OSError.
+    """Remove a stale pid file, which makes many start scripts refuse, and return the content that remains.
 
-    A file that holds anything but the number of an ended process may be a lock or a wrong path, and stays.
+    A file with anything but the pid of an exited process may be a lock or a wrong path, and is kept. Raises OSError.
     """
-    found = read(path)
-    if found.pid and not found.has_more and not contract.exists(found.pid):
+    content = read(path)
+    if content.pid and not content.has_more and not contract.exists(content.pid):
         with contextlib.suppress(OSError):
             os.unlink(path)
     return read(path)
 
 
 def wait_until_written(run: Run, fmri: str, path: str, stale: Content, deadline: float) -> None:
-    """Until the file is written anew and names a process of the instance. Raises CommandStatus, OSError."""
+    """Wait until the file is rewritten and names a process of the instance. Raises CommandStatus, OSError."""
     version = stale.version
     list_at = 0.0
     pause_s = _PAUSE_S
     while True:
         now = time.monotonic()
-        found = read(path)
-        if found.version != version or now >= min(list_at, deadline):
+        content = read(path)
+        if content.version != version or now >= min(list_at, deadline):
             has_processes = bool(contract.left(run, fmri))
-            found = main_process(run, fmri, path)
-            if found.pid and (found.version, found.pid) != (stale.version, stale.pid):
+            content = main_process(run, fmri, path)
+            if content.pid and (content.version, content.pid) != (stale.version, stale.pid):
                 return
             if not has_processes or now >= deadline:
-                when = "when all its processes had ended" if not has_processes else "when its time was over"
+                when = "and all its processes have exited" if not has_processes else "and the start timed out"
                 raise CommandStatus(
-                    f"{found.problem or f'pid file {path} was not written anew'}, {when}",
+                    f"{content.problem or f'pid file {path} was not rewritten'}, {when}",
                     "see the log of this instance (svcs -L); correct pidfile, or raise timeout",
                 )
-            version = found.version
+            version = content.version
             pause_s = min(2 * pause_s, _LONGEST_LISTING_PAUSE_S)
             list_at = time.monotonic() + pause_s
         time.sleep(_PAUSE_S)

@@ -1,4 +1,4 @@
-"""Keeps a pool from being imported from stale devices alone (rule 15; core/group/staleness.py decides).
+"""Prevents the import of a pool from stale devices alone (rule 15; core/group/staleness.py decides).
 
 Labels are only read, so nothing is written to a device that is refused.
 """
@@ -29,23 +29,23 @@ class PoolDiverged(ConfigProblem):
 
 
 class LabelUnreadable(SundogError):
-    """The pool uses a device of which it is not known whether it is current."""
+    """The pool uses a device whose label cannot be read, so the device may be stale."""
 
 
 class Selection(NamedTuple):
-    """The devices to import from. `has_outsiders`: former devices of the pool are visible, and must be kept out."""
+    """The devices to import from. `has_outsiders` means that former devices are visible and must be excluded."""
 
     labels: Sequence[Label]
     has_outsiders: bool
-    is_stale: bool  # and accepted by an operator
+    is_stale: bool  # the devices are stale, and an operator has accepted the loss
 
     def folder(self) -> str:
-        """What `zpool import` may search; "" for all devices. Raises OSError."""
+        """Return the directory that `zpool import` may search, or "" for all devices. Raises OSError."""
         return pooldisks.link(self.labels[0].pool_guid, disk_names(self.labels)) if self.has_outsiders else ""
 
 
 class PoolCheck:
-    """The checks of one pool that has a record. `known` is that of the permit or of the preflight check."""
+    """The checks of one pool whose current devices are recorded. `known` comes from the permit or the preflight."""
 
     def __init__(self, run: Run, pool: str, known: Mapping[str, str]) -> None:
         self._run = run
@@ -53,76 +53,88 @@ class PoolCheck:
         self._guid = known.get(f"pool {pool}", "")
         self._record = devices.from_known(known, f"pool {pool}")
 
-    def is_complete_in(self, folder: str) -> bool:
-        """Do the links in the folder lead to all devices of the pool, and are all of them current?"""
-        labels = self._own(list(poollabels.of_disks(self._run, pooldisks.linked(folder)).values()))
+    def is_complete_in(self, directory: str) -> bool:
+        """Return whether the links in a directory lead to all devices of the pool, and all of them are current."""
+        labels = self._own(list(poollabels.of_disks(self._run, pooldisks.linked(directory)).values()))
         current = self._record.current
-        found = {(label.vdev, devices.tag(label.guid)) for label in labels}
+        visible = {(label.vdev, devices.tag(label.guid)) for label in labels}
         members = {(label.vdev, devices.tag(guid)) for label in labels for guid in staleness.leaves(label.tree)}
         return (
-            found == members == {(vdev, tag) for vdev in range(len(current)) for tag in devices.tags_of(current, vdev)}
+            visible
+            == members
+            == {(vdev, tag) for vdev in range(len(current)) for tag in devices.tags_of(current, vdev)}
         )
 
     def survey(self) -> Verdict:
-        """Judge all devices of this host by the record alone. Raises CommandFailed."""
+        """Compare all devices of this host with the record, ignoring any accepted loss. Raises CommandFailed."""
         return staleness.judge(self._record.current, self._own(poollabels.of_all_disks(self._run)))
 
     def select(self, with_age: bool = False) -> Selection:
-        """Search all devices of this host. Raises PoolStale, PoolDiverged, CommandFailed."""
+        """Select the devices to import from among all devices of this host.
+
+        Raises PoolStale, PoolDiverged, CommandFailed.
+        """
         labels = self._own(poollabels.of_all_disks(self._run))
-        verdict = staleness.judge(self._record.current, labels)
-        if verdict.stale and not self._is_accepted(labels):
-            raise self._stale(verdict, with_age)
-        if verdict.diverged:
+        assessment = staleness.judge(self._record.current, labels)
+        if assessment.stale and not self._is_accepted(labels):
+            raise self._stale(assessment, with_age)
+        if assessment.diverged:
             raise PoolDiverged(
-                f"pool {self._pool} has two histories here: {names(verdict.diverged)} is not current, but ZFS would "
-                f"prefer it (last written {last_written(verdict.diverged)})",
-                "disconnect that device, or erase it with 'zpool labelclear -f', and the group starts by itself",
+                f"pool {self._pool} has two histories here: {names(assessment.diverged)} is not current, but ZFS would "
+                f"prefer it (last written {last_written(assessment.diverged)})",
+                "disconnect that device, or erase it with 'zpool labelclear -f', and the group starts automatically",
             )
-        return Selection(verdict.usable, len(verdict.usable) < len(labels), bool(verdict.stale))
+        return Selection(assessment.usable, len(assessment.usable) < len(labels), bool(assessment.stale))
 
     def import_pool(self, force: bool, timeout_s: float) -> None:
-        """Import from the selected devices. Raises as `select` and zpool.import_pool do, and OSError."""
+        """Import from the selected devices. Raises OSError, and the errors of `select` and `zpool.import_pool`."""
         selection = self.select(with_age=True)
         if self._guid and not selection.labels:
             raise zpool.not_found(self._pool)
-        folder = selection.folder()
-        # A stale half has missed the export too, so it names the host that it was lost on as its user.
+        directory = selection.folder()
+        # A stale half has also missed the export, so its label still names the host on which it was lost.
         zpool.import_pool(
             self._run,
             self._pool,
             force=force or selection.is_stale,
             timeout_s=timeout_s,
             guid=self._guid,
-            folder=folder,
+            folder=directory,
         )
-        if folder:
+        if directory:
             pooldisks.imported(selection.labels[0].pool_guid)
 
     def verify_imported(self) -> None:
-        """Check the devices that ZFS really uses: somebody else may have imported the pool, or a disk has just gone.
+        """Check the devices that ZFS really uses: the pool may have been imported by hand, or a disk may just have
+        gone.
 
         After an accepted loss, take the newer devices out of the pool. Raises PoolStale, LabelUnreadable,
         CommandFailed.
         """
         labels = self._in_use()
-        verdict = staleness.judge(self._record.current, labels)
-        if verdict.stale and not self._is_accepted(labels):
-            raise self._stale(verdict, True)
-        for guid in staleness.abandoned(verdict):
-            how = zpool.retire_device(self._run, self._pool, guid)
-            log(f"sundog: pool {self._pool} starts on stale devices by an operator's consent; device {guid} is {how}")
+        assessment = staleness.judge(self._record.current, labels)
+        if assessment.stale and not self._is_accepted(labels):
+            raise self._stale(assessment, True)
+        for guid in staleness.abandoned(assessment):
+            new_state = zpool.retire_device(self._run, self._pool, guid)
+            log(
+                f"sundog: pool {self._pool} starts on stale devices because an operator accepted the loss; device "
+                f"{guid} is {new_state}"
+            )
 
     def judge_imported(self) -> Verdict:
-        """Judge the devices of the imported pool by the record alone. Raises LabelUnreadable, CommandFailed."""
+        """Compare the imported pool's devices with the record, ignoring any accepted loss.
+
+        Raises LabelUnreadable, CommandFailed.
+        """
         return staleness.judge(self._record.current, self._in_use())
 
     def _in_use(self) -> list[Label]:
         status = poolstatus.of_pools(self._run, [self._pool], zpool.LOOK_S).get(self._pool)
         working = [row.name for row in status.devices if row.state in zpool.WORKING] if status else []
-        found = poollabels.of_disks(self._run, working)
-        labels = self._own(list(found.values()))
-        unread = [name for name in working if name not in found]
+        by_name = poollabels.of_disks(self._run, working)
+        labels = self._own(list(by_name.values()))
+        unread = [name for name in working if name not in by_name]
         if unread and not staleness.is_covered(self._record.current, labels):
             raise LabelUnreadable(
                 f"pool {self._pool} may be on stale devices: the label of {unread[0]} cannot be read",
@@ -131,7 +143,7 @@ class PoolCheck:
         return labels
 
     def _own(self, labels: Sequence[Label]) -> list[Label]:
-        """Without the GUID, as after `sundog group accept`, the record still holds for the devices that it is about."""
+        """Return the labels of this pool. Without a GUID, as after `sundog group accept`, match them by the record."""
         if self._guid:
             return [label for label in labels if label.pool_guid == self._guid]
         return [
@@ -139,22 +151,25 @@ class PoolCheck:
         ]
 
     def _is_accepted(self, labels: Sequence[Label]) -> bool:
-        """Has an operator accepted these devices? One that has turned up since needs a consent of its own."""
+        """Return whether an operator has accepted these devices.
+
+        A device that appeared later must be accepted again.
+        """
         if not self._record.accepted:
             return False
-        verdict = staleness.judge(self._record.accepted, labels)
-        return not verdict.stale and not verdict.diverged
+        assessment = staleness.judge(self._record.accepted, labels)
+        return not assessment.stale and not assessment.diverged
 
-    def _stale(self, verdict: Verdict, with_age: bool) -> PoolStale:
-        """A preflight check leaves the age out, or its verdict would change all the time.
+    def _stale(self, assessment: Verdict, with_age: bool) -> PoolStale:
+        """Return the error for stale devices. A preflight omits the age, or its result would change all the time.
 
         The ledger keeps the text up to the first semicolon.
         """
-        age = f", {_age(time.time() - written_at(verdict.stale))} old" if with_age else ""
+        age = f", {_age(time.time() - written_at(assessment.stale))} old" if with_age else ""
         return PoolStale(
-            f"pool {self._pool} has only stale devices here, last written {last_written(verdict.stale)}; "
-            f"stale: {names(verdict.stale)}{age}",
-            "the group starts by itself when a current device is back; to give up all newer data, run "
+            f"pool {self._pool} has only stale devices here, last written {last_written(assessment.stale)}; "
+            f"stale: {names(assessment.stale)}{age}",
+            "the group starts automatically when a current device is back; to give up all newer data, run "
             f"'sundog group online {own_group()} --accept-loss'",
         )
 
@@ -169,8 +184,8 @@ def names(labels: Sequence[Label]) -> str:
 
 
 def written_at(labels: Sequence[Label]) -> int:
-    """How far the data reaches: each vdev as far as its newest device, and all of them as far as the oldest vdev."""
-    return min(max(one.written_at for one in labels if one.vdev == label.vdev) for label in labels)
+    """Return the time up to which the data is complete: that of the oldest vdev, each by its newest device."""
+    return min(max(other.written_at for other in labels if other.vdev == label.vdev) for label in labels)
 
 
 def last_written(labels: Sequence[Label]) -> str:

@@ -1,6 +1,6 @@
-"""The keys of what is encrypted in a pool (zfs load-key, illumos). An import loads none, and says nothing of that.
+"""Loads the keys of a pool's encrypted datasets (zfs load-key, illumos). An import silently leaves them locked.
 
-One that is in a file must be so on each host; one that is given by hand is not given at a start.
+A key file must exist on every host. A key that is entered at a prompt is not loaded at a start.
 """
 
 import os
@@ -16,35 +16,40 @@ FILE = "file://"
 
 
 def thing(pool: str) -> str:
-    """Their files among what is known of a group: as programs, they are to be on each host."""
+    """Return the key under which the ledger records the key files. Like programs, they must exist on every host."""
     return programs.thing(f"keys of pool {pool}")
 
 
 def load(host: Host, pool: str) -> bool:
-    """Load those that are in files; was there one? Raises CommandFailed."""
-    lacking = [one for one in zfs.keys(host.run, pool) if one.status == "unavailable" and one.place != "none"]
-    for one in lacking:
-        if one.place == "prompt":
-            log(f"sundog: {one.name} stays locked, as its key is given by hand: zfs load-key {one.name}; zfs mount -a")
+    """Load the missing keys that need no prompt, and return whether there were any. Raises CommandFailed."""
+    missing = [key for key in zfs.keys(host.run, pool) if key.status == "unavailable" and key.place != "none"]
+    for key in missing:
+        if key.place == "prompt":
+            log(
+                f"sundog: {key.name} stays locked because its key needs a prompt: zfs load-key {key.name}; zfs mount -a"
+            )
         else:
-            zfs.load_key(host.run, one)
-    return any(one.place != "prompt" for one in lacking)
+            zfs.load_key(host.run, key)
+    return any(key.place != "prompt" for key in missing)
 
 
 def told(host: Host, pool: str) -> dict[str, str]:
-    """Where the host itself has those that are in files, if anything in its pool is encrypted. Raises CommandFailed."""
+    """Return the ledger entry that lists the key files on the host's own disks, if the pool uses encryption.
+
+    Raises CommandFailed.
+    """
     if not zpool.encrypts(host.run, pool):
         return {}
-    places = [one.place[len(FILE) :] for one in zfs.keys(host.run, pool) if one.place.startswith(FILE)]
-    own = zoneneeds.own(host, list(dict.fromkeys(places)))
-    return {thing(pool): " ".join(place for place in own if " " not in place)}
+    paths = [key.place[len(FILE) :] for key in zfs.keys(host.run, pool) if key.place.startswith(FILE)]
+    local = zoneneeds.own(host, list(dict.fromkeys(paths)))
+    return {thing(pool): " ".join(path for path in local if " " not in path)}
 
 
 def problems(pool: str, known: Mapping[str, str]) -> Iterator[Problem]:
-    """Those that this host lacks."""
-    for place in known.get(thing(pool), "").split():
-        if not os.path.exists(place):
+    """Yield a problem for each recorded key file that is missing on this host."""
+    for path in known.get(thing(pool), "").split():
+        if not os.path.exists(path):
             yield Problem(
-                f"this host has no {place}, a key of what is encrypted in pool {pool}",
-                "copy it from the host that has the pool, for root alone",
+                f"this host has no {path}, an encryption key of pool {pool}",
+                "copy it from the host that has the pool, and make it readable only by root",
             )

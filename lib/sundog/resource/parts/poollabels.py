@@ -24,12 +24,12 @@ OWN_DISKS_S = 8.0
 
 
 def of_all_disks(run: Run) -> tuple[Label, ...]:
-    """Raises CommandFailed."""
+    """Return the labels of all disks of this host. Raises CommandFailed."""
     return _read(run, [pooldisks.RAW], ALL_DISKS_S)
 
 
 def of_disks(run: Run, names: Sequence[str]) -> dict[str, Label]:
-    """By the names that `zpool status` prints, without those that cannot be read. Raises CommandFailed."""
+    """Return the readable labels of these disks, by the names that `zpool status` prints. Raises CommandFailed."""
     paths = {name: pooldisks.raw_paths(name) for name in names}
     wanted = [path for choices in paths.values() for path in choices]
     labels = {label.path: label for label in _read(run, wanted, OWN_DISKS_S)} if wanted else {}
@@ -37,31 +37,31 @@ def of_disks(run: Run, names: Sequence[str]) -> dict[str, Label]:
 
 
 def _read(run: Run, paths: Sequence[str], timeout_s: float) -> tuple[Label, ...]:
-    """A disk that does not answer in time counts as absent."""
-    done = run([*READER, *paths], timeout_s=timeout_s)
-    if not done.ok and not done.timed_out:
-        raise CommandFailed(done)
-    return _parse(done.out)
+    """Run the label reader. A disk that does not respond in time counts as absent."""
+    result = run([*READER, *paths], timeout_s=timeout_s)
+    if not result.ok and not result.timed_out:
+        raise CommandFailed(result)
+    return _parse(result.out)
 
 
 @lru_cache(maxsize=1)
 def _parse(output: str) -> tuple[Label, ...]:
-    """The preflight checks of all pools share one output. Its last line may be cut off."""
-    found = (json.loads(line) for line in output.splitlines(keepends=True) if line.endswith("\n"))
+    """Parse the reader's output, whose last line may be cut off. The preflights of all pools share the result."""
+    records = (json.loads(line) for line in output.splitlines(keepends=True) if line.endswith("\n"))
     return tuple(
         sorted(
             (
                 Label(
-                    one["path"],
-                    one["pool"],
-                    str(one["pool_guid"]),
-                    one["guid"],
-                    one["vdev"],
-                    _vdev(one["tree"]),
-                    frozenset(map(tuple, one["uberblocks"])),
-                    one["written_at"],
+                    record["path"],
+                    record["pool"],
+                    str(record["pool_guid"]),
+                    record["guid"],
+                    record["vdev"],
+                    _vdev(record["tree"]),
+                    frozenset(map(tuple, record["uberblocks"])),
+                    record["written_at"],
                 )
-                for one in found
+                for record in records
             ),
             key=lambda label: label.path,
         )

@@ -1,11 +1,11 @@
 """The health check of a pool's mounts and shares.
 
 A start records which file systems it has left mounted and shared. A health check compares that record with the mount
-table and sharetab(5), which touches no disk. Only when they differ does it ask ZFS, because an operator may have
+table and sharetab(5), which touches no disk. Only if they differ does it query ZFS, because an operator may have
 destroyed, renamed, locked or reconfigured the file system since. File systems created after the start are not checked.
 
-Only a pool without its data has failed: its top file system is not mounted, or none of the recorded ones is. Anything
-less is a warning, since a restart would interrupt the whole group for what an operator has probably done on purpose.
+The pool has failed only if its root file system is not mounted, or none of the recorded ones is. Anything less is a
+warning, because a restart would interrupt the whole group for a change that an operator probably made on purpose.
 """
 
 import contextlib
@@ -27,14 +27,14 @@ class Expected(NamedTuple):
 
 
 class MountHealth(NamedTuple):
-    """Both texts are empty if all is as expected."""
+    """The result of the check. Both texts are empty if all mounts and shares are as expected."""
 
     failure: str = ""
     warning: str = ""
 
 
 def record(pool: str, expected: Expected) -> None:
-    """If this fails, each health check asks ZFS instead."""
+    """Record the expected mounts and shares. If this fails, each health check queries ZFS instead."""
     path = _path(pool)
     with contextlib.suppress(OSError):
         os.makedirs(pooldisks.FOLDER, 0o700, exist_ok=True)
@@ -49,20 +49,20 @@ def forget(pool: str) -> None:
 
 
 def check(run: Run, pool: str) -> MountHealth:
-    """Of a pool that is imported and not suspended. Raises CommandFailed."""
+    """Check the mounts and shares of a pool that is imported and not suspended. Raises CommandFailed."""
     recorded = _recorded(pool)
     if recorded is not None and _is_met(run, recorded):
         return MountHealth()
-    systems = zfs.file_systems(run, pool)
-    unmounted = [one.name for one in zfs.unmounted(run, systems)]
-    mounted = [one.name for one in systems if one.wanted and one.mounted]
+    file_systems = zfs.file_systems(run, pool)
+    unmounted = [entry.name for entry in zfs.unmounted(run, file_systems)]
+    mounted = [entry.name for entry in file_systems if entry.wanted and entry.mounted]
     shares = zfs.wanted_shares(run, pool)
     if recorded is not None:
         unmounted = [name for name in unmounted if name in recorded.mounts]
     current = Expected(sorted([*mounted, *unmounted]), shares)
     if current != recorded and (recorded is not None or not unmounted):
         record(pool, current)
-    # Without a record (an earlier version has started the pool) nobody knows that they ever were mounted.
+    # Without a record (an earlier version started the pool), it is unknown whether they were ever mounted.
     if pool in unmounted or unmounted and not mounted and recorded is not None:
         return MountHealth(failure=f"pool {pool} is imported, but its data is not mounted: {_listed(unmounted)}")
     if unmounted:
@@ -70,7 +70,7 @@ def check(run: Run, pool: str) -> MountHealth:
             warning=f"{_are(unmounted)} not mounted: run 'zfs mount {unmounted[0]}', or set "
             "canmount=noauto if that is intended"
         )
-    unshared = list(dict.fromkeys(one.name for one in zfs.unshared(shares)))
+    unshared = list(dict.fromkeys(entry.name for entry in zfs.unshared(shares)))
     if unshared:
         return MountHealth(
             warning=f"{_are(unshared)} not shared as sharenfs or sharesmb asks: run 'zfs share {unshared[0]}'"
@@ -79,7 +79,7 @@ def check(run: Run, pool: str) -> MountHealth:
 
 
 def _is_met(run: Run, expected: Expected) -> bool:
-    mounted = {one.source for one in mnttab.mounts(run) if one.kind == "zfs"} if expected.mounts else set()
+    mounted = {entry.source for entry in mnttab.mounts(run) if entry.kind == "zfs"} if expected.mounts else set()
     return mounted.issuperset(expected.mounts) and not zfs.unshared(expected.shares)
 
 
@@ -87,7 +87,7 @@ def _recorded(pool: str) -> Optional[Expected]:
     try:
         with open(_path(pool), encoding="utf-8") as file:
             stored = json.load(file)
-        return Expected(list(stored["mounts"]), [zfs.WantedShare(*one) for one in stored["shares"]])
+        return Expected(list(stored["mounts"]), [zfs.WantedShare(*entry) for entry in stored["shares"]])
     except (OSError, ValueError, KeyError, TypeError):
         return None
 

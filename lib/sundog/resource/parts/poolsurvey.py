@@ -1,6 +1,6 @@
-"""Finds out on the owner which devices of its pools are current (rule 15; core/group/staleness.py decides).
+"""Tracks on the owner which devices of its pools are current (rule 15; core/group/staleness.py decides).
 
-`zpool status` tells the state of each device, and its label tells its GUID. Labels are read once and kept, so that a
+`zpool status` gives the state of each device, and the device's label gives its GUID. Labels are cached, so that a
 failure is recorded without waiting for any disk.
 """
 
@@ -32,7 +32,7 @@ class Survey(NamedTuple):
 
 
 class PoolSurveyor:
-    """One pool, from its import to its export. Not for several threads at once."""
+    """Tracks the devices of one pool from its import to its export. Not thread-safe."""
 
     def __init__(self, run: Run, current: Tags, clock: Callable[[], float] = time.monotonic) -> None:
         self._run = run
@@ -46,14 +46,14 @@ class PoolSurveyor:
 
     @property
     def is_due(self) -> bool:
-        """Is it to be checked even if `zpool status -x` has nothing to say about it?"""
+        """Whether the pool must be checked even if `zpool status -x` does not list it."""
         return self._clock() >= self._due_at
 
     def postpone(self) -> None:
         self._due_at = self._clock() + HEALTHY_EACH_S
 
     def survey(self, status: Optional[PoolStatus]) -> Optional[Survey]:
-        """None if there is nothing to record. Raises CommandFailed."""
+        """Update and return the current devices, or None if there is nothing to record. Raises CommandFailed."""
         now = self._clock()
         if status is None or not (status.is_redundant or self.current):
             self.postpone()
@@ -77,7 +77,7 @@ class PoolSurveyor:
         return Survey(self.current, stale)
 
     def _identify(self, status: PoolStatus, working: list[DeviceRow]) -> None:
-        """Read labels anew when GUIDs may have changed: after a detach, or a replacement under the same name."""
+        """Read the labels again if GUIDs may have changed: after a detach, or a replacement under the same name."""
         layout = ([row.name for row in status.devices], "" if "in progress" in status.scan else status.scan)
         if layout != self._layout:
             self._labels = {}
@@ -110,16 +110,18 @@ class PoolSurveyor:
 def survey_pools(run: Run, surveyors: Mapping[str, PoolSurveyor], forced: Collection[str] = ()) -> dict[str, Survey]:
     """Check the pools that are unhealthy, due or forced, with at most two `zpool status`. Raises SundogError."""
     is_watching = any(surveyor.current and pool not in forced for pool, surveyor in surveyors.items())
-    found = poolstatus.of_unhealthy_pools(run, STATUS_S) if is_watching else {}
-    due = [pool for pool, surveyor in surveyors.items() if pool not in found and (pool in forced or surveyor.is_due)]
+    statuses = poolstatus.of_unhealthy_pools(run, STATUS_S) if is_watching else {}
+    due = [pool for pool, surveyor in surveyors.items() if pool not in statuses and (pool in forced or surveyor.is_due)]
     try:
-        found.update(poolstatus.of_pools(run, due, STATUS_S) if due else {})
+        statuses.update(poolstatus.of_pools(run, due, STATUS_S) if due else {})
     except SundogError:
-        # It opens the pools' disks, and one may hang. The next checks must be free to see ZFS give that disk up.
+        # The command opens the pools' disks, and one may hang. Later checks must be free to see ZFS fault that disk.
         for pool in due:
             surveyors[pool].postpone()
         raise
     surveys = {
-        pool: surveyor.survey(found.get(pool)) for pool, surveyor in surveyors.items() if pool in found or pool in due
+        pool: surveyor.survey(statuses.get(pool))
+        for pool, surveyor in surveyors.items()
+        if pool in statuses or pool in due
     }
     return {pool: survey for pool, survey in surveys.items() if survey is not None}

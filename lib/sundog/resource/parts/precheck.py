@@ -1,4 +1,4 @@
-"""What the start of a new or changed resource would refuse, beyond its preflight. Nothing is changed."""
+"""Checks, beyond the preflight, whether a new or changed resource could start. The checks change nothing."""
 
 from typing import Iterator, Mapping, NamedTuple, Sequence
 
@@ -12,19 +12,20 @@ from sundog.solaris.host import Host
 
 
 class Planned(NamedTuple):
-    """A resource of a configuration that is not in force yet, and how things stand for it on this host."""
+    """A resource of a configuration that is not active yet, and its situation on this host."""
 
     group: Group
     resource: Resource
-    has_preflight: bool  # else its previous form is active here, or its file is not written yet
-    is_supported: bool  # all that its start needs is running here
-    is_unclaimed: bool  # no running group has what it holds
+    has_preflight: bool  # False if its previous version is active here, or its file is not written yet
+    is_supported: bool  # all its dependencies are running here
+    is_unclaimed: bool  # no running group has its exclusive resources
 
 
 class Finding(NamedTuple):
-    """`is_conflict`: it concerns every host of the group, though only this one may have seen it.
+    """A problem that would keep a planned resource from starting.
 
-    `is_adoptable`: the resource was started here by hand. Its preflight objects, but the group's start takes it over.
+    `is_conflict` means that it affects every node of the group, even if only this one has seen it. `is_adoptable` means
+    that the resource was started here by hand: its preflight fails, but the group's start takes it over.
     """
 
     group: str
@@ -34,30 +35,32 @@ class Finding(NamedTuple):
 
 
 def findings(host: Host, plans: Sequence[Planned], files: Mapping[str, str]) -> list[Finding]:
-    return [one for plan in plans for one in _of(host, plan, files)]
+    return [problem for plan in plans for problem in _of(host, plan, files)]
 
 
 def _of(host: Host, plan: Planned, files: Mapping[str, str]) -> Iterator[Finding]:
-    one = plan.resource
+    config = plan.resource
     if plan.has_preflight:
-        active = activity.check_resources(host, [(one, {})]).get(0) if activity.has_check(one) else None
+        active = activity.check_resources(host, [(config, {})]).get(0) if activity.has_check(config) else None
         if active is not None and active.adoptable:
-            yield Finding(plan.group.name, f"{one.name}: {active.what} outside the cluster", False, is_adoptable=True)
+            yield Finding(
+                plan.group.name, f"{config.name}: {active.what} outside the cluster", False, is_adoptable=True
+            )
     else:
-        yield from _ask(plan, "lacks", one.params, files)
-        yield from _ask(plan, "prerequisites", host, one.params, brought(host, plan.group), files)
+        yield from _ask(plan, "lacks", config.params, files)
+        yield from _ask(plan, "prerequisites", host, config.params, brought(host, plan.group), files)
     if plan.is_supported:
-        yield from _ask(plan, "check_start", host, one.params, files)
+        yield from _ask(plan, "check_start", host, config.params, files)
     if plan.is_unclaimed:
-        yield from _ask(plan, "conflicts", host, one.params)
+        yield from _ask(plan, "conflicts", host, config.params)
 
 
 def _ask(plan: Planned, name: str, *arguments: object) -> list[Finding]:
-    """A check that cannot be made is no evidence of a conflict."""
-    one = plan.resource
+    """Call one hook and return its problems. A check that cannot be run is no evidence of a conflict."""
+    config = plan.resource
     is_conflict = name == "conflicts"
     try:
-        hook = resource.hook(one.type, name)
+        hook = resource.hook(config.type, name)
         problems = list(map(str, hook(*arguments) or ())) if hook is not None else []
     except ConfigProblem as error:
         problems = [str(error)]
@@ -67,7 +70,7 @@ def _ask(plan: Planned, name: str, *arguments: object) -> list[Finding]:
     except OSError as error:
         problems = [f"{error.filename or 'it cannot be checked'}: {error.strerror}"]
         is_conflict = False
-    except Exception as error:  # noqa: BLE001 (a defect in one type must not end the coordinator)
-        problems = [str(defect(one.type, error))]
+    except Exception as error:  # noqa: BLE001  # a bug in one type must not crash the coordinator
+        problems = [str(defect(config.type, error))]
         is_conflict = False
-    return [Finding(plan.group.name, f"{one.name}: {text}", is_conflict) for text in problems]
+    return [Finding(plan.group.name, f"{config.name}: {text}", is_conflict) for text in problems]

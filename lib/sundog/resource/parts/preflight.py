@@ -1,4 +1,4 @@
-"""What speaks against a group on a host where it does not run: each of its resources is asked for its preflight."""
+"""Runs the preflight of each resource of a group, to find out whether this standby is ready to run the group."""
 
 import contextlib
 import re
@@ -17,64 +17,71 @@ _COMMAND_FOR_GROUP = re.compile(r"\b(accept|online) GROUP")
 
 
 def once(run: Run, over: Callable[[], bool] = never) -> Run:
-    """`run` for one round of looks: all pools are found by one `zpool import`, which reads every disk of the host.
+    """Wrap `run` so that each command runs only once in a round of checks.
 
-    `over`: nothing is to be found any more; `run` says so itself.
+    All pools are then found by one `zpool import`, which reads every disk of the host. Once `over` returns True, the
+    round is cancelled: the cache is bypassed, and `run` reports the cancellation itself.
     """
-    answers: dict[tuple[str, ...], Done] = {}
+    results: dict[tuple[str, ...], Done] = {}
     locks: dict[tuple[str, ...], threading.Lock] = {}
 
-    def asked(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
-        words = tuple(argv)
-        with locks.setdefault(words, threading.Lock()):
-            if over() or words not in answers:
-                answers[words] = run(argv, timeout_s=timeout_s, input=input)
-            return answers[words]
+    def cached_run(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
+        key = tuple(argv)
+        with locks.setdefault(key, threading.Lock()):
+            if over() or key not in results:
+                results[key] = run(argv, timeout_s=timeout_s, input=input)
+            return results[key]
 
-    return asked
+    return cached_run
 
 
 def problems_of(
     host: Host, group: Group, known: Mapping[str, str] = {}, only: Optional[Sequence[Resource]] = None
 ) -> list[tuple[str, str]]:
-    """Each with the name of its resource. `known`: what the cluster tells its things by. `only`: those to be asked."""
+    """Return the group's problems on this host, each as (resource name, message).
+
+    `known` has the group's resource identities. `only` limits the check to these resources.
+    """
     problems: list[tuple[str, str]] = []
-    asked = group.resources if only is None else only
-    known = {**known, **brought(host, group)} if asked else known
-    for one in asked:
+    checked = group.resources if only is None else only
+    known = {**known, **brought(host, group)} if checked else known
+    for config in checked:
         try:
-            found = [
-                *resource.RESOURCES.lacking(one.type),
-                *resource.module(one.type).preflight(host, one.params, known),
+            resource_problems = [
+                *resource.RESOURCES.lacking(config.type),
+                *resource.module(config.type).preflight(host, config.params, known),
             ]
-            # A type does not know of which group it is asked (kinds.own_group).
-            problems += [(one.name, _COMMAND_FOR_GROUP.sub(rf"\1 {group.name}", str(problem))) for problem in found]
+            # A type does not know which group it is checked for (see `kinds.own_group`).
+            problems += [
+                (config.name, _COMMAND_FOR_GROUP.sub(rf"\1 {group.name}", str(problem)))
+                for problem in resource_problems
+            ]
         except SundogError as error:
-            problems.append((one.name, str(error)))
+            problems.append((config.name, str(error)))
         except OSError as error:
-            problems.append((one.name, f"{error.filename or 'it cannot be looked at'}: {error.strerror}"))
-        except Exception as error:  # noqa: BLE001 (a defect in one type must not end the looks at all groups)
-            problems.append((one.name, str(defect(one.type, error))))
+            problems.append((config.name, f"{error.filename or 'it cannot be checked'}: {error.strerror}"))
+        except Exception as error:  # noqa: BLE001  # a bug in one type must not abort the checks of all groups
+            problems.append((config.name, str(defect(config.type, error))))
     return problems
 
 
 def brought(host: Host, group: Group) -> dict[str, str]:
-    """What the group's resources would make on this host."""
-    found: dict[str, str] = {}
-    for one in group.resources:
-        with contextlib.suppress(Exception):  # its own preflight says what is wrong with it
-            brings = resource.hook(one.type, "brings")
-            found.update(brings(host, one.params) if brings is not None else {})
-    return found
+    """Return the objects that the group's resources would create on this host."""
+    provided: dict[str, str] = {}
+    for config in group.resources:
+        with contextlib.suppress(Exception):  # the resource's own preflight reports the error
+            brings = resource.hook(config.type, "brings")
+            provided.update(brings(host, config.params) if brings is not None else {})
+    return provided
 
 
 def tidy(host: Host, groups: Sequence[Group]) -> None:
-    """Of groups that do not run here. What fails is tried again the next time."""
+    """Call the `tidy` hooks of groups that do not run here. A hook that fails is retried in the next round."""
     for group in groups:
-        for one in group.resources:
+        for config in group.resources:
             try:
-                hook = resource.hook(one.type, "tidy")
+                hook = resource.hook(config.type, "tidy")
                 if hook is not None:
-                    hook(host, one.params)
+                    hook(host, config.params)
             except Exception as error:  # noqa: BLE001 (as above)
-                log(f"sundog: what {group.name}.{one.name} has left on this host is not up to date: {error}")
+                log(f"sundog: cannot clean up after {group.name}.{config.name} on this host: {error}")

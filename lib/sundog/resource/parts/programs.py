@@ -1,7 +1,7 @@
-"""What the commands of an exec resource begin with, and whether another host has it as well.
+"""Finds the programs that the commands of an exec resource run, and checks that a standby has them too.
 
-A program may be on a pool or a file system of its group, so that a host without the group has not got it. Where it is
-tells the host that runs it; below /usr and the like there is none such.
+A program may be stored on a pool or file system of its group, and is then rightly missing on a standby. The owner
+therefore records where each program is stored. Programs in system directories such as /usr/bin are always local.
 """
 
 import os
@@ -16,41 +16,45 @@ from sundog.solaris.host import Host
 SYSTEM = ("/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/", "/lib/")
 OWN = "host"
 MOVES = "pool"
-#: The shell replaces a word that has one of these.
+#: The shell expands a word that contains one of these.
 _EXPANDED = frozenset("$`*?[")
 
 
 def thing(program: str) -> str:
-    """The program among what is known of a group."""
+    """Return the program's key among the group's resource identities."""
     return f"program {program}"
 
 
 def of(commands: Iterable[Optional[str]]) -> list[str]:
-    found = (_first_program(command) for command in commands if command)
-    return list(dict.fromkeys(program for program in found if program))
+    """Return the program of each command, without duplicates."""
+    candidates = (_first_program(command) for command in commands if command)
+    return list(dict.fromkeys(program for program in candidates if program))
 
 
 def _first_program(command: str) -> Optional[str]:
-    """The first word, which a shell operator such as `&` also ends. None if only the shell can tell the path."""
-    words = shlex.shlex(command, posix=True, punctuation_chars=True)
-    words.whitespace_split = True
-    words.commenters = ""
+    """Return the first word, which an operator such as `&` also ends, or None if only the shell can resolve it."""
+    lexer = shlex.shlex(command, posix=True, punctuation_chars=True)
+    lexer.whitespace_split = True
+    lexer.commenters = ""
     try:
-        word = words.get_token()
+        word = lexer.get_token()
     except ValueError:
         return None
     return word if word and _EXPANDED.isdisjoint(word) else None
 
 
 def told(host: Host, commands: Iterable[Optional[str]]) -> dict[str, str]:
-    """Where those are that could be anywhere, on the host that runs them. Raises CommandFailed."""
-    programs = [one for one in of(commands) if not one.startswith(SYSTEM)]
-    own = zoneneeds.own(host, [os.path.realpath(one) for one in programs])
-    return {thing(one): OWN if os.path.realpath(one) in own else MOVES for one in programs}
+    """On the owner, return whether each program outside the system directories is local or shared.
+
+    Raises CommandFailed.
+    """
+    programs = [program for program in of(commands) if not program.startswith(SYSTEM)]
+    local = zoneneeds.own(host, [os.path.realpath(program) for program in programs])
+    return {thing(program): OWN if os.path.realpath(program) in local else MOVES for program in programs}
 
 
 def must_be_executable(command: str) -> None:
-    """For a host on which all storage of the group is mounted. Raises ConfigProblem."""
+    """Check the command's program on a host where all storage of the group is mounted. Raises ConfigProblem."""
     for program in of([command]):
         if not os.path.exists(program):
             missing = _missing(program)
@@ -67,9 +71,9 @@ def _missing(program: str) -> Problem:
 
 
 def problems(commands: Iterable[Optional[str]], known: Mapping[str, str]) -> list[Problem]:
-    """Those that this host lacks and that no pool will bring."""
+    """Return a problem for each program that is missing here and is not on the group's storage."""
     return [
-        _missing(one)
-        for one in of(commands)
-        if (one.startswith(SYSTEM) or known.get(thing(one)) == OWN) and not os.path.exists(one)
+        _missing(program)
+        for program in of(commands)
+        if (program.startswith(SYSTEM) or known.get(thing(program)) == OWN) and not os.path.exists(program)
     ]

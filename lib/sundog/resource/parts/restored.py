@@ -1,8 +1,8 @@
-"""Pools that the cluster has not served since `sundog restore`.
+"""Guards the first import of each pool after `sundog restore`.
 
-A restored cluster has a new ledger. It does not know who had a pool last, or which half of a mirror is current. So
-until the ledger knows the pool again, the pool is imported only without force, with all its devices, and with the GUID
-of the backup. `sundog group accept` ends that for a group.
+A restored cluster has a new ledger, which records neither the last owner of a pool nor which half of a mirror is
+current. Until the ledger knows the pool again, the pool is therefore imported only without force, with all its devices,
+and with the GUID in the backup. `sundog group accept` lifts these restrictions for a group.
 """
 
 import contextlib
@@ -16,7 +16,7 @@ from sundog.kinds import Permit, Problem, accept
 from sundog.solaris.host import Host
 from sundog.solaris.storage import zpool
 
-#: A file for each pool, with its GUID or empty.
+#: Contains a file for each pending pool, which holds its GUID or is empty.
 FOLDER = "/var/sundog/restored"
 
 
@@ -25,7 +25,7 @@ class PoolUnverified(ConfigProblem):
 
 
 def record(pools: Mapping[str, str]) -> None:
-    """Raises OSError."""
+    """Mark pools, given as name -> GUID, as not yet served since the restore. Raises OSError."""
     if pools:
         make_folder(os.path.dirname(FOLDER), 0o700)
         make_folder(FOLDER, 0o700)
@@ -34,16 +34,16 @@ def record(pools: Mapping[str, str]) -> None:
 
 
 def pending() -> dict[str, str]:
-    """Name -> GUID, which is "" if the backup had none. Raises OSError."""
-    found = {}
+    """Return the GUID of each pending pool by name, or "" if the backup had none. Raises OSError."""
+    guids = {}
     for pool in os.listdir(FOLDER) if os.path.isdir(FOLDER) else ():
         with contextlib.suppress(FileNotFoundError), open(os.path.join(FOLDER, pool), "rb") as file:
-            found[pool] = file.read().decode("ascii", "replace")
-    return found
+            guids[pool] = file.read().decode("ascii", "replace")
+    return guids
 
 
 def release(pools: Iterable[str]) -> bool:
-    """Treat these pools like any other from now on. Returns whether one was pending. Raises OSError."""
+    """Treat these pools like any other from now on. Return whether any of them was pending. Raises OSError."""
     released = pending().keys() & set(pools)
     for pool in released:
         with contextlib.suppress(FileNotFoundError):
@@ -53,7 +53,10 @@ def release(pools: Iterable[str]) -> bool:
 
 
 def is_pending(pool: str, known: Mapping[str, str]) -> bool:
-    """The ledger learns a pool's GUID when its group is online, so a pool that it knows has been served."""
+    """Return whether the pool has not been served since the restore.
+
+    The ledger records a pool's GUID when its group is online, so a pool that it knows is released.
+    """
     if not os.path.exists(os.path.join(FOLDER, pool)):
         return False
     if f"pool {pool}" not in known:
@@ -64,23 +67,23 @@ def is_pending(pool: str, known: Mapping[str, str]) -> bool:
 
 
 def checked_permit(host: Host, pool: str, permit: Permit) -> Permit:
-    """The permit by which the pool may be imported. Raises PoolUnverified, CommandFailed."""
+    """Return the permit with which the pool may be imported. Raises PoolUnverified, CommandFailed."""
     if not is_pending(pool, permit.known):
         return permit
     if zpool.health(host.run, pool) is None:
         for problem in problems(pool, zpool.found(host.run), permit.known):
             raise PoolUnverified(*problem)
     guid = pending().get(pool, "")
-    # Force proves that a node of this cluster has stopped writing. The last writer may be a host of the old one.
+    # Force only proves that a node of this cluster has stopped writing. The last writer may belong to the old one.
     return permit._replace(force=False, known={**permit.known, f"pool {pool}": guid} if guid else permit.known)
 
 
 def problems(pool: str, listed: Sequence[zpool.Importable], known: Mapping[str, str]) -> list[Problem]:
-    """Why a pending pool is not imported, by what `zpool import` lists."""
-    named = [one for one in listed if one.name == pool]
+    """Return the reasons why a pending pool must not be imported, given the listing of `zpool import`."""
+    named = [entry for entry in listed if entry.name == pool]
     if not named or not is_pending(pool, known):
         return []
-    found = named[0]
+    candidate = named[0]
     guid = pending().get(pool, "")
     if len(named) > 1:
         return [
@@ -89,21 +92,21 @@ def problems(pool: str, listed: Sequence[zpool.Importable], known: Mapping[str, 
                 "rename those that are not current: zpool import ID NEWNAME && zpool export NEWNAME",
             )
         ]
-    if guid not in ("", found.guid):
+    if guid not in ("", candidate.guid):
         return [
             Problem(
-                f"pool {pool} has GUID {found.guid}, and the restored backup has {guid}",
+                f"pool {pool} has GUID {candidate.guid}, and the restored backup has {guid}",
                 f"connect the right disks; if the pool was replaced on purpose: {accept()}",
             )
         ]
-    if found.state == "DEGRADED":
+    if candidate.state == "DEGRADED":
         return [
             Problem(
-                f"after a restore, pool {pool} lacks a device, which may hold newer data",
+                f"after a restore, pool {pool} is missing a device, which may hold newer data",
                 f"connect all its disks; or, to serve it as it is: {accept()}",
             )
         ]
-    if found.elsewhere or "last accessed by another system" in found.status:
+    if candidate.elsewhere or "last accessed by another system" in candidate.status:
         return [
             Problem(
                 f"pool {pool} was not exported before the restore, and another host may still write to it",

@@ -1,4 +1,4 @@
-"""What the types that share have in common: the folder, the row in sharetab(5), the service that answers clients."""
+"""Code common to NFS and SMB shares: the shared directory, its row in sharetab(5), and the server's SMF service."""
 
 import contextlib
 import os
@@ -16,15 +16,15 @@ from sundog.solaris.storage import shares
 
 
 class SharedFolder(TablePath):
-    """What clients of the group see. It is to be shared before they can ask: its address needs it."""
+    """A directory that clients access. It must be shared before they connect, so the group's address depends on it."""
 
-    kind = "the path of a folder"
+    kind = "the path of a directory"
     example = "/shop/files"
     before_address = True
 
 
 class ShareOptions(Field):
-    """What follows -o of share(8)."""
+    """The argument of `share -o`."""
 
     kind = "options of share(8)"
     example = "rw=@10.0.0.0/24,root=10.0.0.5"
@@ -35,51 +35,51 @@ class ShareOptions(Field):
         return strangers(text, ",=_-.:/@*[]~") if text else "it is empty"
 
 
-def found(kind: str, place: str, name: str = "") -> Optional[shares.Share]:
-    """A row without a name may be of any."""
+def found(kind: str, path: str, name: str = "") -> Optional[shares.Share]:
+    """Return the matching row of the share table, or None. A row without a name matches any name."""
     return next(
         (
-            one
-            for one in shares.shares()
-            if (one.kind, one.place) == (kind, place) and (not name or one.name in ("", name))
+            share
+            for share in shares.shares()
+            if (share.kind, share.place) == (kind, path) and (not name or share.name in ("", name))
         ),
         None,
     )
 
 
-def check_folder(place: str) -> None:
-    """Raises ConfigProblem."""
-    if not os.path.isdir(place):
+def check_folder(path: str) -> None:
+    """Raise ConfigProblem unless the path is a directory and contains no symbolic link."""
+    if not os.path.isdir(path):
         raise ConfigProblem(
-            f"there is no folder {place} to be shared", "have the resource need that of the file system it is on"
+            f"there is no directory {path} to share", "add the resource of its file system to the share's needs"
         )
-    refuse_link(place)
+    refuse_link(path)
 
 
 def serve(host: Host, server: str) -> None:
-    """Have the server run, with what it requires: rpc/bind, idmap. Raises ConfigProblem, ServiceFailed."""
-    p = service.Params(Fmri(server))
-    if not service.settled(service.seen(host, p), *service.RUNNING):
-        with contextlib.suppress(CommandFailed):  # the server's state counts, not a complaint of a dependency
+    """Start the server and its dependencies, such as rpc/bind and idmap. Raises ConfigProblem, ServiceFailed."""
+    params = service.Params(Fmri(server))
+    if not service.settled(service.seen(host, params), *service.RUNNING):
+        with contextlib.suppress(CommandFailed):  # only the server's state matters, not an error of a dependency
             smf.act(host.run, "enable", ["-rt"], [server])
-        service.start(host, p, Permit(0, False, ""))
+        service.start(host, params, Permit(0, False, ""))
 
 
-def look(host: Host, kind: str, server: str, place: str, name: str = "") -> State:
-    """By the table and SMF, which ask no file system."""
-    if found(kind, place, name) is None:
-        return State(Condition.OFFLINE, f"{place} is not shared")
+def look(host: Host, kind: str, server: str, path: str, name: str = "") -> State:
+    """Check the share by the share table and SMF, without touching any file system."""
+    if found(kind, path, name) is None:
+        return State(Condition.OFFLINE, f"{path} is not shared")
     state = service.probe(host, service.Params(Fmri(server)))
-    return state if state.condition is not Condition.ONLINE else state._replace(detail=f"{place} is shared")
+    return state if state.condition is not Condition.ONLINE else state._replace(detail=f"{path} is shared")
 
 
 def lacking(host: Host, server: str, package: str) -> list[Problem]:
-    """Has this host the server, and is it well? It need not run: a start switches it on."""
-    seen = smf.states(host.run, server).get(server)
-    if seen is None:
+    """Check that the server is installed and not in maintenance. It need not run, because the start enables it."""
+    instance = smf.states(host.run, server).get(server)
+    if instance is None:
         return [Problem(f"this host has no {server}", f"pkg install {package}")]
     return (
         [Problem(f"{server} is in maintenance on this host", f"svcs -x {server}")]
-        if seen.state == smf.MAINTENANCE
+        if instance.state == smf.MAINTENANCE
         else []
     )

@@ -1,8 +1,8 @@
-"""What sharetab(5) does not tell about the SMB server of illumos.
+"""Tracks the state of the illumos SMB server that sharetab(5) does not show.
 
-A share made by share(8) lives in the server's memory, and its row in the table has no name. So the row outlives a
-restart of the server while the share does not (smb_share.c, smb_shr_unload). A start therefore records when the server
-was started, and the health check compares that.
+A share created by share(8) exists only in the server's memory, and its row in the table has no name. The row survives a
+restart of the server, but the share does not (smb_share.c, smb_shr_unload). A start therefore records when the server
+was started, and the health check compares that time.
 """
 
 import contextlib
@@ -18,17 +18,17 @@ from sundog.words import decoded
 SERVER = "svc:/network/smb/server:default"
 INSTANCES = "svc:/system/sundog/resource/smb-share:*"
 FOLDER = "/var/run/sundog/smb"
-#: The server has these itself. It refuses another share of such a name, and share(8) reports success.
+#: The server's built-in shares. It refuses another share with such a name, although share(8) reports success.
 BUILT_IN = ("ipc$", "c$", "vss$")
 
 
 def started_at(run: Run) -> str:
-    """When svc.startd last started the server, as text to compare. Raises CommandFailed."""
+    """Return when svc.startd last started the server, as text for comparison. Raises CommandFailed."""
     return smf.values(run, SERVER, "restarter/start_method_timestamp")
 
 
 def record(name: str, server_started_at: str) -> None:
-    """If this fails, the next health check records the server that runs then."""
+    """Record the server's start time for a share. If this fails, the next health check records it."""
     with contextlib.suppress(OSError):
         os.makedirs(FOLDER, 0o700, exist_ok=True)
         with open(_path(name), "w", encoding="utf-8") as file:
@@ -36,7 +36,7 @@ def record(name: str, server_started_at: str) -> None:
 
 
 def recorded(name: str) -> str:
-    """Empty if there is no record: an earlier version has made the share."""
+    """Return the recorded start time, or "" if there is none because an earlier version created the share."""
     try:
         with open(_path(name), encoding="utf-8") as file:
             return file.read()
@@ -50,16 +50,16 @@ def forget(name: str) -> None:
 
 
 def has_lost(run: Run, name: str) -> bool:
-    """Has the server restarted since the share was made? Raises CommandFailed."""
+    """Return whether the server has restarted since the share was created. Raises CommandFailed."""
     before = recorded(name)
     return bool(before) and started_at(run) != before
 
 
 def withdraw(run: Run, place: str, name: str) -> None:
-    """Remove a share whose row is gone from the running server, where it would keep its file system busy.
+    """Remove from the running server a share that is no longer in the table, and would keep its file system busy.
 
-    unshare(8) deletes a share from the server by its name (libshare_smb.c, smb_disable_share), and knows only the names
-    of stored shares. So the share is stored for a moment. Raises SundogError if it stays stored.
+    unshare(8) deletes a share from the server by name (libshare_smb.c, smb_disable_share), and knows only the names of
+    persistent shares. The share is therefore made persistent for a moment. Raises SundogError if it stays persistent.
     """
     try:
         shares.share(run, "smb", place, name, persistent=True)
@@ -68,7 +68,7 @@ def withdraw(run: Run, place: str, name: str) -> None:
             log(f"sundog: the SMB server may still have the share {name}: {failed}")
             return
     except shares.ShareUnchanged:
-        pass  # stored, but not given to the server
+        pass  # the share was stored, but not passed to the server
     try:
         shares.unshare(run, "smb", place, persistent=True)
     except CommandFailed as failed:
@@ -77,18 +77,18 @@ def withdraw(run: Run, place: str, name: str) -> None:
 
 
 def nested_with(run: Run, place: str) -> list[shares.Share]:
-    """The cluster's active SMB shares above or below a folder, with their names. Raises CommandFailed."""
+    """Return the cluster's active SMB shares above or below a directory, with their names. Raises CommandFailed."""
     paths, names, options = (smf.each(run, f"sundog/{key}", INSTANCES) for key in ("path", "name", "options"))
-    ours = [
+    cluster_shares = [
         shares.Share(decoded(path), decoded(names.get(fmri, "")), "smb", decoded(options.get(fmri, "")))
         for fmri, path in paths.items()
     ]
     return [
-        one
-        for one in ours
-        if one.place != place
-        and (is_below(one.place, place) or is_below(place, one.place))
-        and shares.is_listed("smb", one.place)
+        share
+        for share in cluster_shares
+        if share.place != place
+        and (is_below(share.place, place) or is_below(place, share.place))
+        and shares.is_listed("smb", share.place)
     ]
 
 

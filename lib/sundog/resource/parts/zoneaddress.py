@@ -1,7 +1,8 @@
-"""The address of a zone: placed into one that shares the host's IP stack, only looked at in one with its own stack.
+"""Supports floating IP addresses that belong to a zone.
 
-Shared: an address belongs to one zone, which must be up, and goes with it when it halts (ip_sioctl_slifzone, zoneadmd).
-Exclusive: the zone's own configuration has the address; the kernel brings it up and announces it as the zone boots.
+In a shared-IP zone, the cluster assigns the address. The zone must be up, and loses the address when it halts
+(ip_sioctl_slifzone, zoneadmd). In an exclusive-IP zone, the cluster only checks the address: the zone's configuration
+contains it, and the kernel brings it up and announces it as the zone boots.
 """
 
 import time
@@ -17,91 +18,96 @@ from sundog.solaris.run import Done
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.services import ZLOGIN
 
-#: Both within the start method's time. A zone has its network some seconds after it has begun to boot.
+#: Both fit in the start method's timeout. A zone's network comes up a few seconds after the boot begins.
 BOOT_S = 70.0
 REBOOT_S = 45.0
-HALTED_S = 2.0  # installed and without zoneadmd for so long, a zone is not rebooting
+HALTED_S = 2.0  # a zone that is installed and has no zoneadmd for this long is not rebooting
 LOOK_EACH_S = 0.25
 UP = ("ready", "running")
-#: Of a zone that reboots itself, as of one that is halted (resource/zone.py).
+#: The states of a zone that is rebooting or halted (resource/zone.py).
 DOWN = ("installed", "shutting_down", "down")
 
 
 class ZoneNotUp(SundogError):
-    """The zone does not run, so it can have no address."""
+    """The zone is not running, so it cannot have an address."""
 
 
 def alone(host: Host, zone: str, start: bool = False) -> bool:
-    """Has it an IP stack of its own? `start`: waits for one that reboots; raises ZoneNotUp if it takes no address."""
-    found = zones.zones(host.run).get(zone)
+    """Return whether the zone has its own IP stack.
+
+    With `start`, wait for a zone that is rebooting, and raise ZoneNotUp if it does not come up.
+    """
+    status = zones.zones(host.run).get(zone)
     began_at = alive_at = time.monotonic()
-    while start and found is not None and found.state in DOWN:
+    while start and status is not None and status.state in DOWN:
         now = time.monotonic()
-        if found.state != "installed" or zones.attended(zone):
+        if status.state != "installed" or zones.attended(zone):
             alive_at = now
         if now >= min(began_at + REBOOT_S * host.stretch, alive_at + HALTED_S * host.stretch):
             break
         time.sleep(LOOK_EACH_S)
-        found = zones.zones(host.run).get(zone)
-    if start and (found is None or found.state not in UP):
+        status = zones.zones(host.run).get(zone)
+    if start and (status is None or status.state not in UP):
         raise ZoneNotUp(
-            f"zone {zone} is {found.state if found else 'not configured'}, so it can have no address",
-            "have the address need the resource of the zone: needs: [zone]",
+            f"zone {zone} is {status.state if status else 'not configured'}, so it cannot have an address",
+            "add the zone's resource to the needs of the address: needs: [zone]",
         )
-    return found is not None and found.ip.startswith("excl")
+    return status is not None and status.ip.startswith("excl")
 
 
 def stack(zone: str) -> str:
-    """A zone's ip-type among what a group brings."""
+    """Return the key of a zone's ip-type in the result of the `brings` hook."""
     return f"stack of zone {zone}"
 
 
 def will_be_alone(host: Host, zone: str, known: Mapping[str, str]) -> bool:
-    """As `alone`, on a standby, where the zone may not be configured yet."""
+    """Like `alone`, but for a standby, where the zone may not be configured yet."""
     return known[stack(zone)].startswith("excl") if stack(zone) in known else alone(host, zone)
 
 
 def addresses(host: Host, zone: str) -> list[AddressObject]:
-    """Those that a running zone sees. Raises CommandFailed."""
+    """Return the addresses inside a running zone. Raises CommandFailed."""
 
-    def inside(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
+    def run_in_zone(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
         return host.run([ZLOGIN, zone, *argv], timeout_s=timeout_s)
 
-    return ipadm.addresses(inside)
+    return ipadm.addresses(run_in_zone)
 
 
 def probe(host: Host, zone: str, address: str) -> State:
-    """Of an address that is not on the host itself: it went with the zone, or the zone has it in its own stack."""
-    found = zones.zones(host.run).get(zone)
-    if found is not None and found.state in DOWN:  # what ails a zone is the resource's to say that has it
-        return State(Condition.UNKNOWN, f"zone {zone} is {found.state}, and address {address} is its")
-    if found is None or found.state != "running" or not found.ip.startswith("excl"):
+    """Check an address that the global zone does not list: it vanished with its zone, or is in the zone's own stack."""
+    status = zones.zones(host.run).get(zone)
+    if status is not None and status.state in DOWN:  # the zone's own resource reports a failure of the zone
+        return State(Condition.UNKNOWN, f"zone {zone}, which has address {address}, is {status.state}")
+    if status is None or status.state != "running" or not status.ip.startswith("excl"):
         return State(Condition.OFFLINE, f"address {address} is not in zone {zone}")
-    mine = next((one for one in addresses(host, zone) if same(one.address, address)), None)
-    if mine is None:
+    existing = next((entry for entry in addresses(host, zone) if same(entry.address, address)), None)
+    if existing is None:
         return State(Condition.FAILED, f"zone {zone} has no address {address}")
-    condition = {"ok": Condition.ONLINE, "tentative": Condition.UNKNOWN}.get(mine.state, Condition.FAILED)
+    condition = {"ok": Condition.ONLINE, "tentative": Condition.UNKNOWN}.get(existing.state, Condition.FAILED)
     return State(
-        condition, f"{mine.name} in zone {zone} is {mine.state}", MOVE if mine.state == "inaccessible" else RESTART
+        condition,
+        f"{existing.name} in zone {zone} is {existing.state}",
+        MOVE if existing.state == "inaccessible" else RESTART,
     )
 
 
 def await_up(host: Host, zone: str, address: str) -> None:
-    """Wait until a zone with its own stack has the address. Raises ZoneNotUp."""
-    until = time.monotonic() + BOOT_S * host.stretch
+    """Wait until an exclusive-IP zone has the address. Raises ZoneNotUp."""
+    deadline = time.monotonic() + BOOT_S * host.stretch
     state = ""
     error = ""
-    while time.monotonic() < until:
+    while time.monotonic() < deadline:
         try:
-            state = next((one.state for one in addresses(host, zone) if same(one.address, address)), "")
-        except SundogError as silent:  # it is booting
-            error = silent.what
-            alone(host, zone, start=True)  # raises where it has died
+            state = next((entry.state for entry in addresses(host, zone) if same(entry.address, address)), "")
+        except SundogError as failure:  # the zone is still booting
+            error = failure.what
+            alone(host, zone, start=True)  # raises if the zone has died
         if state == "ok":
             return
         time.sleep(LOOK_EACH_S)
     raise ZoneNotUp(
-        f"address {address} is {state or 'not'} in zone {zone}, which has an IP stack of its own",
-        "give it to the zone in its file: add anet or net, set allowed-address",
+        f"address {address} is {state or 'not'} in zone {zone}, which is an exclusive-IP zone",
+        "configure it in the zone's file: add anet or net, set allowed-address",
         error or None,
     )

@@ -1,6 +1,7 @@
-"""Has a zone's configuration been changed by hand on this host? Such a change does not move with the zone.
+"""Detects manual changes to a zone's configuration on this host, which would be lost when the zone moves.
 
-zonecfg is asked only when the time of the zone's XML file is a new one. Nothing here raises: it is worth no start.
+zonecfg is run only if the modification time of the zone's XML file has changed. No function here raises an error,
+because this check must never fail a start.
 """
 
 import contextlib
@@ -12,8 +13,8 @@ from sundog.resource.parts.zonefile import text_of
 from sundog.solaris.host import Host
 from sundog.solaris.zone import zones
 
-#: Beside the copy of the cluster's file: the export that it led to; the XML file's time at the last comparison, and
-#: what that found. No zone's name has a "+".
+#: Suffixes of two files beside the copy of the cluster's zone file. One has the export that the copy produced; the
+#: other has the XML file's time at the last comparison, and its result. A zone name cannot contain "+".
 EXPORT = "+export"
 COMPARED = "+compared"
 SAME = "same"
@@ -22,29 +23,32 @@ _TROUBLE = (SundogError, OSError, UnicodeError)
 
 
 def edited(host: Host, zone: str, copy: str) -> bool:
-    """`copy`: the path of what the zone was configured from. False where it cannot be told."""
+    """Return whether the zone was changed by hand, or False if that is unknown.
+
+    `copy` is the path of the file from which the zone was configured.
+    """
     with contextlib.suppress(*_TROUBLE):
         return _compare(host, zone, copy) == EDITED
     return False
 
 
 def _compare(host: Host, zone: str, copy: str) -> str:
-    """SAME also where nothing was kept. Raises _TROUBLE."""
-    kept = text_of(copy + EXPORT)
-    if kept is None:
+    """Return SAME or EDITED. Without a saved export the result is SAME. Raises one of `_TROUBLE`."""
+    baseline = text_of(copy + EXPORT)
+    if baseline is None:
         return SAME
     saved = zones.saved_at(zone)
-    at, _, found = (text_of(copy + COMPARED) or "").partition(" ")
-    if at != saved:
-        found = SAME if zones.exported(host.run, zone) == kept else EDITED
-        with contextlib.suppress(OSError):  # a full /var must not hide the answer
-            _write(copy + COMPARED, f"{saved} {found}")
-    return found
+    compared_at, _, result = (text_of(copy + COMPARED) or "").partition(" ")
+    if compared_at != saved:
+        result = SAME if zones.exported(host.run, zone) == baseline else EDITED
+        with contextlib.suppress(OSError):  # a full /var must not hide the result
+            _write(copy + COMPARED, f"{saved} {result}")
+    return result
 
 
 @contextlib.contextmanager
 def by_zoneadm(host: Host, zone: str, copy: str) -> Iterator[None]:
-    """What changes meanwhile is the brand's doing, as the MAC address that OmniOS notes at a boot."""
+    """Attribute changes within this block to the brand, such as the MAC address that OmniOS records at a boot."""
     untouched = False
     with contextlib.suppress(*_TROUBLE):
         untouched = os.path.exists(copy) and _compare(host, zone, copy) == SAME
@@ -62,7 +66,7 @@ def _keep(host: Host, zone: str, copy: str) -> None:
             _write(copy + EXPORT, zones.exported(host.run, zone))
             _write(copy + COMPARED, compared)
     except _TROUBLE:
-        forget(copy)  # an older export would blame a person for what the brand did
+        forget(copy)  # an older export would make the brand's change look like a manual one
 
 
 def forget(copy: str) -> None:
@@ -72,6 +76,6 @@ def forget(copy: str) -> None:
 
 
 def _write(path: str, text: str) -> None:
-    """For root alone: the export of a kernel zone has its key."""
+    """Write a file that only root can read, because the export of a kernel zone contains its key."""
     with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
         file.write(text)

@@ -1,4 +1,4 @@
-"""A zone's file of zonecfg(8) subcommands: what it sets, and whether a zone made by hand is another one."""
+"""Parses and validates a zone's file of zonecfg(8) subcommands, and compares it with an existing zone."""
 
 import os
 import re
@@ -13,14 +13,14 @@ from sundog.solaris.zone.brands import BRANDS, brand
 from sundog.solaris.zone.zones import Zone
 from sundog.text import shorten
 
-#: The templates that bring a brand: OmniOS's as NAME or OMNINAME, and Solaris's. All have ip-type=exclusive.
+#: The templates that imply a brand: NAME or OMNINAME on OmniOS, and those of Solaris. All have ip-type=exclusive.
 BRAND_TEMPLATES = {
     **{form.format(name): name for name in (*BRANDS, "emu") for form in ("{}", "OMNI{}", "SYS{}", "SYS{}-minimal")},
     "SUNWipkg": "ipkg",
     "lx26": "lx",
     "OMNIlx26": "lx",
 }
-#: All that zonecfg(8) has, on illumos or on Solaris 11.4.
+#: All subcommands of zonecfg(8), on illumos or on Solaris 11.4.
 SUBCOMMANDS = (
     "add",
     "cancel",
@@ -41,7 +41,7 @@ SUBCOMMANDS = (
     "set",
     "verify",
 )
-EXPORT = "write it where the zone is configured: zonecfg -z NAME export"
+EXPORT = "generate it where the zone is configured: zonecfg -z NAME export"
 ROOT_PARENT = "the zone cannot be attached: the parent of its zonepath is /, and must be a dataset of its own"
 
 
@@ -50,45 +50,48 @@ class ZoneFile(ZoneDescription):
 
     @classmethod
     def remarks(cls, text: str) -> Sequence[tuple[str, str]]:
-        """What its brand cannot do, or wants of the file."""
+        """Return warnings about the limits of the zone's brand and about doubtful settings, each with its remedy."""
         name = settings(text).get("brand", "")
-        found = [(f"a zone of brand {name}: {what}", remedy) for what, remedy in brand(name).cannot]
+        warnings = [(f"a zone of brand {name}: {what}", remedy) for what, remedy in brand(name).cannot]
         if name == "solaris-kz" and "keysource" not in text:
-            found.append(
+            warnings.append(
                 (
                     "a zone of brand solaris-kz starts on another host only with the key of its host data, and "
                     "this file has none",
                     "write the file where the zone is installed: zonecfg -z NAME export",
                 )
             )
-        if name in ("bhyve", "kvm") and any("global-nic" in one and "mac-addr" not in one for _, one in parts(text)):
-            # OmniOS makes the VNIC with any address, and notes it on that host alone (vnic.ksh, config_vnics).
-            found.append(
+        if name in ("bhyve", "kvm") and any(
+            "global-nic" in properties and "mac-addr" not in properties for _, properties in parts(text)
+        ):
+            # OmniOS creates the VNIC with a random address, and records it only on that host (vnic.ksh, config_vnics).
+            warnings.append(
                 (
-                    f"a zone of brand {name}: the network card of its guest has another MAC address on each host",
-                    "set mac-addr beside global-nic, as 'zonecfg -z NAME info net' shows it where it has run",
+                    f"a zone of brand {name}: the guest's network interface has a different MAC address on each host",
+                    "set mac-addr beside global-nic; 'zonecfg -z NAME info net' shows it on a host where the "
+                    "zone has run",
                 )
             )
         if name and name not in BRANDS:
-            found.append((f"brand {name} is not one that Sundog knows", "try a move before you rely on it"))
+            warnings.append((f"brand {name} is unknown to Sundog", "test a switchover before you rely on it"))
         if not name and is_in_root_directory(text):
-            found.append((f"on illumos {ROOT_PARENT}", zoneparent.REMEDY))
+            warnings.append((f"on illumos {ROOT_PARENT}", zoneparent.REMEDY))
         for number, character in invisible_characters(text):
-            found.append(
+            warnings.append(
                 (
                     f"line {number} of the zone's file has the character U+{ord(character):04X}, which zonecfg "
                     "takes for part of a word",
                     "remove it, or write a plain space",
                 )
             )
-        return found
+        return warnings
 
     @classmethod
     def refusals(cls, text: str) -> Sequence[tuple[str, str]]:
-        found = mistakes(text)
+        errors = mistakes(text)
         if zoneparent.is_checked_by(settings(text).get("brand", "")) and is_in_root_directory(text):
-            found.append((ROOT_PARENT, zoneparent.REMEDY))
-        return found
+            errors.append((ROOT_PARENT, zoneparent.REMEDY))
+        return errors
 
     @classmethod
     def own_network(cls, text: str) -> bool:
@@ -97,16 +100,16 @@ class ZoneFile(ZoneDescription):
     @classmethod
     def against_address(cls, text: str) -> str:
         name = settings(text).get("brand", "")
-        # Into a zone that shares the stack the host itself places an address.
+        # In a shared-IP zone, the host itself assigns the address.
         if brand(name).ipadm or brand(name).smf and ip_type(text) == "shared":
             return ""
-        return f"a zone of brand {name} has no ipadm that tells of its addresses"
+        return f"a zone of brand {name} has no ipadm to report its addresses"
 
     @classmethod
     def only_addresses(cls, text: str) -> Sequence[str]:
-        allowed = [one.get("allowed-address", "") for kind, one in parts(text) if kind in ("net", "anet")]
+        allowed = [entry.get("allowed-address", "") for kind, entry in parts(text) if kind in ("net", "anet")]
         # On a link without that property the zone may set any address itself.
-        return [address.strip() for one in allowed for address in one.split(",")] if all(allowed) else ()
+        return [address.strip() for entry in allowed for address in entry.split(",")] if all(allowed) else ()
 
     @classmethod
     def paths(cls, text: str) -> Sequence[str]:
@@ -115,8 +118,8 @@ class ZoneFile(ZoneDescription):
 
     @classmethod
     def datasets(cls, text: str) -> Sequence[str]:
-        devices = [one.get("match") or one.get("special", "") for _, one in parts(text)]
-        return [*datasets(text), *(one.partition("dsk/")[2] for one in devices if one.startswith("/dev/zvol/"))]
+        devices = [entry.get("match") or entry.get("special", "") for _, entry in parts(text)]
+        return [*datasets(text), *(entry.partition("dsk/")[2] for entry in devices if entry.startswith("/dev/zvol/"))]
 
     @classmethod
     def links(cls, text: str) -> Sequence[str]:
@@ -124,24 +127,24 @@ class ZoneFile(ZoneDescription):
 
 
 def mistakes(text: str) -> list[tuple[str, str]]:
-    """Why no host would make a zone of the cluster from this file, each with its remedy."""
-    words = [word for word, _ in subcommands(text) if word]
-    if not words:
+    """Return the errors that keep every host from configuring the zone from this file, each with its remedy."""
+    commands = [command for command, _ in subcommands(text) if command]
+    if not commands:
         return [("the zone's file is empty", EXPORT)]
-    unknown = [word for word in words if word not in SUBCOMMANDS]
+    unknown = [command for command in commands if command not in SUBCOMMANDS]
     if unknown:
-        return [(f"the zone's file has {shorten(unknown[0], 40)!r}, which is no subcommand of zonecfg", EXPORT)]
-    found = []
-    if "create" not in words:
-        found.append(("the zone's file has no 'create'", EXPORT))
+        return [(f"the zone's file has {shorten(unknown[0], 40)!r}, which is not a subcommand of zonecfg", EXPORT)]
+    errors = []
+    if "create" not in commands:
+        errors.append(("the zone's file has no 'create'", EXPORT))
     if sets_autoboot(text):
-        found.append(
+        errors.append(
             ("the zone's file sets autoboot=true, so a host would boot the zone on its own", "set autoboot=false")
         )
-    scopes = [word for word in words if word in ("add", "select", "end", "cancel")]
+    scopes = [command for command in commands if command in ("add", "select", "end", "cancel")]
     if scopes and scopes[-1] in ("add", "select"):
-        found.append((f"the last '{scopes[-1]}' of the zone's file has no 'end'", "is the file complete?"))
-    return found
+        errors.append((f"the last '{scopes[-1]}' of the zone's file has no 'end'", "is the file complete?"))
+    return errors
 
 
 def text_of(path: str) -> Optional[str]:
@@ -153,9 +156,9 @@ def text_of(path: str) -> Optional[str]:
 
 
 def normalized(text: str) -> str:
-    """The text as zonecfg(8) needs it, whichever editor has saved it.
+    """Return the text as zonecfg(8) needs it, whichever editor saved it.
 
-    zonecfg takes a carriage return, a byte order mark or the Ctrl-Z of DOS for part of a word, and silently drops a
+    zonecfg treats a carriage return, a byte order mark or the Ctrl-Z of DOS as part of a word, and silently drops a
     last line that has no newline.
     """
     text = text.replace("\ufeff", "").rstrip("\x1a").replace("\r\n", "\n").replace("\r", "\n")
@@ -163,56 +166,61 @@ def normalized(text: str) -> str:
 
 
 def invisible_characters(text: str) -> Iterator[tuple[int, str]]:
-    """The first one of each line, outside quotes and comments: text copied from a web page has no-break spaces."""
+    """Yield the line number and first invisible character of each line, outside quotes and comments.
+
+    Text copied from a web page often contains no-break spaces.
+    """
     for number, line in enumerate(normalized(text).split("\n"), 1):
         bare = "".join(line.split('"')[::2]).partition("#")[0]
-        found = [one for one in bare if one not in " \t" and unicodedata.category(one)[0] in "CZ"]
-        if found:
-            yield number, found[0]
+        invisible = [
+            character for character in bare if character not in " \t" and unicodedata.category(character)[0] in "CZ"
+        ]
+        if invisible:
+            yield number, invisible[0]
 
 
 def subcommands(text: str) -> Iterator[tuple[str, str]]:
-    """(word, the rest) of each. A ';' ends one as a line does, but not in quotes or a comment (zonecfg_lex.l)."""
+    """Yield each subcommand and its arguments. A ';' ends one too, except in quotes or a comment (zonecfg_lex.l)."""
     for line in normalized(text).split("\n"):
         parts = line.split('"')
         parts[::2] = [part.replace(";", "\n") for part in parts[::2]]
-        for one in '"'.join(parts).split("\n"):
-            word, _, rest = one.strip().replace("\t", " ").partition(" ")
-            if word.startswith("#"):
+        for statement in '"'.join(parts).split("\n"):
+            command, _, rest = statement.strip().replace("\t", " ").partition(" ")
+            if command.startswith("#"):
                 break
-            yield word, rest.strip()
+            yield command, rest.strip()
 
 
 def settings(text: str) -> dict[str, str]:
-    """The zone's own properties, not those of its resources: `set brand=sparse`; several may share a line with ';'.
+    """Return the zone's global properties, such as `set brand=sparse`, but not those of its resources.
 
-    A template brings the brand that it is named for: `create -t sparse`, `create -t SYSsolaris-kz`.
+    A template implies the brand that it is named after: `create -t sparse`, `create -t SYSsolaris-kz`.
     """
-    found: dict[str, str] = {}
-    within = False
-    for word, rest in subcommands(text):
-        if word == "create" and _template_option(rest) in BRAND_TEMPLATES:
-            found["brand"] = BRAND_TEMPLATES[_template_option(rest)]
-        within = word in ("add", "select") or within and word not in ("end", "cancel")
+    properties: dict[str, str] = {}
+    is_in_resource = False
+    for command, rest in subcommands(text):
+        if command == "create" and _template_option(rest) in BRAND_TEMPLATES:
+            properties["brand"] = BRAND_TEMPLATES[_template_option(rest)]
+        is_in_resource = command in ("add", "select") or is_in_resource and command not in ("end", "cancel")
         name, equals, value = rest.partition("=")
-        if word == "set" and equals and not within:
-            found[name.strip()] = _plain(value.strip())
-    return found
+        if command == "set" and equals and not is_in_resource:
+            properties[name.strip()] = _plain(value.strip())
+    return properties
 
 
 def template(text: str) -> str:
-    """The template that the file's `create` starts from; without -t, under the name that illumos has for it."""
-    options = next((rest for word, rest in subcommands(text) if word == "create"), "")
+    """Return the template of the file's `create`. Without -t, return the name that illumos uses for the default."""
+    options = next((rest for command, rest in subcommands(text) if command == "create"), "")
     return _template_option(options) or ("SUNWblank" if re.search(r"(^|\s)-F?b", options) else "SUNWdefault")
 
 
 def _template_option(options: str) -> str:
-    found = re.search(r'(?:^|\s)-F?t\s*"?([^\s"]+)', options)
-    return found[1] if found else ""
+    match = re.search(r'(?:^|\s)-F?t\s*"?([^\s"]+)', options)
+    return match[1] if match else ""
 
 
 def zonepath(zone: str, text: str) -> str:
-    """ "" if the file sets none."""
+    """Return the zonepath that the file sets, or "" if it sets none."""
     return settings(text).get("zonepath", "").replace("%{zonename}", zone)
 
 
@@ -221,83 +229,92 @@ def is_in_root_directory(text: str) -> bool:
 
 
 def parts(text: str) -> Iterator[tuple[str, dict[str, str]]]:
-    """What the zone is given: its kind (net, fs, device, …) and properties."""
-    inner: dict[str, str] = {}
+    """Yield the type (net, fs, device, …) and the properties of each zonecfg resource."""
+    properties: dict[str, str] = {}
     kind = ""
-    for word, rest in subcommands(text):
-        if word in ("add", "select") and not kind:  # within one, `add options` begins no other
+    for command, rest in subcommands(text):
+        if command in ("add", "select") and not kind:  # inside a resource, `add options` does not begin another one
             kind = rest.partition(" ")[0]
-            inner = {}
-        elif word == "set":
+            properties = {}
+        elif command == "set":
             name, _, value = rest.partition("=")
-            inner[name.strip()] = _plain(value.strip())
-        elif word == "end" and kind:
-            yield kind, inner
+            properties[name.strip()] = _plain(value.strip())
+        elif command == "end" and kind:
+            yield kind, properties
             kind = ""
-            inner = {}
-        elif word == "cancel":
+            properties = {}
+        elif command == "cancel":
             kind = ""
 
 
 def places(text: str) -> list[str]:
-    """Paths of the host that the zone is given: folders and disks mounted in it, and devices that are named whole."""
-    named = [
-        one.get("match", "") if kind == "device" else one.get("special", "")
-        for kind, one in parts(text)
-        if kind == "device" or kind == "fs" and one.get("type") != "zfs"
+    """Return the host paths that the zone uses: mounted directories and disks, and devices without wildcards."""
+    candidates = [
+        properties.get("match", "") if kind == "device" else properties.get("special", "")
+        for kind, properties in parts(text)
+        if kind == "device" or kind == "fs" and properties.get("type") != "zfs"
     ]
     return [
-        place
-        for place in named
-        if place.startswith("/") and not place.startswith("/dev/zvol/") and not set(place) & set(" *?[")
+        path
+        for path in candidates
+        if path.startswith("/") and not path.startswith("/dev/zvol/") and not set(path) & set(" *?[")
     ]
 
 
 def datasets(text: str) -> list[str]:
-    """File systems of ZFS that it is given."""
+    """Return the ZFS datasets that are delegated to the zone or mounted in it."""
     named = [
-        one.get("name", "") if kind == "dataset" else one.get("special", "")
-        for kind, one in parts(text)
-        if kind == "dataset" or kind == "fs" and one.get("type") == "zfs"
+        properties.get("name", "") if kind == "dataset" else properties.get("special", "")
+        for kind, properties in parts(text)
+        if kind == "dataset" or kind == "fs" and properties.get("type") == "zfs"
     ]
     return [name for name in named if name and not set(name) & set(" *?[")]
 
 
 def links(text: str) -> list[str]:
-    """Links and interfaces of the host that its network is made on. OmniOS makes a VNIC itself on its `global-nic`."""
-    found = [
-        one.get("global-nic") or one.get("physical") if kind == "net" else one.get("lower-link")
-        for kind, one in parts(text)
+    """Return the host's datalinks and interfaces that the zone uses. OmniOS creates a VNIC on `global-nic` itself."""
+    names = [
+        properties.get("global-nic") or properties.get("physical") if kind == "net" else properties.get("lower-link")
+        for kind, properties in parts(text)
         if kind in ("net", "anet")
     ]
-    return [name for name in found if name and name != "auto"]
+    return [name for name in names if name and name != "auto"]
 
 
 def borrowed_links(text: str) -> list[str]:
-    """Links of the host that a zone with its own IP stack takes for itself while it runs."""
-    nets = [one for kind, one in parts(text) if kind == "net"] if ip_type(text) == "exclusive" else []
-    return [one["physical"] for one in nets if one.get("physical") and not one.get("global-nic")]
+    """Return the host's datalinks that an exclusive-IP zone takes for itself while it runs."""
+    nets = [properties for kind, properties in parts(text) if kind == "net"] if ip_type(text) == "exclusive" else []
+    return [
+        properties["physical"] for properties in nets if properties.get("physical") and not properties.get("global-nic")
+    ]
 
 
 def on_demand_vnics(text: str) -> list[str]:
-    """The VNICs that the brand makes at a boot: `physical` of each `net` with `global-nic` and without `address`."""
+    """Return the VNICs that the brand creates at boot: `physical` of each `net` with `global-nic` and no `address`."""
     return [
-        one["physical"]
-        for kind, one in parts(text)
-        if kind == "net" and one.get("global-nic") and one.get("physical") and not one.get("address")
+        properties["physical"]
+        for kind, properties in parts(text)
+        if kind == "net"
+        and properties.get("global-nic")
+        and properties.get("physical")
+        and not properties.get("address")
     ]
 
 
 def ip_type(text: str) -> str:
-    """ "shared" or "exclusive", also by its brand's template or by what only such a zone may have; else ""."""
-    networks = [(kind, one) for kind, one in parts(text) if kind in ("net", "anet")]
-    own = any(kind == "anet" or {"allowed-address", "global-nic"} & set(one) for kind, one in networks)
-    return settings(text).get("ip-type", "exclusive" if own or template(text) in BRAND_TEMPLATES else "")
+    """Return "shared" or "exclusive", as set or as implied by the template or the networks; otherwise ""."""
+    networks = [(kind, properties) for kind, properties in parts(text) if kind in ("net", "anet")]
+    has_exclusive_settings = any(
+        kind == "anet" or {"allowed-address", "global-nic"} & set(properties) for kind, properties in networks
+    )
+    return settings(text).get(
+        "ip-type", "exclusive" if has_exclusive_settings or template(text) in BRAND_TEMPLATES else ""
+    )
 
 
 def admins(text: str) -> list[dict[str, str]]:
-    """Who is given authorisations for the zone, and which."""
-    return [one for kind, one in parts(text) if kind == "admin"]
+    """Return the properties of each `admin` resource, which grants a user authorisations for the zone."""
+    return [properties for kind, properties in parts(text) if kind == "admin"]
 
 
 def _plain(value: str) -> str:
@@ -311,23 +328,24 @@ def sets_autoboot(text: str) -> bool:
     return settings(text).get("autoboot") == "true"
 
 
-def objection(zone: str, text: str, found: Zone) -> Optional[Problem]:
-    """Is the zone that this host has of that name another one than the cluster's file makes?"""
+def objection(zone: str, text: str, existing: Zone) -> Optional[Problem]:
+    """Return a problem if this host's zone of that name has another zonepath or brand than the cluster's file."""
     wanted = settings(text)
     path = wanted.get("zonepath", "")
     brand = wanted.get("brand", "")
     remedy = (
-        f"if nothing on this host needs it: zonecfg -z {zone} delete -F, and the cluster configures it when it "
-        "starts here; else give one of them another name"
+        f"if nothing on this host needs it, run 'zonecfg -z {zone} delete -F', and the cluster configures it at "
+        "its next start here; otherwise rename one of the two zones"
     )
-    if path and "%" not in path and os.path.normpath(path) != os.path.normpath(found.path):
+    if path and "%" not in path and os.path.normpath(path) != os.path.normpath(existing.path):
         return Problem(
-            f"zone {zone} was made by hand on this host, with the zonepath {found.path}; the group's is at {path}",
+            f"zone {zone} was created by hand on this host, with the zonepath {existing.path}; the group's is "
+            f"at {path}",
             remedy,
         )
-    if brand and found.brand and brand != found.brand:
+    if brand and existing.brand and brand != existing.brand:
         return Problem(
-            f"zone {zone} was made by hand on this host, of brand {found.brand}; the group's is of brand {brand}",
+            f"zone {zone} was created by hand on this host, of brand {existing.brand}; the group's is of brand {brand}",
             remedy,
         )
     return None

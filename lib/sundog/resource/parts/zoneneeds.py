@@ -1,4 +1,4 @@
-"""What a zone needs of a host beside its pool, as told by the one where it runs: its release, and paths of the host."""
+"""Records on the owner which OS release and host paths a zone needs, and checks these requirements on standbys."""
 
 import os
 from typing import Iterator, Mapping, Optional, Sequence
@@ -14,47 +14,52 @@ from sundog.solaris.storage.pooldisks import is_below
 from sundog.solaris.zone.brands import brand
 from sundog.solaris.zone.zones import Zone
 
-ANY = "-"  # release: its packages are its own
+ANY = "-"  # the zone's packages do not depend on the host's release
 LOCAL = ("ufs", "tmpfs", "dev", "devfs")
-MOST = 8  # paths; all of it goes into the ledger
+MOST = 8  # limited because the paths are stored in the ledger
 
 
-def told(host: Host, found: Zone, text: str) -> str:
-    """In one line, the release first. Raises CommandFailed."""
-    rules = brand(found.brand)
+def told(host: Host, zone: Zone, text: str) -> str:
+    """Return the zone's requirements as one line: the release, then paths and datasets. Raises CommandFailed."""
+    rules = brand(zone.brand)
     version = release.release(host.run) if rules.packaged else ANY
-    # The zone itself is there only by mistake, or where each host has a copy of its own.
-    places = [*([found.path] if rules.files else []), *zonefile.places(text)]
-    has_own_parent = zoneparent.is_checked_by(found.brand) and zoneparent.is_hosts_own(host, found.path)
-    parent = [zoneparent.parent(found.path)] if has_own_parent else []
-    needs = dict.fromkeys([*parent, *own(host, places), *own_datasets(host, zonefile.datasets(text))])
+    # The zonepath itself is local only by mistake, or if each host has its own copy.
+    paths = [*([zone.path] if rules.files else []), *zonefile.places(text)]
+    has_own_parent = zoneparent.is_checked_by(zone.brand) and zoneparent.is_hosts_own(host, zone.path)
+    parent = [zoneparent.parent(zone.path)] if has_own_parent else []
+    needs = dict.fromkeys([*parent, *own(host, paths), *own_datasets(host, zonefile.datasets(text))])
     return " ".join([version, *list(needs)[:MOST]])
 
 
-def own(host: Host, places: Sequence[str]) -> list[str]:
-    """Those that are the host's own. Raises CommandFailed.
+def own(host: Host, paths: Sequence[str]) -> list[str]:
+    """Return the paths that are on the host's own storage. Raises CommandFailed.
 
-    Not those on another pool than its root's, which may move as well, on a server, or on what a resource mounts.
+    This excludes paths on a pool other than the root pool, which may move too, on a file server, or on a file system
+    that a resource mounts.
     """
-    if not places:
+    if not paths:
         return []
     mounts = mnttab.mounts(host.run)
 
-    def over(place: str) -> tuple[str, str, str]:
-        """Place, kind and pool of the file system that has it."""
-        found = [one for one in mounts if one.place == "/" or is_below(place, one.place)]
-        top = max(reversed(found), key=lambda one: len(one.place), default=mnttab.Mount("", "/", ""))
+    def containing_mount(path: str) -> tuple[str, str, str]:
+        """Return the mount point, type and pool of the file system that contains the path."""
+        ancestors = [mount for mount in mounts if mount.place == "/" or is_below(path, mount.place)]
+        top = max(reversed(ancestors), key=lambda mount: len(mount.place), default=mnttab.Mount("", "/", ""))
         return top.place, top.kind, top.source.partition("/")[0] if top.kind == "zfs" else ""
 
-    local = [place for place in places if over(place)[1:] == over("/")[1:] or over(place)[1] in LOCAL]
-    moving = holding.given(host, "mountpoint") if any(over(place)[0] != "/" for place in local) else ()
-    return [place for place in local if over(place)[0] not in moving]
+    local = [
+        path
+        for path in paths
+        if containing_mount(path)[1:] == containing_mount("/")[1:] or containing_mount(path)[1] in LOCAL
+    ]
+    moving = holding.given(host, "mountpoint") if any(containing_mount(path)[0] != "/" for path in local) else ()
+    return [path for path in local if containing_mount(path)[0] not in moving]
 
 
 def own_datasets(host: Host, names: Sequence[str]) -> list[str]:
-    """Those of the pool that the host itself is on, which no group takes along."""
+    """Return the datasets that are in the host's root pool, which never moves with a group."""
     root = (
-        next((one.source for one in mnttab.mounts(host.run) if one.place == "/" and one.kind == "zfs"), "")
+        next((mount.source for mount in mnttab.mounts(host.run) if mount.place == "/" and mount.kind == "zfs"), "")
         if names
         else ""
     )
@@ -62,38 +67,45 @@ def own_datasets(host: Host, names: Sequence[str]) -> list[str]:
 
 
 def problems(host: Host, name: str, known: Mapping[str, str], text: str) -> Iterator[Problem]:
-    """What of it this host has not, as far as the zone's file still names it. Raises CommandFailed."""
+    """Yield the recorded requirements that this host does not meet and the zone's file still names.
+
+    Raises CommandFailed.
+    """
     wanted, _, rest = known.get(thing(name), "").partition(" ")
     if wanted not in ("", ANY):
-        here = release.release(host.run)
-        if release.is_later(wanted, here):
+        local_release = release.release(host.run)
+        if release.is_later(wanted, local_release):
             yield Problem(
-                f"zone {name} has the packages of {wanted}, and this host is older: {here}",
-                f"update this host, as a zone does not go back; to have it tried all the same: {accept()}",
+                f"zone {name} has the packages of {wanted}, and this host is older: {local_release}",
+                f"update this host, because a zone cannot be downgraded; to try anyway: {accept()}",
             )
-    named = zonefile.places(text)
+    paths = zonefile.places(text)
     datasets = zonefile.datasets(text)
     zonepath = zonefile.zonepath(name, text)
-    for place in rest.split():
-        if place == zonepath and not has_files(place):
+    for path in rest.split():
+        if path == zonepath and not has_files(path):
             yield Problem(
-                f"zone {name} is at {place}, on the disks of the host where it runs, and cannot come here",
+                f"zone {name} is at {path}, on the local disks of its owner, and cannot move to this host",
                 f"move it to the group's pool, and correct its file: zoneadm -z {name} move PATH",
             )
-        elif place in named and not os.path.exists(place) or place in datasets and not zfs.exists(host.run, place):
+        elif path in paths and not os.path.exists(path) or path in datasets and not zfs.exists(host.run, path):
             yield Problem(
-                f"zone {name} uses {place}, which this host has not",
-                "make it here as well, or keep it on the group's pool",
+                f"zone {name} uses {path}, which does not exist on this host",
+                "create it here as well, or keep it on the group's pool",
             )
-    yield from lacking_links(host, name, [one for one in zonefile.links(text) if link(one) not in known])
-    yield from links_in_use(host, name, [one for one in zonefile.borrowed_links(text) if link(one) not in known])
+    yield from lacking_links(
+        host, name, [link_name for link_name in zonefile.links(text) if link(link_name) not in known]
+    )
+    yield from links_in_use(
+        host, name, [link_name for link_name in zonefile.borrowed_links(text) if link(link_name) not in known]
+    )
 
 
 def parent_problem(host: Host, name: str, known: Mapping[str, str], text: str) -> Optional[Problem]:
-    """Would the attach refuse the parent of the zonepath here? Raises CommandFailed.
+    """Return a problem if the attach would refuse the parent of the zonepath here. Raises CommandFailed.
 
-    A standby cannot see what the pool will mount. So it checks if the owner has reported the parent as its own, if the
-    pool is imported here, or if the parent is the root directory.
+    A standby cannot see what the pool will mount. The parent is therefore checked only if the owner has reported it as
+    local, if the pool is imported here, or if it is the root directory.
     """
     zonepath = zonefile.zonepath(name, text)
     if not zonepath.startswith("/"):
@@ -107,32 +119,38 @@ def parent_problem(host: Host, name: str, known: Mapping[str, str], text: str) -
 
 
 def lacking_links(host: Host, name: str, wanted: Sequence[str]) -> Iterator[Problem]:
-    """Of those that no resource makes. One of an IPMP group is an interface alone. Raises CommandFailed."""
-    there = {*dladm.links(host.run), *ipadm.interfaces(host.run)} if wanted else set()
-    for one in wanted:
-        if one not in there:
+    """Yield a problem for each of these datalinks that is missing. Raises CommandFailed.
+
+    Interfaces count too, because an IPMP group has no datalink.
+    """
+    existing = {*dladm.links(host.run), *ipadm.interfaces(host.run)} if wanted else set()
+    for link_name in wanted:
+        if link_name not in existing:
             yield Problem(
-                f"zone {name} has its network on {one}, which this host has not",
-                f"dladm show-link names its links; if it is a VNIC: dladm create-vnic -l LINK {one}",
+                f"zone {name} uses link {link_name}, which does not exist on this host",
+                f"list the links with 'dladm show-link'; if it is a VNIC: dladm create-vnic -l LINK {link_name}",
             )
 
 
 def links_in_use(host: Host, name: str, borrowed: Sequence[str]) -> Iterator[Problem]:
-    """A zone does not boot with a link on which the host has an IP interface (vplat.c). Raises CommandFailed."""
+    """Yield a problem for each datalink with an IP interface, which keeps the zone from booting (vplat.c).
+
+    Raises CommandFailed.
+    """
     interfaces = ipadm.interfaces(host.run) if borrowed else {}
-    for one in borrowed:
-        if interfaces.get(one, "disabled") != "disabled":
+    for link_name in borrowed:
+        if interfaces.get(link_name, "disabled") != "disabled":
             yield Problem(
-                f"zone {name} needs link {one} for itself, and this host has an IP interface on it",
-                f"give the zone a VNIC over {one}; or, if the host does not need it: ipadm delete-ip {one}",
+                f"zone {name} needs link {link_name} for itself, and this host has an IP interface on it",
+                f"give the zone a VNIC over {link_name}; or, if the host does not need it: ipadm delete-ip {link_name}",
             )
 
 
 def thing(name: str) -> str:
-    """The zone among what is known of a group."""
+    """Return the zone's key among the group's resource identities."""
     return f"zone {name}"
 
 
 def link(name: str) -> str:
-    """A link among what a group brings."""
+    """Return the key of a datalink in the result of the `brings` hook."""
     return f"link {name}"

@@ -1,7 +1,7 @@
-"""The directory above a zonepath, which the brands ipkg, lipkg, sparse and pkgsrc look at when they attach a zone.
+"""Checks the parent directory of a zonepath, as the brands ipkg, lipkg, sparse and pkgsrc do at an attach.
 
-It must be the mount point of a dataset outside the boot environment (omniosorg/pkg5, ipkg/attach). Install and detach
-do not check that, so a wrong layout would otherwise show only at the first start, or at a failover.
+The parent must be the mount point of a dataset outside the boot environment (omniosorg/pkg5, ipkg/attach). Install and
+detach do not check that, so a wrong layout would otherwise show only at the first start, or at a failover.
 """
 
 import os
@@ -34,25 +34,25 @@ def problem(zone: str, zonepath: str) -> Problem:
     )
 
 
-def dataset_at(mounts: Sequence[mnttab.Mount], place: str) -> str:
-    return next((one.source for one in reversed(mounts) if one.kind == "zfs" and one.place == place), "")
+def dataset_at(mounts: Sequence[mnttab.Mount], path: str) -> str:
+    return next((mount.source for mount in reversed(mounts) if mount.kind == "zfs" and mount.place == path), "")
 
 
 def is_hosts_own(host: Host, zonepath: str) -> bool:
-    """On the host that runs the zone: does the parent stay here when the zone's pool moves? Raises CommandFailed."""
+    """On the owner, return whether the parent stays on this host when the zone's pool moves. Raises CommandFailed."""
     from sundog.resource.parts.holding import POOLS
 
     mounts = mnttab.mounts(host.run)
-    own, above, root = (
-        dataset_at(mounts, place).partition("/")[0] for place in (os.path.normpath(zonepath), parent(zonepath), "/")
+    zone_pool, parent_pool, root_pool = (
+        dataset_at(mounts, path).partition("/")[0] for path in (os.path.normpath(zonepath), parent(zonepath), "/")
     )
-    if not own or own == above:
+    if not zone_pool or zone_pool == parent_pool:
         return False
-    return above in ("", root) or above not in smf.each(host.run, "sundog/pool", POOLS).values()
+    return parent_pool in ("", root_pool) or parent_pool not in smf.each(host.run, "sundog/pool", POOLS).values()
 
 
 def check(host: Host, zone: str, zonepath: str) -> Optional[Problem]:
-    """For a parent that is on this host already, as no pool brings it. Raises CommandFailed."""
+    """Check a parent that is on the host's own storage, and so exists without the pool. Raises CommandFailed."""
     if parent(zonepath) == "/":
         return problem(zone, zonepath)
     dataset = dataset_at(mnttab.mounts(host.run), parent(zonepath))

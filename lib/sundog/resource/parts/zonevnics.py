@@ -1,8 +1,8 @@
-"""The VNICs that OmniOS's brands make for a zone's `net` with `global-nic` (omniosorg/pkg5, shared/vnic.ksh).
+"""Cleans up the VNICs that OmniOS creates for a zone's `net` with `global-nic` (omniosorg/pkg5, shared/vnic.ksh).
 
-They are persistent and only a halt deletes them, so a host that crashed with the zone has them again after its boot.
-Frames for the MAC address of a local VNIC never reach the wire: while it exists, this host and its other zones cannot
-reach the zone on the host that has taken over.
+These VNICs are persistent and only a halt deletes them, so a host that crashed with the zone has them again after its
+boot. Frames for the MAC address of a local VNIC never reach the wire. While the VNIC exists, this host and its other
+zones cannot reach the zone on its new owner.
 """
 
 from typing import Iterator, Sequence
@@ -17,7 +17,7 @@ from sundog.solaris.zone import zones
 
 
 def existing(host: Host, zone: str, texts: Sequence[str]) -> list[str]:
-    """Those on this host that one of the zone files names, or the host's own configuration. Raises CommandFailed."""
+    """Return the existing VNICs that the zone files or the host's own zone configuration name. Raises CommandFailed."""
     if "global-nic" in zones.saved_xml(zone):
         texts = [*texts, zones.exported(host.run, zone)]
     names = {name for text in texts for name in zonefile.on_demand_vnics(text)}
@@ -25,7 +25,7 @@ def existing(host: Host, zone: str, texts: Sequence[str]) -> list[str]:
 
 
 def delete(host: Host, zone: str, texts: Sequence[str]) -> None:
-    """For a zone that is not up here. A failure is logged and fails no start or stop: the preflight reports it."""
+    """Delete the VNICs of a zone that is not up here. A failure is only logged, and the preflight reports it."""
     try:
         names = existing(host, zone, texts)
     except SundogError as error:
@@ -40,7 +40,7 @@ def delete(host: Host, zone: str, texts: Sequence[str]) -> None:
 
 
 def problems(host: Host, zone: str, texts: Sequence[str]) -> Iterator[Problem]:
-    """For a zone that is not up here. Raises CommandFailed."""
+    """Yield a problem for each VNIC that is left of a zone that is not up here. Raises CommandFailed."""
     for name in existing(host, zone, texts):
         yield Problem(
             f"VNIC {name} of zone {zone} is on this host although the zone does not run here, and can keep "
