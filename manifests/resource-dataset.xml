@@ -20,7 +20,7 @@
 	</property_group>
 	<stability value='Evolving'/>
 	<template>
-		<common_name><loctext xml:lang='C'>Sundog file system of a pool</loctext></common_name>
+		<common_name><loctext xml:lang='C'>Sundog ZFS dataset</loctext></common_name>
 	</template>
 </service>
 </service_bundle>

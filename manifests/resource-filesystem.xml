@@ -22,7 +22,7 @@
 	</property_group>
 	<stability value='Evolving'/>
 	<template>
-		<common_name><loctext xml:lang='C'>Sundog file system of a shared disk</loctext></common_name>
+		<common_name><loctext xml:lang='C'>Sundog file system on a shared disk</loctext></common_name>
 	</template>
 </service>
 </service_bundle>

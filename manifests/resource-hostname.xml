@@ -22,7 +22,7 @@
 	</property_group>
 	<stability value='Evolving'/>
 	<template>
-		<common_name><loctext xml:lang='C'>Sundog name in DNS</loctext></common_name>
+		<common_name><loctext xml:lang='C'>Sundog DNS name</loctext></common_name>
 	</template>
 </service>
 </service_bundle>

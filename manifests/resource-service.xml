@@ -18,7 +18,7 @@
 	</property_group>
 	<stability value='Evolving'/>
 	<template>
-		<common_name><loctext xml:lang='C'>Sundog service of the host</loctext></common_name>
+		<common_name><loctext xml:lang='C'>Sundog SMF service</loctext></common_name>
 	</template>
 </service>
 </service_bundle>

@@ -155,20 +155,20 @@ def probe(host: Host, params: Params) -> State:
 
 
 def asked(server: str, name: str, kind: int) -> list[str]:
-    """The addresses that a server has for a name. Raises NoAnswer."""
+    """Query a server and return the addresses that it has for a name. Raises NoAnswer."""
     from sundog import dns_messages
 
     try:
         packet = dns_messages.build_query(name, kind, recursive=False)
     except dns_messages.MalformedMessage:
         raise NoAnswer(f"{server} does not respond to queries for {name}") from None
-    with socket.socket(family(server), socket.SOCK_DGRAM) as line:
-        line.settimeout(ANSWER_S)
+    with socket.socket(family(server), socket.SOCK_DGRAM) as sock:
+        sock.settimeout(ANSWER_S)
         for _ in range(TRIES):
             try:
-                line.connect((server, PORT))
-                line.send(packet)
-                answer = line.recv(4096)
+                sock.connect((server, PORT))
+                sock.send(packet)
+                answer = sock.recv(4096)
             except OSError:
                 continue
             if dns_messages.is_reply_to(packet, answer) and len(answer) >= len(packet):

@@ -142,7 +142,7 @@ def test_another_machine_that_answers_for_an_address_is_told_of(site: Site) -> N
         # As a machine does that asks nobody before it takes an address.
         site.sh("n2", f"/sbin/ip address add {words[8:].partition(' ')[0]} dev net0 nodad")
         try:
-            assert f"answers for {address} too" in site.sh("n1", probe)
+            assert f"also uses {address}" in site.sh("n1", probe)
         finally:
             site.sh("n2", f"/sbin/ip address del {words[8:].partition(' ')[0]} dev net0")
             assert site.method("n1", f"floating-ip stop group=g resource=r {words}") == 0
@@ -160,7 +160,7 @@ def test_a_host_that_would_take_the_address_away_and_one_that_hears_two_owners_a
     site.sh("n3", "netadm enable -p ncp DefaultFixed")
     for node in ("n1", "n2"):
         site.sh(node, "/sbin/ip address add 10.79.0.107/24 dev net0")
-    assert "two machines answer for 10.79.0.107" in site.sh("n3", look)
+    assert "two machines use 10.79.0.107" in site.sh("n3", look)
     for node in ("n1", "n2"):
         site.sh(node, "/sbin/ip address del 10.79.0.107/24 dev net0")
 
@@ -235,7 +235,7 @@ def test_a_pool_is_online_only_with_its_file_systems_mounted(site: Site) -> None
     site.sh("n1", "mkdir -p /tank; touch /tank/stray")
     try:
         assert site.method("n1", f"zpool start {words}") == 96
-        assert "is not empty on this host: it has stray" in site.sh("n1", "tail -1 /var/tmp/asked")
+        assert "is not empty on this host: it contains stray" in site.sh("n1", "tail -1 /var/tmp/asked")
         assert site.sh("n1", probe).startswith("failed: pool tank is imported, but its data is not mounted")
         site.sh("n1", "rm /tank/stray; zfs mount tank; zfs create -o sharenfs=on tank/logs")
         assert site.method("n1", f"zpool start {words}") == 0
@@ -506,7 +506,7 @@ echo $(id -un) $(ulimit -n) $(pwd) $LD_NOTHING ${LC_CTYPE-unset} $(grep SigIgn /
         site.sh("n1", "echo 'user.app:100::::process.max-file-descriptor=(basic,345,deny)' >> /etc/project")
         assert site.sh("n1", f"{method} start {words}").split()[:4] == ["app", "345", "/export/home/app", "kept"]
         assert site.sh("n1", f"{method} probe {words}") == "online: app 345 /export/home/app unset 00000000"
-        assert "was ended by a signal" in site.sh("n1", killed)
+        assert "was killed by a signal" in site.sh("n1", killed)
         site.sh("n1", "echo 'user.app:100::::project.pool=none' > /etc/project")
         assert "cannot run as user app: Could not bind" in site.sh("n1", f"{method} probe {words}; true")
     finally:

@@ -182,7 +182,7 @@ def test_another_machine_that_answers_for_an_address_is_named(site: Watched) -> 
     site.sh("client", f"ip address add {address} dev net0")
     try:
         said = site.until("it is told", lambda: site.watch("twin", "ip").get("warning"), 60)
-        assert f"another machine, {':'.join(f'{int(part, 16):x}' for part in mac.split(':'))}, answers" in said
+        assert f"another machine, {':'.join(f'{int(part, 16):x}' for part in mac.split(':'))}, also uses" in said
         assert site.places("twin")[0] == here
     finally:
         site.sh("client", f"ip address del {address} dev net0")
@@ -198,11 +198,11 @@ def test_a_healthy_server_that_is_too_busy_to_answer_its_checks_is_left_alone(si
         server = site.until("it has been started", lambda: site.sh(here, "pgrep -of '[s]hop/sums'", check=False))
         site.until("it answers", lambda: said() == "42")
         with site.crowd(here, 7002, clients=6):
-            site.until("a check times out", lambda: "did not end within" in said())
+            site.until("a check times out", lambda: "timed out after" in said())
             # It is judged after so many, and one more has begun only when that is done.
             enough = len(site.lines(here, "/var/tmp/looks")) + UNSURE_TIMES + 1
             site.until("more of them do", lambda: len(site.lines(here, "/var/tmp/looks")) >= enough, 60)
-            assert "did not end within" in said()
+            assert "timed out after" in said()
         assert site.places("busy")[0] == here and site.sh(here, "pgrep -of '[s]hop/sums'") == server
         assert [line for line in site.journal("RESOURCE-ILL", "RESTARTING", "MOVE") if "group busy" in line] == []
     finally:

@@ -138,8 +138,8 @@ def test_what_lies_where_a_pool_is_to_be_mounted_is_named_and_empty_folders_are_
     assert done.returncode != 0 and "notes" in done.stderr
     site.serves("files", here, 30)
     said = next(line for line in site.sh(here, "sundog status").splitlines() if line.startswith("files "))
-    assert "is not empty on this host: it has " in said and " ... " in said
-    assert "long-notes; look at it and move it away: ls -la /files" in said
+    assert "is not empty on this host: it contains " in said and " ... " in said
+    assert "long-notes; inspect it and move it away: ls -la /files" in said
     site.sh(other, "rm /files/*notes; sundog group clear files")
     site.fit("files", other)
     assert move(site, "files", other).returncode == 0

@@ -119,11 +119,11 @@ def test_an_address_of_another_machine_is_refused_and_without_the_check_rolled_b
     version = ann.version()
     ann.site.sh("n3", f"ipadm create-addr -t -T static -a 10.{NET}.0.77/24 net0/other")
     ann.edits((".0.100/", ".0.77/"))
-    assert f"another machine answers for 10.{NET}.0.77" in ann.types(f"sundog check {FILE}", 2)
-    assert f"another machine answers for 10.{NET}.0.77" in ann.types(f"sundog apply {FILE} --yes", 1)
+    assert f"another machine uses 10.{NET}.0.77" in ann.types(f"sundog check {FILE}", 2)
+    assert f"another machine uses 10.{NET}.0.77" in ann.types(f"sundog apply {FILE} --yes", 1)
     assert ann.version() == version
     said = ann.types(f"sundog apply {FILE} --yes --no-check --rollback", 1)
-    assert "was rolled back" in said and "held by another machine" in said
+    assert "was rolled back" in said and "in use by another machine" in said
     ann.sees_the_group_as_before()
     assert ann.server() == server
 

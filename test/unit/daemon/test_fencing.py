@@ -222,7 +222,7 @@ def test_a_device_that_cannot_be_opened_or_has_no_thread_fails_with_what_to_do(m
             patch.setattr(threading.Thread, "start", no_thread)
             fencer.fence(Fence("n1", "b", "x"))
             done = await world.done.get()
-        assert not done.ok and "no thread can be started" in done.reason and "swap -s" in done.reason
+        assert not done.ok and "cannot start a thread" in done.reason and "swap -s" in done.reason
         fencer.open_device = no_module
         fencer.fence(Fence("n1", "b", "x"))
         done = await world.done.get()

@@ -298,8 +298,8 @@ def test_a_tool_that_cannot_be_run_fails_and_is_no_silent_disk(array: Array, mon
     with monkeypatch.context() as patch:
         patch.setattr(threading.Thread, "start", no_thread)
         for one in claim_all([A, B], by, 5.0, array.run_on("n1")).values():
-            assert type(one) is FenceFailed and "no thread can be started" in str(one)
-        with pytest.raises(FenceFailed, match="no thread can be started"):
+            assert type(one) is FenceFailed and "cannot start a thread" in str(one)
+        with pytest.raises(FenceFailed, match="cannot start a thread"):
             device(array).status(5.0)
 
 

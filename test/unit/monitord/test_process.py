@@ -133,8 +133,8 @@ def test_the_monitor_tells_what_it_finds_and_goes_on_whatever_ends(
     tmp_path: Path, coordinator: Coordinator, monitor: "subprocess.Popen[bytes]"
 ) -> None:
     until(lambda: coordinator.said("ill") == "bad: refused" and coordinator.said("well") == "good: serves")
-    until(lambda: "did not end within 0 s" in coordinator.said("hangs"))
-    until(lambda: "prints without end: y" in coordinator.said("loud"))
+    until(lambda: "timed out after 0 s" in coordinator.said("hangs"))
+    until(lambda: "prints too much output: y" in coordinator.said("loud"))
     until(lambda: "cannot be run" in coordinator.said("absent"))
 
     assert coordinator.said("ip") == ""  # its turn is within the hour

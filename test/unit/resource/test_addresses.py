@@ -123,7 +123,7 @@ def test_the_address_of_a_zone_with_its_own_stack_is_only_looked_at(monkeypatch:
     script.answers["zlogin web1"] = (0, shown("inaccessible", name="v4"), "")
     assert floating_ip.probe(here, INSIDE).cure == MOVE
     monkeypatch.setattr(zoneaddress, "BOOT_S", 0.0)
-    with pytest.raises(zoneaddress.ZoneNotUp, match="stack of its own"):
+    with pytest.raises(zoneaddress.ZoneNotUp, match="exclusive-IP zone"):
         floating_ip.start(here, INSIDE, PERMIT)
 
 
@@ -213,7 +213,7 @@ def test_an_address_that_another_machine_has_beside_its_owner_is_found_by_the_st
     monkeypatch.setattr(neighbours, "rivals", rivals)
     monkeypatch.setattr(neighbours, "watched", lambda interface, address, ask, *_: ask(interface, address))
     assert floating_ip.preflight(here, IP) == []
-    assert "two machines answer for 10.0.0.100, 2:8:20:a:b:c and 0:1:2:3:4:5" in str(floating_ip.preflight(here, IP)[0])
+    assert "two machines use 10.0.0.100, 2:8:20:a:b:c and 0:1:2:3:4:5" in str(floating_ip.preflight(here, IP)[0])
     assert all(sources)  # else a host that just takes the address would give it up
 
 
@@ -223,7 +223,7 @@ def test_a_zone_cannot_have_the_first_address_of_an_interface(monkeypatch: pytes
     script.answers = {"zoneadm list": zone("configured"), "ipadm show-addr": (0, OWN, ""), "ipadm show-if": NOTHING}
     assert floating_ip.preflight(here, INSIDE) == []
     bare = INSIDE._replace(interface=floating_ip.Interface("net3"))
-    assert "its first one cannot be a zone's" in str(floating_ip.preflight(here, bare)[0])
+    assert "its first address cannot belong to a zone" in str(floating_ip.preflight(here, bare)[0])
 
 
 @pytest.mark.parametrize("others", [[], [7], [7, 8]])
@@ -259,7 +259,7 @@ def test_on_ipmp_an_active_member_asks_who_answers_and_the_other_members_do_not_
     own = "ipmp0/v4:static:ok:10.0.0.1/24\n"
     script.answers.update({"ipadm show-addr": (0, own + shown(interface="ipmp0"), ""), "ipadm show-if": NOTHING})
     assert floating_ip.probe(here, IP).warning == (
-        "another machine, 7:7:7:7:7:7, answers for 10.0.0.100 too" if others else ""
+        "duplicate address: another machine, 7:7:7:7:7:7, also uses 10.0.0.100" if others else ""
     )
     script.answers["ipadm show-addr"] = (0, own, "")
     assert len(floating_ip.preflight(here, IP)) == (len(others) == 2)

@@ -41,11 +41,11 @@ def test_a_command_runs_and_its_failure_is_told(tmp_path: Path, monkeypatch: pyt
     [
         ("echo serves 3; echo more", Condition.ONLINE, "serves 3"),
         ("echo refused >&2; exit 2", Condition.OFFLINE, "refused"),
-        ("exit 2", Condition.OFFLINE, "ended with status 2"),
+        ("exit 2", Condition.OFFLINE, "exited with status 2"),
         ("/nowhere/probe", Condition.UNKNOWN, "cannot be run: .*/nowhere/probe"),
-        ("kill -9 $$", Condition.UNKNOWN, "ended by a signal"),
-        ("echo begun; sleep 100", Condition.UNKNOWN, "did not end within 0 s: begun"),
-        ("yes again", Condition.UNKNOWN, "prints without end: again"),
+        ("kill -9 $$", Condition.UNKNOWN, "killed by a signal"),
+        ("echo begun; sleep 100", Condition.UNKNOWN, "timed out after 0 s: begun"),
+        ("yes again", Condition.UNKNOWN, "prints too much output: again"),
     ],
 )
 def test_a_probe_command_speaks_by_its_status_and_its_first_line(
@@ -121,7 +121,7 @@ def test_what_may_be_left_of_a_failed_start_is_said(monkeypatch: pytest.MonkeyPa
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     monkeypatch.setenv("SMF_FMRI", APP)
     here, _ = host(ctstat=(1, "", "ctstat: could not open /system/contract/process\n"))
-    with pytest.raises(exec_.CommandStatus, match="failed with status 1, and what it began may still run"):
+    with pytest.raises(exec_.CommandStatus, match="failed with status 1, and its processes may still be running"):
         exec_.start(here, exec_.Params(Command("exit 1")), PERMIT)
 
 
@@ -153,7 +153,7 @@ def test_a_command_that_ends_as_its_time_is_over_is_told_as_such(monkeypatch: py
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     monkeypatch.setattr(os, "killpg", nobody)
     p = exec_.Params(Command("true"), Command("exec sleep 20"), timeout=exec_.Patience("50ms"))
-    with pytest.raises(exec_.CommandStatus, match="did not come back"):
+    with pytest.raises(exec_.CommandStatus, match="timed out after"):
         exec_.stop(host()[0], p)
 
 
@@ -161,7 +161,7 @@ def test_a_start_command_that_stays_is_ended_in_time(tmp_path: Path, monkeypatch
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     pid = tmp_path / "pid"
     p = exec_.Params(Command(f"echo $$ > {pid}; exec sleep 100"), timeout=exec_.Patience("300ms"))
-    with pytest.raises(exec_.CommandStatus, match="end it with '&'"):
+    with pytest.raises(exec_.CommandStatus, match="append '&'"):
         exec_.start(host()[0], p, PERMIT)
     with pytest.raises(ProcessLookupError):
         os.kill(int(pid.read_text()), 0)

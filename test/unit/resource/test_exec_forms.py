@@ -149,10 +149,10 @@ def test_a_start_waits_for_a_pid_file_that_appears_late(host: Host) -> None:
 
 @pytest.mark.parametrize(
     ("start", "timeout", "said"),
-    [("true", "1h", "all its processes had ended"), ("sleep 100 & echo $! >> members", "2s", "its time was over")],
+    [("true", "1h", "all its processes have exited"), ("sleep 100 & echo $! >> members", "2s", "the start timed out")],
 )
 def test_a_start_without_its_pid_file_fails_and_leaves_nothing(host: Host, start: str, timeout: str, said: str) -> None:
-    with pytest.raises(exec_.CommandStatus, match=f"does not exist, when {said}"):
+    with pytest.raises(exec_.CommandStatus, match=f"does not exist, and {said}"):
         exec_.start(host, with_pidfile(start, timeout=exec_.Patience(timeout)), PERMIT)
     assert not exec_.members(host.run, APP)
 

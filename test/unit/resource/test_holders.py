@@ -152,7 +152,7 @@ def test_another_zone_of_the_name_makes_a_host_unfit(carried: Path, path: str, b
     )
     assert said in zone.preflight(here, ZONE)[0].what
     for state in ("configured", "installed", "running"):
-        with pytest.raises(ConfigProblem, match="was made by hand"):
+        with pytest.raises(ConfigProblem, match="was created by hand"):
             zone.start(host(zoneadm=listed(state, path, brand))[0], ZONE, PERMIT)
 
 

@@ -90,7 +90,7 @@ def test_a_standby_tells_of_a_link_that_a_start_would_refuse(place: Mountpoint) 
     os.symlink(f"{place}-real", place)
     here, _ = host(mount=table())
     (problem,) = mounting.left_here(here, DISK, f"{place}/shop")
-    assert "is a symbolic link" in problem.what and problem.remedy == f"write {place}-real/shop"
+    assert "contains a symbolic link" in problem.what and problem.remedy == f"write {place}-real/shop"
 
 
 def test_an_unmount_that_only_waits_to_tell_a_silent_server_is_done() -> None:
@@ -135,7 +135,7 @@ def test_a_disk_is_let_go_wherever_this_host_has_it() -> None:
         (table("x /u ufs"), NOTHING, Condition.FAILED, "x is mounted on /u", ""),
         (table(f"{DISK} /u ufs"), (0, DF[1].format(50), ""), Condition.ONLINE, "mounted", ""),
         (table(f"{DISK} /u ufs"), (0, DF[1].format(97), ""), Condition.ONLINE, "mounted", "more than 94 % full"),
-        (table(f"{DISK} /u ufs"), (-9, "", ""), Condition.UNKNOWN, "does not answer", ""),
+        (table(f"{DISK} /u ufs"), (-9, "", ""), Condition.UNKNOWN, "does not respond", ""),
         (table(f"{DISK} /u ufs"), (1, "", "df: cannot statvfs /u: I/O error"), Condition.FAILED, "I/O error", ""),
     ],
 )
@@ -168,7 +168,9 @@ def test_a_standby_says_what_keeps_it_from_the_disk(tmp_path: Path, monkeypatch:
     vfstab.write_text(f"#device\n{DISK} /dev/rdsk/c0t1d0s0 /u ufs 2 yes -\n/proc - /proc proc - no -\n")
     here, _ = host(mount=table(f"{DISK} /u ufs"))
     said = " ".join(map(str, filesystem.preflight(here, ufs("/u"))))
-    assert "its group does not run here" in said and "mount /dev/dsk/c0t1d0s0 at boot" in said and "has no disk" in said
+    assert (
+        "its group does not run here" in said and "mounts /dev/dsk/c0t1d0s0 at boot" in said and "has no disk" in said
+    )
     assert filesystem.came_up(here, ufs("/u")) and not filesystem.came_up(host(mount=NOTHING)[0], ufs("/u"))
     p = ufs("/u")._replace(device=filesystem.Device("/dev/null"))
     assert filesystem.preflight(host(mount=NOTHING, fstyp=(0, "ufs\n", ""))[0], p) == []
@@ -252,7 +254,7 @@ def test_a_busy_mount_is_forced_only_if_it_does_not_answer() -> None:
 
 
 def test_a_mount_in_the_background_is_refused() -> None:
-    with pytest.raises(BadValue, match="empty folder"):
+    with pytest.raises(BadValue, match="empty directory"):
         mounting.MountOptions.parse("rw,bg,hard")
 
 
@@ -373,7 +375,7 @@ def test_a_dataset_that_is_not_there_is_not_made() -> None:
     with pytest.raises(dataset.DatasetMissing, match="no file system tank/orders") as refused:
         dataset.start(host(zfs_get=absent)[0], ORDERS, PERMIT)
     assert "zfs create tank/orders" in refused.value.remedy
-    with pytest.raises(ConfigProblem, match="no place"):
+    with pytest.raises(ConfigProblem, match="cannot be mounted: its mountpoint is legacy"):
         dataset.start(host(zfs_get=rows("canmount on", "mountpoint legacy"))[0], ORDERS, PERMIT)
 
 

@@ -66,7 +66,7 @@ def test_a_vnic_goes_with_its_interface_unless_an_address_is_on_it() -> None:
         (BARE, Condition.OFFLINE, ""),
         (MADE, Condition.ONLINE, "its group does not run here"),
         (MADE.replace("up", "down"), Condition.FAILED, "its group does not run here"),
-        (BARE.replace("up", "down"), Condition.OFFLINE, "net0 is down"),
+        (BARE.replace("up", "down"), Condition.OFFLINE, "link net0, which shop0 needs, is down"),
         ("net7:phys:up:\n", Condition.OFFLINE, "no link"),
     ],
 )
@@ -203,7 +203,7 @@ def test_a_host_without_a_way_to_the_server_says_so(monkeypatch: pytest.MonkeyPa
 
     monkeypatch.setattr(socket.socket, "connect", unreachable)
     assert hostname.probe(host()[0], SHOP._replace(address=None)).condition is Condition.UNKNOWN
-    with pytest.raises(hostname.NoAnswer, match="no way to"):
+    with pytest.raises(hostname.NoAnswer, match="no route to"):
         hostname.start(host()[0], SHOP._replace(address=None), PERMIT)
 
 
@@ -239,7 +239,7 @@ def test_a_host_that_could_not_change_the_name_is_unfit(
 ) -> None:
     key = tmp_path / "key"
     p = SHOP._replace(key_file=AbsPath(str(key)))
-    assert "does not travel" in str(hostname.preflight(host()[0], p))
+    assert "distributes only files that" in str(hostname.preflight(host()[0], p))
     key.write_text("secret")
     os.chmod(key, 0o644)
     assert "chmod 600" in str(hostname.preflight(host()[0], p))

@@ -55,7 +55,7 @@ def test_the_coordinator_outlives_a_defect_and_looks_at_the_other_groups(cluster
     here._looks = host(dladm=(0, "net0:phys:down:\n", ""))[0]
     assert here.came_up(cluster) == ()
     unfit = here.unfit(cluster, "n1", ())
-    assert "type own is defective" in unfit["web"] and "net0 is down" in unfit["net"]
+    assert "type own is defective" in unfit["web"] and "link net0, which shop0 needs, is down" in unfit["net"]
     assert here.cut_off(cluster, "n1", ()) == {"net": unfit["net"]}
     for asked in (here.stop_directly, here.holders):
         with pytest.raises(SundogError, match="line 6"):
@@ -64,7 +64,7 @@ def test_the_coordinator_outlives_a_defect_and_looks_at_the_other_groups(cluster
 
 def test_a_file_that_is_no_type_is_named(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr(resource.module("own"), "Params")
-    with pytest.raises(ConfigProblem, match=r"own\.py .* has no Params"):
+    with pytest.raises(ConfigProblem, match=r"own\.py .* defines no Params"):
         resource.module("own")
 
 
@@ -74,7 +74,7 @@ def test_a_file_that_is_no_type_is_named(cluster: Cluster, monkeypatch: pytest.M
         ("import no_such_driver", r"no_such_driver.*own\.py, line 1"),
         ("\ndef start(:", r"see \S*own\.py, line 2"),
         ("raise SystemExit(1)", "SystemExit"),
-        ("", "has no Params"),
+        ("", "defines no Params"),
         (OWN.replace("[int", "[bool"), "Params.port"),
         (OWN.replace("[int", "[Port"), "'Port' is not defined"),
         (OWN.replace("port:", "type:"), "name is taken"),

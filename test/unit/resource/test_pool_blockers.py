@@ -60,7 +60,7 @@ def test_a_volume_that_is_served_is_named_with_what_ends_that(monkeypatch: pytes
     here, script = host()
     script.answers = {"sh list-lu -v": (0, said, "")}
     assert holding.volumes(here, "tank", everybody=True) == [
-        "tank/a is served as logical unit 600144F00, until stmfadm delete-lu -k 600144F00"
+        "tank/a is served as logical unit 600144F00 (to release it: stmfadm delete-lu -k 600144F00)"
     ]
 
 

@@ -209,7 +209,7 @@ def test_what_is_in_the_place_of_a_pool_is_named_and_left_alone(tmp_path: Path) 
     (place / "old").mkdir(parents=True)
     (place / "old/notes.txt").write_text("x")
     here, script = host(zpool_list=[AWAY, HERE], zpool_import=FAILED, zfs_list=mounted(place, "no"), mount=NOTHING)
-    with pytest.raises(mounts.PlaceTaken, match=f"{place}, .* is not empty on this host: it has old/notes.txt"):
+    with pytest.raises(mounts.PlaceTaken, match=f"{place}, .* is not empty on this host: it contains old/notes.txt"):
         zpool.start(here, POOL, PERMIT)
     assert (place / "old/notes.txt").exists() and not any("unmount" in line for line in script.asked)
 
@@ -237,7 +237,7 @@ def test_a_pool_that_was_faster_is_mounted_again_below_the_one_that_it_belongs_i
         "zfs mount other",
     ]
     script.answers.update({"zpool list": [AWAY, HERE], "svcprop": NOTHING})
-    with pytest.raises(mounts.PlaceTaken, match="has .*/tank/b of pool other in it"):
+    with pytest.raises(mounts.PlaceTaken, match="contains the mount .*/tank/b of pool other"):
         zpool.start(here, POOL, PERMIT)
 
 
@@ -252,7 +252,7 @@ def test_a_standby_is_unfit_while_something_is_where_the_pool_is_mounted(tmp_pat
     assert zpool.preflight(here, POOL, KNOWN) == []
     place.mkdir()
     (place / "x").write_text("")
-    assert "it has x" in zpool.preflight(here, POOL, KNOWN)[0].what
+    assert "it contains x" in zpool.preflight(here, POOL, KNOWN)[0].what
 
 
 # ---- where it is shared
@@ -298,4 +298,4 @@ def test_a_share_that_is_wrong_keeps_nobody_from_the_data(capfd: pytest.CaptureF
         zfs_list=[(0, "tank\tyes\ton\toff\t/tank\n", ""), shares("a yes on off")],
     )
     zpool.start(here, POOL, PERMIT)
-    assert "not all of it shared: cannot share 'tank/a'" in capfd.readouterr().err
+    assert "not all of its file systems are shared: cannot share 'tank/a'" in capfd.readouterr().err

@@ -43,7 +43,7 @@ def test_a_start_loads_the_keys_that_are_in_files_and_mounts_what_they_open(capf
         "zfs mount tank/db",
         "zfs mount tank/mine",
     ]
-    assert "tank/mine stays locked, as its key is given by hand" in capfd.readouterr().err
+    assert "tank/mine stays locked because its key needs a prompt" in capfd.readouterr().err
 
 
 def test_a_start_fails_without_a_key_that_it_needs() -> None:
@@ -78,7 +78,7 @@ def test_a_standby_without_the_file_of_a_key_says_so_before_a_move(tmp_path: Pat
     )
     known = poolkeys.told(here, "tank")
     assert [one.what for one in poolkeys.problems("tank", known)] == [
-        f"this host has no {key}, a key of what is encrypted in pool tank"
+        f"this host has no {key}, an encryption key of pool tank"
     ]
     key.touch()
     assert not list(poolkeys.problems("tank", known))

@@ -153,7 +153,10 @@ def test_another_machine_that_answers_for_an_address_is_a_warning(monkeypatch: p
     monkeypatch.setattr(neighbours, "watched", lambda *_: "0:1:2:3:4:5")
     here, _ = host(ipadm=(0, f"{NAME}:static:ok:10.0.0.100/24\n", ""))
     state = floating_ip.probe(here, IP)
-    assert (state.condition, state.warning) == (GOOD, "another machine, 0:1:2:3:4:5, answers for 10.0.0.100 too")
+    assert (state.condition, state.warning) == (
+        GOOD,
+        "duplicate address: another machine, 0:1:2:3:4:5, also uses 10.0.0.100",
+    )
 
 
 def test_an_address_of_the_hosts_own_may_be_called_sdlan() -> None:

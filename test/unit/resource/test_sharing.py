@@ -97,7 +97,7 @@ def test_a_folder_is_shared_once_and_its_server_begun(server: Server, tmp_path: 
     nfs_share.stop(Host(server), p)
     nfs_share.stop(Host(server), p)
     assert server.asked[2:] == [f"unshare -F nfs {tmp_path}/shop"] and shares.shares() == []
-    with pytest.raises(ConfigProblem, match="no folder"):
+    with pytest.raises(ConfigProblem, match="no directory"):
         nfs_share.start(Host(server), nfs_share.Params(SharedFolder("/nowhere")), PERMIT)
 
 
@@ -189,7 +189,7 @@ def test_a_folder_that_the_table_would_spell_otherwise_is_refused(server: Server
 
 def test_a_folder_with_other_files_is_not_taken_for_the_clients() -> None:
     assert nfs_share.ClientsFolder.parse("/shop/.nfs-clients") == "/shop/.nfs-clients"
-    with pytest.raises(BadValue, match="last part"):
+    with pytest.raises(BadValue, match="last component"):
         nfs_share.ClientsFolder.parse("/shop")
 
 
@@ -248,7 +248,7 @@ def test_a_start_fails_where_share_reports_success_and_does_nothing(server: Serv
     p = smb_share.Params(smb_share.SmbFolder(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
     with pytest.raises(shares.ShareUnchanged):
         smb_share.start(Host(server), p, PERMIT)
-    with pytest.raises(ConfigProblem, match="has a share of that name itself"):
+    with pytest.raises(ConfigProblem, match="has a built-in share of that name"):
         smb_share.start(Host(server), p._replace(name=smb_share.ShareName("C$")), PERMIT)
 
 
@@ -435,7 +435,7 @@ def test_a_name_that_is_in_another_group_is_refused(kind: str, title: str, name:
 
 def test_a_name_that_comstar_would_spell_otherwise_is_refused() -> None:
     assert iscsi_target.IscsiName.parse("eui.02004567A425678D")
-    with pytest.raises(BadValue, match="capitals"):
+    with pytest.raises(BadValue, match="upper-case"):
         iscsi_target.IscsiName.parse("eui.02004567a425678d")
 
 

@@ -328,7 +328,7 @@ def test_a_zone_without_files_names_the_missing_path_and_needs_before_an_install
     }
     with pytest.raises(ZoneNotInstalled) as raised:
         zone.start(here, ZONE, PERMIT)
-    assert raised.value.what == f"zone web1 has no files at {tmp_path}/pool/web1: {tmp_path}/pool is not there"
+    assert raised.value.what == f"zone web1 has no files at {tmp_path}/pool/web1: {tmp_path}/pool does not exist"
     assert raised.value.remedy.index("needs") < raised.value.remedy.index("zoneadm -z web1 install")
 
 
@@ -417,5 +417,5 @@ def test_a_busy_pool_is_told_also_where_nobody_can_say_who_holds_it(monkeypatch:
         zpool_export=(1, "", "cannot export 'tank': pool is busy\n"),
         mount=(1, "", "mount: Cannot open mnttab\n"),
     )
-    with pytest.raises(PoolBusy, match="by whom could not be found out"):
+    with pytest.raises(PoolBusy, match="cannot list the blocking processes"):
         zpool.stop(here, POOL)

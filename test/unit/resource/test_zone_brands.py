@@ -256,24 +256,24 @@ def test_a_standby_says_before_a_move_what_the_zone_will_miss(path: Path) -> Non
     (path / "root").rmdir()
     path.rmdir()
     said = " ".join(str(problem) for problem in zone.preflight(other, ZONE, known))
-    assert "this host is older: omnios-r151048-1a" in said and f"uses {path}, which this host has not" in said
+    assert "this host is older: omnios-r151048-1a" in said and f"uses {path}, which does not exist on this host" in said
 
 
 @pytest.mark.parametrize(
     ("given", "where", "said"),
     [
-        ("add net; set physical=web0; end", "/tank/web1", "network on web0, which this host has not"),
+        ("add net; set physical=web0; end", "/tank/web1", "uses link web0, which does not exist on this host"),
         ("add net; set physical=net0; end", "/tank/web1", ""),
         ("add net; set physical=web0; set global-nic=auto; end", "/tank/web1", ""),
-        ("select anet linkname=net0; set lower-link=net7; end", "/tank/web1", "network on net7"),
-        ("add dataset; set name=rpool/data; end", "/tank/web1", "uses rpool/data, which this host has not"),
+        ("select anet linkname=net0; set lower-link=net7; end", "/tank/web1", "uses link net7"),
+        ("add dataset; set name=rpool/data; end", "/tank/web1", "uses rpool/data, which does not exist on this host"),
         ("add dataset; set name=tank/data; end", "/tank/web1", ""),
         (
             "add fs; set dir=/a; set special=/dev/dsk/c9t0d0s0; set type=ufs; end",
             "/tank/web1",
             "uses /dev/dsk/c9t0d0s0",
         ),
-        ("", "/export/zones/web1", "on the disks of the host where it runs, and cannot come here"),
+        ("", "/export/zones/web1", "on the local disks of its owner, and cannot move to this host"),
     ],
 )
 def test_a_standby_lacks_what_only_the_other_host_was_given(path: Path, given: str, where: str, said: str) -> None:
@@ -332,8 +332,11 @@ def test_what_is_on_the_groups_pool_is_not_the_hosts_own(path: Path) -> None:
     [
         ("set brand=solaris-kz", "zonecfg -z NAME export"),
         ("set brand=lx", "whether its services run"),
-        ("set brand=bhyve; add net; set physical=vm0; set global-nic=net0; end", "another MAC address on each host"),
-        ("set brand=nlipkg", "not one that Sundog knows"),
+        (
+            "set brand=bhyve; add net; set physical=vm0; set global-nic=net0; end",
+            "a different MAC address on each host",
+        ),
+        ("set brand=nlipkg", "is unknown to Sundog"),
         ("set brand=sparse", ""),
     ],
 )

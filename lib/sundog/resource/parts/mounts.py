@@ -102,7 +102,7 @@ def refuse_taken(run: Run, pool: str, mountpoint: str, own: Sequence[str] = ()) 
         raise PlaceTaken(
             f"{mountpoint}, a mount point of pool {pool}, is not empty on this host: it contains "
             f"{', '.join(entries[:SHOWN])}{more}",
-            f"inspect the contents and move them away: ls -la {mountpoint}",
+            f"inspect it and move it away: ls -la {mountpoint}",
         )
 
 

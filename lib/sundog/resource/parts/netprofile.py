@@ -32,7 +32,7 @@ def problems(host: Host) -> list[Problem]:
     active = [row[1] for row in rows if len(row) > 2 and row[0] == "ncp" and row[2] == "online" and row[1] != FIXED]
     return [
         Problem(
-            f"network profile {name} is reactive, and removes addresses that it did not configure",
+            f"network profile {name} is reactive: it removes addresses that it did not configure",
             f"netadm enable -p ncp {FIXED}, and configure this host's addresses with ipadm",
         )
         for name in active

@@ -81,8 +81,8 @@ def test_a_new_group_is_refused_only_if_none_of_its_hosts_could_start_it(tmp_pat
 @pytest.mark.parametrize(
     "resource, said",
     [
-        ("type: nfs-share, path: /tank/none", "no folder /tank/none"),
-        ("type: smb-share, path: /tank/none, name: none", "no folder /tank/none"),
+        ("type: nfs-share, path: /tank/none", "no directory /tank/none"),
+        ("type: smb-share, path: /tank/none, name: none", "no directory /tank/none"),
         ("type: dataset, dataset: tank/none", "no file system tank/none"),
         ("type: iscsi-target, target: 'iqn.2026-01.com.example:a', volumes: [tank/none]", "no volume tank/none"),
         ("type: exec, start: /tank/none", "no /tank/none"),

@@ -269,7 +269,7 @@ def test_a_host_without_threads_starts_nothing_and_its_daemon_goes_on(monkeypatc
                 patch.setattr(threading.Thread, "start", no_thread)
                 await until(lambda: world.told.count("SCSI-KEYLESS") == 2)
                 world.running = {"web"}
-                with pytest.raises(NotPermitted, match="no thread can be started"):
+                with pytest.raises(NotPermitted, match="cannot start a thread"):
                     await ready(one, "web")
             assert await ready(one, "web") and world.array.may_write("n1", A)
 
