@@ -1,4 +1,4 @@
-"""Device files with ZFS labels, and a host whose zpool is scripted while the label reader really runs."""
+"""Test helpers: device files with ZFS labels, and a host with a scripted zpool but the real label reader."""
 
 import struct
 
@@ -18,24 +18,23 @@ def _string(text):
 def _nvlist(pairs):
     packed = struct.pack(">II", 0, 1)
     for name, value in pairs.items():
-        kind, count, data = (
-            (8, 1, struct.pack(">Q", value))
-            if isinstance(value, int)
-            else (9, 1, _string(value))
-            if isinstance(value, str)
-            else (19, 1, _nvlist(value))
-            if isinstance(value, dict)
-            else (1, 0, b"")
-            if value is None
-            else (20, len(value), b"".join(map(_nvlist, value)))
-        )
+        if isinstance(value, int):
+            kind, count, data = 8, 1, struct.pack(">Q", value)
+        elif isinstance(value, str):
+            kind, count, data = 9, 1, _string(value)
+        elif isinstance(value, dict):
+            kind, count, data = 19, 1, _nvlist(value)
+        elif value is None:
+            kind, count, data = 1, 0, b""
+        else:
+            kind, count, data = 20, len(value), b"".join(map(_nvlist, value))
         body = _string(name) + struct.pack(">II", kind, count) + data
         packed += struct.pack(">II", len(body) + 8, 0) + body
     return packed + bytes(8)
 
 
 def write_label(path, guid, members, txg=10, history=0, order="<", state=1):
-    """A device of a mirror of `members`. Its uberblock of transaction group N was written N s after 1970."""
+    """Write the label of one device of a mirror. The uberblock of transaction group N is dated N s after 1970."""
     tree = {"type": "mirror", "id": 0, "guid": 9, "children": [{"type": "disk", "guid": one} for one in members]}
     config = {
         "name": "tank",
@@ -52,7 +51,7 @@ def write_label(path, guid, members, txg=10, history=0, order="<", state=1):
 
 
 def status(*rows, scan="none requested", more=""):
-    """As `zpool status` prints a mirror; each row is name, state, write errors and perhaps a note."""
+    """Return `zpool status` output for a mirror. Each row has a name, a state, write errors and an optional note."""
     lines = "".join("\t    {}  {}  0  {}  0  {}\n".format(*f"{row} ".split(" ", 3)) for row in rows)
     return (
         0,
@@ -65,7 +64,7 @@ def status(*rows, scan="none requested", more=""):
 def host(**answers):
     script = Script({name.replace("_", " "): answer for name, answer in answers.items()})
 
-    def either(argv, **options):
+    def dispatch(argv, **options):
         return (run if tuple(argv[: len(poollabels.READER)]) == poollabels.READER else script)(argv, **options)
 
-    return Host(either), script
+    return Host(dispatch), script

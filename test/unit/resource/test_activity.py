@@ -1,4 +1,4 @@
-"""Each type tells whether its resource is active on a host where the group does not run."""
+"""Each resource type detects whether its resource is active on a host where the group does not run."""
 
 import pytest
 
@@ -16,11 +16,11 @@ PAGE = "svc:/site/page:default"
 TARGET = "iqn.2010-08.org.example:web"
 
 
-def found(kind, words, known=KNOWN, **outputs):
-    """None, or whether it can be adopted and the command that stops it."""
+def found(kind, raw_params, known=KNOWN, **outputs):
+    """Return None if the resource is inactive, or else whether it is adoptable and the command that stops it."""
     module = resource.module(kind)
     scripted, _ = host(**{command: (0, out, "") for command, out in outputs.items()})
-    activity = module.activity(scripted, made(module.Params, words), known)
+    activity = module.activity(scripted, made(module.Params, raw_params), known)
     return activity and (activity.adoptable, activity.remedy)
 
 

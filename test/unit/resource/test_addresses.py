@@ -1,4 +1,4 @@
-"""floating-ip beyond the plain case: in a zone, on an IPMP group, on a host that takes addresses away."""
+"""Special cases of floating-ip: in a zone, on an IPMP group, and on a host with a reactive network profile."""
 
 import socket
 import time
@@ -128,7 +128,7 @@ def test_the_address_of_a_zone_with_its_own_stack_is_only_looked_at(monkeypatch:
 
 
 def test_a_name_that_shows_the_address_of_another_is_not_deleted() -> None:
-    """The zone has rebooted: its own address has the number that the kernel gave to ours (ipmgmt_aobjmap_op)."""
+    """After the zone's reboot, its own address has the kernel number that ours had (ipmgmt_aobjmap_op)."""
     here, script = host()
     stale = shown(address="10.0.0.55")
     script.answers = {"ipadm": NOTHING, "ipadm show-addr": [(0, OWN + stale, ""), (0, shown(name=LABEL + "x"), "")]}
@@ -214,7 +214,7 @@ def test_an_address_that_another_machine_has_beside_its_owner_is_found_by_the_st
     monkeypatch.setattr(neighbours, "watched", lambda interface, address, ask, *_: ask(interface, address))
     assert floating_ip.preflight(here, IP) == []
     assert "two machines use 10.0.0.100, 2:8:20:a:b:c and 0:1:2:3:4:5" in str(floating_ip.preflight(here, IP)[0])
-    assert all(sources)  # else a host that just takes the address would give it up
+    assert all(sources)  # without a source address, a host that is just starting the address would give it up
 
 
 def test_a_zone_cannot_have_the_first_address_of_an_interface(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -233,7 +233,7 @@ def test_on_ipmp_an_active_member_asks_who_answers_and_the_other_members_do_not_
     asked_on: list[str] = []
 
     class Member:
-        """Each has the number of its link six times as its MAC address."""
+        """An IPMP member whose MAC address is its link number, six times."""
 
         def __init__(self, interface: str, kind: int) -> None:
             if interface in ("ipmp0", "net3"):

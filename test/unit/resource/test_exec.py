@@ -1,4 +1,4 @@
-"""exec: an operator's commands, their failures, and what they leave behind."""
+"""The exec type: user-defined commands, their failures, and the processes that they leave."""
 
 import os
 import pwd
@@ -68,7 +68,7 @@ def test_a_probe_command_runs_as_its_user_and_at_home(monkeypatch: pytest.Monkey
 
 @pytest.mark.parametrize("ends", ["exit 3", "sleep 20", "kill $$"])
 def test_no_error_repeats_what_a_command_was_given(ends: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It goes to the log of SMF, to syslog, and to every node."""
+    """Errors go to the SMF log, to syslog and to every node."""
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     command = Command(f"/bin/true --password sesame; {ends}")
     with pytest.raises(exec_.CommandStatus, match="start command /bin/true ") as failed:
@@ -79,7 +79,7 @@ def test_no_error_repeats_what_a_command_was_given(ends: str, monkeypatch: pytes
 
 
 def test_a_start_command_that_fails_leaves_nothing_behind(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """svc.startd would leave it running, and run the command once more beside it."""
+    """svc.startd would leave the process running, and run the command again beside it."""
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     pid = tmp_path / "pid"
     p = exec_.Params(Command(f"sleep 100 & echo $! > {pid}; exit 1"))
@@ -89,7 +89,7 @@ def test_a_start_command_that_fails_leaves_nothing_behind(tmp_path: Path, monkey
 
 
 def contracts(tmp_path: Path, *, also: int) -> Any:
-    """Answers ctstat as in a start method: with this process, ctstat itself, and whose pids are in tmp_path."""
+    """Answer ctstat as in a start method: list this process, ctstat itself, and the pids stored in tmp_path."""
 
     def run(argv: Sequence[str], **named: Any) -> Done:
         others = alive(*(int(file.read_text()) for file in tmp_path.glob("pid*")))
@@ -104,7 +104,7 @@ def ends(pid: int) -> None:
 
 
 def test_nor_does_it_leave_what_has_made_a_session_for_itself(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A server that its control program starts, and then gives up waiting for."""
+    """A control program starts a server, and then gives up waiting for it."""
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     monkeypatch.setenv("SMF_FMRI", APP)
     ended = subprocess.Popen(["true"])
@@ -144,14 +144,14 @@ def test_a_command_that_says_that_it_failed_is_told_from_one_that_was_ended(
 
 
 def test_a_command_that_ends_as_its_time_is_over_is_told_as_such(monkeypatch: pytest.MonkeyPatch) -> None:
-    """illumos finds nobody in a group in which all have ended."""
+    """illumos reports a process group whose processes have all exited as missing."""
 
-    def nobody(pid: int, number: int) -> None:
+    def kill_and_report_missing(pid: int, number: int) -> None:
         os.kill(pid, number)
         raise ProcessLookupError(3, "No such process")
 
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
-    monkeypatch.setattr(os, "killpg", nobody)
+    monkeypatch.setattr(os, "killpg", kill_and_report_missing)
     p = exec_.Params(Command("true"), Command("exec sleep 20"), timeout=exec_.Patience("50ms"))
     with pytest.raises(exec_.CommandStatus, match="timed out after"):
         exec_.stop(host()[0], p)

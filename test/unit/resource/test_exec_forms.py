@@ -1,4 +1,4 @@
-"""exec: one-shots, pid files, the end of processes that a stop leaves, and long time limits."""
+"""The exec type: one-shots, pid files, processes that remain after a stop, and long timeouts."""
 
 import os
 import signal
@@ -32,7 +32,7 @@ APP = "svc:/system/sundog/resource/exec:web,app"
 
 @pytest.fixture
 def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Host]:
-    """In a method of APP, whose contract has the processes that are listed in the file `members`."""
+    """A host as seen from a method of APP, whose contract has the processes listed in the file `members`."""
     monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
     monkeypatch.setenv("SMF_FMRI", APP)
     monkeypatch.chdir(tmp_path)
@@ -115,7 +115,7 @@ def test_a_reused_pid_is_not_the_server_and_gets_no_signal(host: Host) -> None:
 
 @pytest.fixture
 def stranger(host: Host) -> Iterator["subprocess.Popen[bytes]"]:
-    """A process that has the number in a pid file from an hour ago."""
+    """An unrelated process whose pid is in a pid file from an hour ago."""
     with subprocess.Popen(["sleep", "100"]) as process:
         Path("pid").write_text(f"{process.pid}\n")
         os.utime("pid", (time.time() - 3600,) * 2)

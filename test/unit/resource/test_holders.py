@@ -1,4 +1,4 @@
-"""Who holds a pool or a zone up, and stops that never need the host's end."""
+"""Processes and mounts that block the stop of a pool or zone, and zone stops that need no host reset."""
 
 from pathlib import Path
 
@@ -58,7 +58,7 @@ def test_who_does_not_stop_with_the_group_is_named() -> None:
         "rpool/a is mounted on /tank/home/a (zfs)",
     ]
     assert len(zpool.holders(here, POOL, everybody=True)) == 8
-    # To zfs(8) the zone's is mounted on /export/home, where users of the host may sit.
+    # zfs(8) shows the zone's dataset on /export/home, which users of the host may be using.
     assert "fuser -cu /tank /tank/home" in script.asked
 
 
@@ -123,7 +123,7 @@ def test_a_busy_zone_is_waited_for_and_says_who_holds_it(path: Path, monkeypatch
     assert not any("mark" in line for line in script.asked)
 
 
-# ---- zones made by hand
+# ---- manually created zones
 
 
 @pytest.fixture

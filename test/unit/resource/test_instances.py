@@ -1,4 +1,4 @@
-"""The svccfg batch that makes a configuration's instances."""
+"""The svccfg batch that creates the SMF instances of a configuration."""
 
 import shlex
 import subprocess
@@ -39,7 +39,7 @@ def cluster(start: str = '/opt/app/run "$HOME" &', more: str = "") -> Cluster:
 
 
 def section(text: str, fmri: str) -> list[str]:
-    """The lines from the choice of an instance to its refresh."""
+    """Return the lines from the selection of an instance to its refresh."""
     service, _, name = fmri.rpartition(":")
     lines = text.splitlines()
     at = lines.index(f"select {fmri}") if f"select {fmri}" in lines else lines.index(f"add {name}")
@@ -105,7 +105,7 @@ def test_a_command_has_the_time_to_stop_that_it_was_given() -> None:
 
 
 def token_quoted(value: str) -> str:
-    """What svc.startd puts in for a token (smf_method(7)): these characters get a backslash, no others."""
+    """Quote a value as svc.startd does for a token (smf_method(7)): only these characters get a backslash."""
     return "".join("\\" + c if c in ";&()|^<>\n \t\\\"'`" else c for c in value)
 
 

@@ -1,4 +1,4 @@
-"""iscsi-target: what COMSTAR keeps of a target over a crash, or when its service is disabled."""
+"""The iscsi-target type: state that COMSTAR keeps after a crash, or while its service is disabled."""
 
 import pytest
 

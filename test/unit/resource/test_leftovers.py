@@ -1,4 +1,4 @@
-"""What an interrupted method, a dead command or a dead disk leaves behind is seen, and keeps nothing from going on."""
+"""State left by an interrupted method, a killed command or a failed disk is detected, and blocks nothing."""
 
 import signal
 import subprocess
@@ -25,7 +25,7 @@ APP = "svc:/system/sundog/resource/exec:web,app"
 
 @pytest.fixture
 def method(tmp_path: Path) -> "Iterator[subprocess.Popen[bytes]]":
-    """A start method that reads the labels of slow disks, and then has the pool: a file `imported`."""
+    """A start method that reads the labels of slow disks, and then "imports" the pool by creating a file."""
     with subprocess.Popen(["/bin/sh", "-c", f"read labels; : > {tmp_path}/imported"], stdin=subprocess.PIPE) as process:
         yield process
         process.kill()
@@ -51,7 +51,7 @@ def test_a_pool_counts_as_stopped_only_when_no_start_method_can_import_it_yet(
 
 @pytest.mark.parametrize("left", [False, True])
 def test_a_stop_command_may_fail_only_where_its_server_has_died(left: bool, monkeypatch: pytest.MonkeyPatch) -> None:
-    """As pg_ctl does. SMF runs it after a crash, and three failures would cost the whole host."""
+    """pg_ctl fails like this. SMF runs it after a crash, and three failures would reset the host."""
     monkeypatch.setattr(exec_type, "SHELL", "/bin/sh")
     monkeypatch.setenv("SMF_FMRI", APP)
     params = exec_type.Params(start=Command("/bin/true"), stop=Command("/bin/sh -c 'exit 1'"))
@@ -67,7 +67,7 @@ def test_a_stop_command_may_fail_only_where_its_server_has_died(left: bool, monk
 
 
 def test_a_server_that_a_signal_has_stopped_goes_on_when_it_is_disabled() -> None:
-    """Else SMF's SIGTERM waits with it until the stop method's time is over."""
+    """Otherwise SMF's SIGTERM would stay pending until the stop method times out."""
     with subprocess.Popen(["sleep", "100"]) as server:
         server.send_signal(signal.SIGSTOP)
         host = ThisHost()
@@ -79,7 +79,7 @@ def test_a_server_that_a_signal_has_stopped_goes_on_when_it_is_disabled() -> Non
 
 @pytest.mark.parametrize("code", ["HC", "JQ"])
 def test_a_pool_that_only_zpool_status_calls_suspended_is_not_exported(code: str) -> None:
-    """illumos lists the state of the devices; an export would hang, and every other zpool command behind it."""
+    """On illumos `zpool list` shows the devices' state. An export would hang, and block all other zpool commands."""
     status = f"  pool: tank\n state: UNAVAIL\n   see: http://illumos.org/msg/ZFS-8000-{code}\n"
     here, script = scripted.host(zpool_list=(0, "tank\tONLINE\n", ""), zpool_status=(0, status, ""))
     with pytest.raises(PoolSuspended):
@@ -89,7 +89,7 @@ def test_a_pool_that_only_zpool_status_calls_suspended_is_not_exported(code: str
 
 
 class Ipadm:
-    """What ipmgmtd has noted beside what the kernel has; the first create-addr is killed between the two."""
+    """Tracks ipmgmtd's objects and the kernel's addresses. The first create-addr is killed between the two steps."""
 
     def __init__(self) -> None:
         self.objects: dict[str, Optional[str]] = {"net0/v4": "10.0.0.1/24"}

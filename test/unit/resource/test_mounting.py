@@ -1,4 +1,4 @@
-"""filesystem, nas and dataset on hosts that answer from a script: mounted once, unmounted or said by whom not."""
+"""The types filesystem, nas and dataset on scripted hosts: mounting, unmounting and blocking processes."""
 
 import os
 import socket
@@ -27,7 +27,7 @@ DF = (0, "Filesystem 1024-blocks Used Available Capacity Mounted on\nx 100 {0} 9
 
 
 def table(*rows: str) -> Any:
-    """As mount -p has it, of "SOURCE PLACE KIND"."""
+    """Return `mount -p` output for rows of the form "SOURCE MOUNTPOINT FSTYPE"."""
     return (0, "".join("{} - {} {} - no rw\n".format(*row.split()) for row in rows), "")
 
 

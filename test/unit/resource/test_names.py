@@ -1,4 +1,4 @@
-"""vnic and hostname: by what clients reach a group, besides its address."""
+"""The types vnic and hostname."""
 
 import os
 import socket
@@ -141,7 +141,7 @@ SHOP = hostname.Params(hostname.DnsName("shop.example.com"), Address("127.0.0.1"
 
 
 class NameServer:
-    """On this machine, for one name; `code` 2 is a failure."""
+    """A local DNS server for one name. A `code` of 2 is a server failure."""
 
     def __init__(self) -> None:
         self.addresses: list[str] = []
@@ -157,7 +157,7 @@ class NameServer:
             if not packet:
                 return
             records = [struct.pack(">HHHIH", 0xC00C, 1, 1, 30, 4) + socket.inet_aton(one) for one in self.addresses]
-            # An alias comes before what it leads to.
+            # An alias precedes the records that it points to.
             records.insert(0, struct.pack(">HHHIH", 0xC00C, 5, 1, 30, 3) + b"\1a\0")
             head = struct.pack(">5H", self.flags | self.code, 1, len(records), 0, 0)
             self.socket.sendto(packet[:2] + head + packet[12:] + b"".join(records), sender)
@@ -226,7 +226,7 @@ def test_a_name_is_changed_in_one_step_and_its_key_is_no_argument(names: NameSer
         )
     ]
     script.answers["true"] = (2, "", "update failed: REFUSED\n")
-    hostname.start(here, SHOP, PERMIT)  # it leads here already
+    hostname.start(here, SHOP, PERMIT)  # the name already resolves to this address
     names.addresses = ["10.0.0.9"]
     with pytest.raises(hostname.NameNotChanged) as refused:
         hostname.start(here, SHOP, PERMIT)

@@ -1,4 +1,4 @@
-"""What a group's own resources make speaks neither against a standby nor against a move."""
+"""Objects that a group's own resources create neither fail a standby's preflight nor block a switchover."""
 
 from pathlib import Path
 from typing import Any

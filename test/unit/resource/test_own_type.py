@@ -1,4 +1,4 @@
-"""A type of one's own, with a beginner's mistakes: each is named, and harms no other group."""
+"""A custom type with beginner's mistakes: each is reported, and harms no other group."""
 
 import sys
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""What keeps a pool from being exported for good: volumes that are served, a spare that two pools have."""
+"""Conditions that keep a pool from moving: served volumes, a shared spare, and a newer pool version."""
 
 import re
 
@@ -12,7 +12,7 @@ from sundog.solaris.storage.zpool import PoolBusy, listing
 from unit.scripted import host
 
 POOL = zpool.Params(PoolName("tank"))
-#: As zpool_main.c, show_import, prints them.
+#: The format of show_import in zpool_main.c.
 LISTED = """   pool: {}
      id: {}
   state: ONLINE

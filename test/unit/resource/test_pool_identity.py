@@ -1,4 +1,4 @@
-"""A pool is known by its GUID, found on its own disks first, and never mistaken for another of its name."""
+"""A pool is identified by its GUID, searched on its own disks first, and never mistaken for a namesake."""
 
 import os
 import time
@@ -29,7 +29,7 @@ ABSENT = (1, "", f"cannot import '{OURS}': no such pool available\n")
 
 
 def listed(*pools: str) -> "tuple[int, str, str]":
-    """As `zpool import` lists them: GUID and disk of each."""
+    """Return `zpool import` output for pools of the form "GUID DISK"."""
     return (
         0,
         "\n".join(
@@ -73,7 +73,7 @@ def test_its_own_disks_are_searched_first_and_all_others_after_them(folder: Path
 
 
 def test_disks_that_a_host_has_not_seen_right_for_long_are_not_searched_alone(folder: Path) -> None:
-    """Another may have replaced them all since, and one that was left behind has old data."""
+    """Another host may have replaced all the disks since, and a disk that was left behind has old data."""
     pooldisks.note(command.Importable("ONLINE", "", ("c0t5d0",), "tank", OURS))
     assert pooldisks.folder(OURS) == f"{folder}/{OURS}"
     os.utime(folder / OURS, (0, 0))
@@ -82,7 +82,7 @@ def test_disks_that_a_host_has_not_seen_right_for_long_are_not_searched_alone(fo
     assert imports(script) == [f"{OURS} tank"]
     pooldisks.note(command.Importable("ONLINE", "", ("c0t5d0",), "tank", OURS))
     assert pooldisks.folder(OURS)
-    ahead = time.time() + 9000  # by a clock that was wrong
+    ahead = time.time() + 9000  # written by a wrong clock
     os.utime(folder / OURS, (ahead, ahead))
     assert not pooldisks.folder(OURS)
 
@@ -127,7 +127,7 @@ def test_of_two_pools_of_the_name_none_is_chosen_until_one_is_known() -> None:
 
 
 def test_zfs_is_had_to_call_the_disks_by_their_own_names_again(folder: Path) -> None:
-    """It looks one up anew where its old name leads nowhere."""
+    """ZFS looks a disk up again if its old path no longer exists."""
     pooldisks.note(command.Importable("ONLINE", "", ("c0t5d0",), "tank", OURS))
     here, script = host(zpool_list=AWAY, zpool_import=NOTHING, zfs_list=NOTHING)
     zpool.start(here, POOL, PERMIT)
@@ -158,7 +158,7 @@ def test_what_a_pool_is_known_by_is_its_guid_while_it_works() -> None:
     assert zpool.known(here, POOL) == {}
 
 
-# ---- where it is mounted
+# ---- mounts
 
 FAILED = (0, "", "cannot mount '/tank': directory is not empty\n")
 HERE = (0, f"tank\tONLINE\t{OURS}\n", "")
@@ -255,7 +255,7 @@ def test_a_standby_is_unfit_while_something_is_where_the_pool_is_mounted(tmp_pat
     assert "it contains x" in zpool.preflight(here, POOL, KNOWN)[0].what
 
 
-# ---- where it is shared
+# ---- shares
 
 
 def shares(*rows: str) -> "tuple[int, str, str]":
@@ -272,7 +272,7 @@ def shares(*rows: str) -> "tuple[int, str, str]":
 def test_what_a_failed_export_has_unshared_is_shared_when_the_pool_goes_on(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """It unshares all before it finds one in use (libzfs_mount.c, zpool_disable_datasets)."""
+    """An export unshares everything before it finds a busy dataset (libzfs_mount.c, zpool_disable_datasets)."""
     (tmp_path / "sharetab").write_text("/tank/a\ttank_a\tnfs\tsec=sys,rw\t\n")
     monkeypatch.setattr(sharetab, "TABLE", str(tmp_path / "sharetab"))
     here, script = host(

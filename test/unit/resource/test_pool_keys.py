@@ -1,4 +1,4 @@
-"""What is encrypted in a pool is there after a move too: an import loads no key, and leaves it out without a word."""
+"""Encrypted datasets are mounted after a switchover, although an import loads no key and silently skips them."""
 
 from pathlib import Path
 from typing import Any
@@ -15,7 +15,7 @@ from unit.scripted import host
 POOL = zpool.Params(PoolName("tank"))
 PERMIT = Permit(4, False, "first start")
 NOTHING = (0, "", "")
-#: As zfs_main.c and zfs_prop.c have them: the key of a child is its root's.
+#: As in zfs_main.c and zfs_prop.c, a child uses the key of its encryption root.
 LOCKED = "tank\tnone\tnone\ntank/db\tunavailable\t{}\ntank/db/log\tunavailable\tnone\ntank/mine\tunavailable\tprompt\n"
 
 

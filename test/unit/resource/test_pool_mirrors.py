@@ -1,4 +1,4 @@
-"""The owner finds out which devices of a pool are current, and a start refuses stale ones before it imports."""
+"""The owner tracks which devices of a pool are current, and a start refuses stale ones before it imports."""
 
 import os
 
@@ -197,7 +197,7 @@ def test_an_imported_pool_is_not_served_while_the_label_of_a_device_in_use_canno
     assert not zpool.activity(here, POOL, permit([A]).known).adoptable
     script.answers["zpool status"] = BOTH
     zpool.start(here, POOL, permit([A]))
-    # The device that cannot be read is the current one, so a consent must not take it out of the pool.
+    # The unreadable device is the current one, so an accepted loss must not remove it from the pool.
     with pytest.raises(SundogError, match="label of c0t2d0"):
         zpool.start(here, POOL, permit([B], accepted=[A]))
     assert not changes(script)
@@ -212,6 +212,6 @@ def test_an_imported_pool_is_reported_though_the_questions_about_it_fail(disks, 
 
 
 def test_a_detached_device_is_no_part_of_the_pool(disks):
-    """`zpool detach` leaves a label with transaction group 0 (vdev_label_init), which `zpool import` passes over."""
+    """`zpool detach` leaves a label with transaction group 0 (vdev_label_init), which `zpool import` ignores."""
     write_label(disks / "c0t2d0s0", B, (A, B), txg=0)
     assert label_reader.read_device(str(disks / "c0t2d0s0")) is None

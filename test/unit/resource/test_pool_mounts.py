@@ -1,4 +1,4 @@
-"""A pool is online with its data mounted, whatever `zpool import` says; what an operator does causes no failover."""
+"""A pool is online only with its data mounted, and an operator's changes to datasets cause no failover."""
 
 from pathlib import Path
 from typing import Any
@@ -28,7 +28,7 @@ def folders(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def pool_of(*rows: str) -> dict[str, Any]:
-    """Each row: NAME MOUNTED [CANMOUNT [ZONED [MOUNTPOINT]]]."""
+    """Return scripted answers for rows of the form NAME MOUNTED [CANMOUNT [ZONED [MOUNTPOINT]]]."""
     full = [(*words, *("on", "off", f"/sundog-none/{words[0]}")[len(words) - 2 :]) for words in map(str.split, rows)]
     return {
         SYSTEMS: (0, "".join("\t".join(row) + "\n" for row in full), ""),

@@ -1,4 +1,4 @@
-"""What a look at each type finds, what may cure it, and what it warns of; on hosts that answer from a script."""
+"""The health check of each type on scripted hosts: its result, its recovery action and its warnings."""
 
 import ctypes
 import socket
@@ -50,7 +50,7 @@ def test_a_pool_is_as_zfs_says(row: str, status: str, condition: Condition, cure
     state = zpool.probe(here, POOL)
     assert (state.condition, state.cure) == (condition, cure)
     assert state.warning.startswith(warning) and bool(state.warning) is bool(warning)
-    # While one pool hangs, zfs would as well.
+    # While one pool hangs, zfs would hang too.
     assert any(line.startswith("zfs") for line in script.asked) is ("ZFS-8000" not in status and condition is GOOD)
 
 
@@ -114,7 +114,7 @@ def test_where_zfs_does_not_answer_the_disks_are_read_that_hold_the_data_now(
     script.answers["dd"] = (-9, "", "")
     state = zpool.second_look(here, POOL)
     assert (state.condition, state.cure) == (ILL, RESET)
-    # Those of an import before this one may have been replaced since: they are no reason to reset a host.
+    # The disks of an earlier import may have been replaced since, so they are no reason to reset a host.
     script.answers["zpool list"] = (0, "no pools available\n", "")
     zpool.start(here, POOL, Permit(4, False, "first start"))
     assert zpool.second_look(here, POOL).condition is UNSURE
@@ -176,7 +176,7 @@ OTHER = b"\0\1\2\3\4\5"[::-1]
 
 
 class Line:
-    """A network on which `answers` come to any question."""
+    """A network that replies to any query with `answers`."""
 
     def __init__(self, *answers: tuple[bytes, bytes]) -> None:
         self.answers, self.mac, self.sent = list(answers), MINE, []  # type: ignore[var-annotated]
@@ -202,7 +202,7 @@ def test_only_another_machines_claim_to_the_address_counts() -> None:
     line = Line(reply(OTHER, "10.0.0.7"), reply(MINE, "10.0.0.100"), reply(OTHER, "10.0.0.100"))
     assert neighbours.rivals("net0", "10.0.0.100", line, most=1) == ["5:4:3:2:1:0"]
     to, asked = line.sent[0]
-    # From no address: RFC 5227 calls that a probe, which changes no table.
+    # A request without a source address is a probe (RFC 5227), which changes no ARP table.
     assert to == b"\xff" * 6 and asked[8:18] == MINE + bytes(4) and asked[24:] == socket.inet_aton("10.0.0.100")
     assert neighbours.rivals("net0", "10.0.0.100", Line()) == []
 
@@ -221,7 +221,7 @@ def test_an_ipv6_address_is_asked_for_by_its_own_question() -> None:
 
 @pytest.mark.parametrize(("address", "source"), [("10.0.0.100", "10.0.0.1"), ("fd00::1:2345", "fd00::1")])
 def test_who_has_not_got_the_address_asks_in_its_own_name(address: str, source: str) -> None:
-    """A question from nobody ends the start of a host that is just taking the address (ip_arp.c, NCE_F_UNVERIFIED)."""
+    """A probe without a source aborts the start on a host that is adding the address (ip_arp.c, NCE_F_UNVERIFIED)."""
     line = Line()
     assert neighbours.rivals("net0", address, line, source=source) == []
     _, asked = line.sent[0]
@@ -262,7 +262,7 @@ def test_the_question_is_not_put_at_each_look_and_long_not_after_an_answer(monke
 
 
 class Library:
-    """libdlpi as its manual has it: the answer to a question, then nothing."""
+    """libdlpi as its manual describes it. It delivers one reply, and then times out."""
 
     def __init__(self) -> None:
         self.calls: list[str] = []
@@ -311,7 +311,7 @@ def test_a_zone_whose_services_somebody_has_stopped_is_ill() -> None:
         svcprop=(0, "svc:/milestone/single-user:default\n", ""),
     )
     assert zone.probe(here, ZONE).condition is ILL
-    # Whose own file has it boot no further is as it is wanted.
+    # A zone whose configuration sets a lower milestone is healthy.
     script.answers["svcprop"] = (1, "", "svcprop: Couldn't find property `options_ovr/milestone'\n")
     assert zone.probe(here, ZONE).condition is GOOD
     script.answers["svcs"] = (-9, "", "")
@@ -322,7 +322,7 @@ def test_a_zone_whose_services_somebody_has_stopped_is_ill() -> None:
 def test_a_zone_between_its_end_and_its_next_start_is_left_alone(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """zoneadmd.c, Z_REBOOT: it halts the zone, which is no more than installed then, and makes it ready again."""
+    """Z_REBOOT in zoneadmd.c halts the zone, which is then only installed, and makes it ready again."""
     monkeypatch.setattr(zone.zones, "DOORS", str(tmp_path))
     door = tmp_path / "web1.zoneadmd_door"
     assert zone.probe(host(zoneadm=zones("installed"))[0], ZONE).condition is OFF
@@ -368,7 +368,7 @@ def test_a_service_is_as_smf_says(state: str, after: str, condition: Condition) 
     here, script = host(svcprop=NAMED, svcs=(0, f"online - {DB}\n{state} {after} {HTTP}\n", ""), ctstat=NOTHING)
     found = service.probe(here, SERVICE)
     assert (found.condition, bool(found.warning)) == (condition, state == "degraded")
-    # One question for all services of the host's groups.
+    # One query serves all services of the host's groups.
     assert script.asked[1] == f"svcs -H -o state,nstate,fmri {DB} {HTTP}"
 
 

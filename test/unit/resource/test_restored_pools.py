@@ -1,4 +1,4 @@
-"""After a restore a pool is imported only without force, whole, and with the GUID of the backup."""
+"""After a restore, a pool is imported only without force, with all its devices, and with the backup's GUID."""
 
 import pytest
 

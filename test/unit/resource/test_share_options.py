@@ -1,4 +1,4 @@
-"""The options of a share: all that share_nfs(8) takes reaches it unchanged."""
+"""All share options that share_nfs(8) accepts reach it unchanged."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""nfs-share, smb-share and iscsi-target: served once, with clients that go on from another host."""
+"""The types nfs-share, smb-share and iscsi-target: idempotent starts, and client state that survives a failover."""
 
 import os
 import subprocess
@@ -35,7 +35,7 @@ class Server:
         self.smb_listed = "{}"
         self.paths = ""
         self.started_at = "1000.0"
-        self.ignores = False  # share(8) does nothing, as for a group of sharemgr that is disabled
+        self.ignores = False  # share(8) does nothing, as for a disabled sharemgr group
 
     def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Any = None) -> Done:
         name = os.path.basename(argv[0])
@@ -74,7 +74,7 @@ class Server:
 
 @pytest.fixture
 def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Server:
-    """Its folders are below tmp_path: /var/nfs of this host, and what a pool brings."""
+    """A host with its directories below tmp_path: its /var/nfs, and the pool's file system."""
     monkeypatch.setattr(shares, "TABLE", str(tmp_path / "sharetab"))
     monkeypatch.setattr(nfs_share, "KNOWN", str(tmp_path / "var/v4_state"))
     monkeypatch.setattr(nfs_share, "GRACE", str(tmp_path / "var/v4_oldstate"))
@@ -114,9 +114,9 @@ def test_the_next_server_knows_the_clients_before_it_begins(server: Server, tmp_
     written = kept.stat().st_ino
     nfs_share.stop(Host(server), p)
     assert sorted(one.name for one in kept.iterdir()) == ["10.0.0.8-2", "10.0.0.9-3"]
-    assert kept.stat().st_ino == written  # nothing is written where nothing has changed
+    assert kept.stat().st_ino == written  # nothing is written if nothing has changed
     (grace / "10.0.0.9-3").unlink()
-    # The other host: its server runs for another group, whose share is for a while only.
+    # On the other host, the server already runs for another group, whose share is temporary.
     (known / "10.0.0.8-2").unlink()
     server.table.write_text("/other\t-\tnfs\tro\n/win\twin\tsmb\t-\n")
     server.asked.clear()
@@ -129,7 +129,7 @@ def test_the_next_server_knows_the_clients_before_it_begins(server: Server, tmp_
         "share -F nfs -o ro /other",
         f"share -F nfs {tmp_path}/shop",
     ]
-    # A second share of the same clients does not begin it anew.
+    # A second share with the same clients does not restart the server.
     clients = nfs_share.ClientsFolder(str(kept))
     nfs_share.start(Host(server), nfs_share.Params(SharedFolder(f"{tmp_path}/var"), clients=clients), PERMIT)
     assert server.asked[4:] == [f"share -F nfs {tmp_path}/var"]
@@ -439,7 +439,7 @@ def test_a_name_that_comstar_would_spell_otherwise_is_refused() -> None:
         iscsi_target.IscsiName.parse("eui.02004567a425678d")
 
 
-# ---- what the configuration is told
+# ---- configuration checks
 
 SITE = """
 cluster: shop

@@ -1,4 +1,4 @@
-"""Start, stop, probe and preflight of each type, on hosts whose commands answer from a script."""
+"""Start, stop, probe and preflight of the basic types, on hosts with scripted commands."""
 
 from pathlib import Path
 
@@ -107,7 +107,7 @@ def test_preflight_of_a_pool_finds_what_is_missing() -> None:
 
 
 def test_a_pool_that_its_owner_has_imported_is_no_broken_one() -> None:
-    """As a standby lists it while multihost is on (openzfs/zfs, print_import_config)."""
+    """A standby lists the pool like this while multihost is on (openzfs/zfs, print_import_config)."""
     listed = (
         "   pool: tank\n     id: 12868391378107479450\n  state: UNAVAIL\n"
         " status: The pool is currently imported by another system.\n"

@@ -1,4 +1,4 @@
-"""Each brand of zone by its own rules: how it is attached, stopped and checked."""
+"""Each zone brand is attached, stopped and checked by its own rules."""
 
 from pathlib import Path
 from typing import Any
@@ -49,7 +49,7 @@ def world(state: str, path: Path, brand: str, **answers: Any) -> Any:
 
 
 def done(script: Script) -> list[str]:
-    """What zoneadm was told for the zone."""
+    """Return the zoneadm subcommands and pkill patterns that were run for the zone."""
     return [line.partition("-z web1 ")[2] for line in script.asked if line.startswith(("zoneadm -z", "pkill"))]
 
 
@@ -224,7 +224,7 @@ def test_a_host_that_crashed_with_a_zone_does_not_count_it_among_its_images(path
     assert not zone.came_up(here, ZONE) and done(script) == ["mark -F configured"]
 
 
-# ---- what a host lacks
+# ---- missing prerequisites
 
 
 @pytest.mark.parametrize(
@@ -277,7 +277,7 @@ def test_a_standby_says_before_a_move_what_the_zone_will_miss(path: Path) -> Non
     ],
 )
 def test_a_standby_lacks_what_only_the_other_host_was_given(path: Path, given: str, where: str, said: str) -> None:
-    """As the host where the zone runs tells, and its file."""
+    """The requirements come from the owner's report and from the zone's file."""
     (path.parent / "web1.cfg").write_text(f"create -b; set zonepath={where}\n{given}\n")
     mounts = (0, "rpool/ROOT/be - / zfs - no rw\ntank - /tank zfs - no rw\n", "")
     here, _ = world("running", Path(where), "illumos", mount=mounts)

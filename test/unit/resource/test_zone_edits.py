@@ -1,4 +1,4 @@
-"""A zonecfg by hand on the owner is told of, for it does not move with the zone."""
+"""A manual zonecfg change on the owner causes a warning, because it does not move with the zone."""
 
 import os
 from pathlib import Path
@@ -56,7 +56,7 @@ class Owner:
         zone.start(Host(self), ZONE, Permit(4, False, "first start"))
 
     def warnings(self) -> list[str]:
-        """Of three looks."""
+        """Return the warnings of three health checks."""
         states = [zone.probe(Host(self), ZONE) for _ in range(3)]
         assert {state.condition for state in states} == {Condition.ONLINE}
         return [state.warning for state in states if state.warning]

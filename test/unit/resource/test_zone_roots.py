@@ -1,4 +1,4 @@
-"""Which of a zone's file systems is mounted as its root after a crash, by what zfs list says of them."""
+"""The choice, from `zfs list` output, of the file system that is mounted as a zone's root after a crash."""
 
 import pytest
 
@@ -9,7 +9,7 @@ from unit.scripted import Answer, Script
 ABOVE = "shop/web1\t/shop/web1\n"
 TOP = "shop/web1/ROOT\t-\t-\t{last}\n"
 USED = "shop/web1/ROOT/zbe\ton\tbe1\t{last}\nshop/web1/ROOT/zbe/svc\ton\tbe1\t{last}\n"
-CLONED = "shop/web1/ROOT/zbe-1\ton\tbe2\t{last}\n"  # for the next boot environment of the host that was updated
+CLONED = "shop/web1/ROOT/zbe-1\ton\tbe2\t{last}\n"  # for the next boot environment of the updated host
 OLDER = "shop/web1/ROOT/zbe-0\toff\tbe1\t{last}\n"
 
 
@@ -53,5 +53,5 @@ def test_a_root_that_is_mounted_is_left_and_after_the_attach_the_only_one_to_boo
 
 
 def test_a_zonepath_without_a_file_system_of_its_own_has_no_such_roots() -> None:
-    """Its parent's ROOT may be that of the host."""
+    """The parent's ROOT dataset may be the host's own."""
     assert zoneroot.roots(script("rpool\t/rpool\n", "rpool/ROOT/be1\ton\tbe1\t-\n"), "/rpool/web1") == []
