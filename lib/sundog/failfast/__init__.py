@@ -1,1 +1,1 @@
-"""sundog-failfast: resets this host when its lease has run out. Standard library only."""
+"""sundog-failfast: resets this host when its lease expires. Uses only the standard library."""

@@ -1,6 +1,7 @@
-"""How failfast ends this host: uadmin(2), and beside it a child that waits since the start to become uadmin(8).
+"""Resets or panics this host with uadmin(2), with a pre-forked child that can execute uadmin(8) as a fallback.
 
-A panic stops nothing, needs no disk, and no process has to be made for it. Standard library only, as server.py.
+A panic stops no services, needs no disk and needs no new process. Like failfast/server.py, this module uses only the
+standard library.
 """
 
 from __future__ import annotations
@@ -11,73 +12,75 @@ import signal
 import time
 
 UADMIN = "/sbin/uadmin"
-#: uadmin(2): command and function of what a host can be told to do. A_REBOOT, A_DUMP; AD_BOOT.
+#: The uadmin(2) command and function of each expiry action: A_REBOOT or A_DUMP, with AD_BOOT.
 EXPIRIES = {"reset": (1, 1), "panic": (5, 1)}
 PRESET = "panic"
-#: A_DUMP, AD_NOSYNC: changes the next panic.
+#: A_DUMP with AD_NOSYNC, which only changes the behaviour of the next panic.
 NOSYNC = (5, 7)
 GLOBAL_ZONEID = 0
 IN_A_ZONE = "this is a non-global zone, which cannot be a node: a zone cannot panic when its lease expires"
 USE_GLOBAL_ZONE = "run Sundog in the global zone, where it can fail this zone over as a resource"
 
 _TRY_AGAIN_S = 0.2
-_REBOOTS_WITHIN_S = 0.05  # half of the shortest guard of a lease
+_REBOOTS_WITHIN_S = 0.05  # half of the shortest guard time of a lease
 _libc = ctypes.CDLL(None, use_errno=True)
 _call = getattr(_libc, "uadmin", None)
 
 
 class Ready:
-    """A child that waits to become uadmin(8): no process has to be made when the process table is full.
+    """A pre-forked child that waits to reset the host, so that a reset works even if the process table is full.
 
-    Orders are signals, for which the kernel needs no memory; a pipe tells the child that failfast has ended.
+    The child is triggered by a signal, for which the kernel needs no memory. It detects the exit of failfast through a
+    pipe.
     """
 
     ORDERS = {signal.SIGUSR1: "reset", signal.SIGUSR2: "panic"}
 
     def __init__(self) -> None:
-        ended, self._held = os.pipe()
+        parent_pipe, self._held = os.pipe()
         self.pid = os.fork()
         if self.pid == 0:
             os.setpgid(0, 0)
             os.close(self._held)
-            self._wait(ended)
-        os.close(ended)
+            self._wait(parent_pipe)
+        os.close(parent_pipe)
 
-    def _wait(self, ended: int) -> None:
-        """In the child. SMF's SIGTERM goes to it as well: it stays as long as failfast."""
+    def _wait(self, parent_pipe: int) -> None:
+        """Wait in the child until failfast exits. SMF sends its SIGTERM to the child too, so that signal is ignored."""
         signal.signal(signal.SIGTERM, signal.SIG_IGN)
         for number in self.ORDERS:
             signal.signal(number, self._become)
-        os.read(ended, 1)
+        os.read(parent_pipe, 1)
         os._exit(0)
 
     def _become(self, number: int, frame: object) -> None:
         try:
-            words = EXPIRIES[self.ORDERS[signal.Signals(number)]]
-            uadmin(*words)
-            os.execve(UADMIN, [UADMIN, *map(str, words)], {"PATH": "/usr/sbin:/usr/bin"})
+            args = EXPIRIES[self.ORDERS[signal.Signals(number)]]
+            uadmin(*args)
+            os.execve(UADMIN, [UADMIN, *map(str, args)], {"PATH": "/usr/sbin:/usr/bin"})
         finally:
             os._exit(1)
 
-    def go(self, how: str) -> None:
+    def go(self, action: str) -> None:
+        """Make the child carry out the expiry action `action`."""
         try:
-            os.kill(self.pid, next(number for number, name in self.ORDERS.items() if name == how))
+            os.kill(self.pid, next(number for number, name in self.ORDERS.items() if name == action))
         except OSError:
-            pass  # it has gone already, and failed
+            pass  # the child has already failed and exited
 
 
 def is_in_non_global_zone() -> bool:
-    """There the kernel refuses A_DUMP (zone.c, zone_kadmin)."""
+    """Return whether this is a non-global zone, in which the kernel refuses A_DUMP (zone.c, zone_kadmin)."""
     return hasattr(_libc, "getzoneid") and _libc.getzoneid() != GLOBAL_ZONEID
 
 
 def uadmin(command: int, function: int) -> bool:
-    """The system call, which needs no disk; a host in trouble may not have one. False: it failed, or libc lacks it."""
+    """Call uadmin(2), which works without a disk. Return False if the call failed or libc does not have it."""
     return _call is not None and _call(command, function, None) == 0
 
 
 def run_uadmin(command: int, function: int) -> bool:
-    """The same by uadmin(8)."""
+    """Run uadmin(8), and return whether it succeeded."""
     try:
         pid = os.posix_spawn(UADMIN, [UADMIN, str(command), str(function)], {"PATH": "/usr/sbin:/usr/bin"}, setpgroup=0)
         return os.waitpid(pid, 0)[1] == 0
@@ -86,11 +89,12 @@ def run_uadmin(command: int, function: int) -> bool:
 
 
 def reset(how: str = PRESET, ready: Ready | None = None) -> None:
-    """End this host at once, stopping nothing (uadmin(2)). Comes back only if that failed.
+    """Reset or panic this host immediately, without stopping any service. Returns only if that failed.
 
-    A_DUMP stops the processors first. A_REBOOT lets them write on while a device is being attached, up to 3 s, and on
-    x86 libc first loads libscf and asks svc.configd, which may need a disk. So the child calls it, and a host that is
-    still there a moment later ends by A_DUMP. Without a child this is a second guard, which lets failfast act first.
+    A_DUMP stops the processors first. A_REBOOT lets them continue to write for up to 3 s while a device is being
+    attached, and on x86 libc first loads libscf and calls svc.configd, which may need a disk. So the child calls
+    A_REBOOT, and if the host still runs a moment later, this process calls A_DUMP. A caller without a child is a second
+    line of defence, and waits longer so that failfast can act first.
     """
     if how == "reset":
         if ready is not None:
@@ -105,9 +109,11 @@ def reset(how: str = PRESET, ready: Ready | None = None) -> None:
 
 
 def flush_nothing_in_a_panic() -> str:
-    """Else a panic writes what UFS holds, for seconds, and perhaps after this host's lease (panic.c, vfs_syncall).
+    """Keep a panic from flushing UFS, which takes seconds and could write after the lease expired (panic.c,
+    vfs_syncall).
 
-    Returns "", or why the call failed. It takes the same privilege as the panic, so that would fail too.
+    Returns "", or the reason why the call failed. The call needs the same privilege as the panic, which would then fail
+    too.
     """
     if _call is not None:
         return "" if uadmin(*NOSYNC) else f"uadmin(A_DUMP, AD_NOSYNC): {os.strerror(ctypes.get_errno())}"

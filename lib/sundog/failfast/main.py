@@ -1,7 +1,8 @@
-"""How sundog-failfast begins: what it is called with, that it is the only one, and its parts put together.
+"""The entry point of sundog-failfast: checks the arguments, ensures a single instance, and starts the server.
 
-Standard library only, beside server.py. What is asked wrongly, or for help, is answered before anything is touched:
-a second failfast that took the socket would leave the first with a deadline that nobody moves, and the host is reset.
+Like failfast/server.py, this module uses only the standard library. Usage errors and --help are handled before anything
+is changed. If a second failfast took over the socket, the deadline of the first would never be renewed, and the host
+would be reset.
 """
 
 from __future__ import annotations
@@ -42,57 +43,58 @@ USED = "usage: sundog-failfast [-h]\n"
 HELP = (
     USED
     + """
-Holds the deadline by which sundogd must have renewed this host's lease, and resets the host when it has not.
-SMF runs it, without arguments and once on a host.
+Resets this host if sundogd does not renew its lease in time (self-fencing).
+SMF runs one instance on each host, without arguments.
 
 options:
-  -h, --help  show this and end
+  -h, --help  show this help and exit
 
 examples:
   svcadm enable svc:/system/sundog/failfast:default
-  sundog status --json | jq .host.failfast              # its pid, and what it was told
+  sundog status --json | jq .host.failfast              # its pid, and its settings
 
 exit status:
-  0   it has ended as SMF asked, with nothing held
-  1   it cannot begin, or another one runs on this host; SMF tries again
-  2   called with arguments: nothing was touched
-  96  it could not reset this host: this is a non-global zone, or uadmin(2) is refused (SMF: maintenance)
+  0   stopped by SMF, with no deadline armed
+  1   could not start, or another instance runs on this host; SMF retries
+  2   called with arguments: nothing was changed
+  96  unable to reset this host: this is a non-global zone, or uadmin(2) is refused (SMF: maintenance)
 """
 )
 
 
 def only_one(path: str = LOCK) -> bool:
-    """Is this the only failfast of this host? It stays that until the process ends, however it ends. Raises OSError.
+    """Take the lock that allows one failfast per host. Return False if another process holds it. Raises OSError.
 
-    The lock is the process's, not its children's (fcntl(2)): what outlives it for a moment stops no restart.
+    The lock is held until this process exits, for whatever reason. Children do not inherit it (fcntl(2)), so a child
+    that briefly outlives failfast does not prevent a restart.
     """
     make_run_folder(os.path.dirname(path))
-    fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)  # never closed: that would give it up
+    fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)  # closing it would release the lock
     try:
         fcntl.lockf(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except OSError as error:
         if error.errno in (errno.EACCES, errno.EAGAIN):
             return False
-        # A host without a failfast is worse off than one that may have two.
-        complain("warning: %s cannot be locked (%s): take care that there is one failfast" % (path, error.strerror))
+        # Running without a failfast is worse than the risk of running two.
+        complain("warning: %s cannot be locked (%s): make sure that only one failfast runs" % (path, error.strerror))
     return True
 
 
 def main(arguments: list[str] | None = None) -> int:
-    given = sys.argv[1:] if arguments is None else arguments
-    if "-h" in given or "--help" in given:
+    args = sys.argv[1:] if arguments is None else arguments
+    if "-h" in args or "--help" in args:
         sys.stdout.write(HELP)
         return OK
-    if given:
+    if args:
         sys.stderr.write(USED)
-        complain("takes no arguments; sundog-failfast --help tells what it is")
+        complain("takes no arguments; see 'sundog-failfast --help'")
         return USAGE
     if is_in_non_global_zone():
         complain(f"{IN_A_ZONE}; {USE_GLOBAL_ZONE}")
         return MISCONFIGURED
     try:
         if not only_one():
-            complain("another sundog-failfast runs on this host, and goes on; svcs -p %s" % FMRI)
+            complain("another sundog-failfast is already running on this host; svcs -p %s" % FMRI)
             return AGAIN
     except OSError as error:
         complain("%s: %s; SMF runs it as root" % (error.filename, error.strerror))
@@ -101,24 +103,24 @@ def main(arguments: list[str] | None = None) -> int:
 
 
 def hold() -> int:
-    """Be the failfast of this host, until SMF wants it gone and nothing is held."""
+    """Serve as this host's failfast until SMF stops it and no deadline is armed. Return the exit status."""
     be_urgent()
-    refused = flush_nothing_in_a_panic()
-    if refused:
-        # Before it listens: no group may start on the word of a failfast that cannot end the host.
-        complain(f"cannot reset this host: {refused}; it must run as root, with the privilege sys_config")
+    problem = flush_nothing_in_a_panic()
+    if problem:
+        # Fail before listening: no group may start in reliance on a failfast that cannot reset the host.
+        complain(f"cannot reset this host: {problem}; it must run as root, with the privilege sys_config")
         return MISCONFIGURED
-    ready = Ready()
+    reset_child = Ready()
 
     def expire(how: str) -> None:
-        reset(how, ready)
+        reset(how, reset_child)
 
     sock = listen()
     keeper = Keeper()
     signal.signal(signal.SIGTERM, lambda *_: asked_to_end(keeper, expire))
     lock_in_memory()
     if keeper.at is not None:
-        complain("holding again a deadline in %.3f s" % (keeper.at - now()))
+        complain("restored a deadline that expires in %.3f s" % (keeper.at - now()))
     serve(sock, keeper, expire)
     return OK
 

@@ -1,9 +1,11 @@
-"""sundog-failfast: holds the deadline by which this host must have been told to go on, and resets it when it was not.
+"""The failfast server: keeps the deadline of this host's lease, and resets the host if it is not renewed in time.
 
-Deliberately alone: of Sundog it imports only folders.py, and it is locked in memory, in the real-time class
-where the host allows it. From the deadline on nothing is written to a file or read from a disk (ending.py).
-Protocol (docs/developer/architecture.md): datagrams `VERB ID …`, answered `ok ID …`. Deadlines are kept in a mapped
-file, so that a failfast that was restarted holds them again. main.py starts it.
+The server is deliberately isolated. It imports only folders.py from the rest of Sundog, is locked in memory, and runs
+in the real-time class if the host allows it. Once a deadline has expired, nothing is written to a file or read from a
+disk (failfast/ending.py).
+
+Requests are datagrams of the form `VERB ID …`, and replies are `ok ID …` (docs/developer/architecture.md). Deadlines
+are kept in a mapped file, so that a restarted failfast restores them. failfast/main.py starts the server.
 """
 
 from __future__ import annotations
@@ -28,9 +30,9 @@ if TYPE_CHECKING:
 SOCKET = "/var/run/sundog/failfast"
 KEPT = "/var/run/sundog/deadline"
 FMRI = "svc:/system/sundog/failfast:default"
-#: There while reboot(8) or halt(8) end this host.
+#: This file exists while reboot(8) or halt(8) shuts the host down.
 RESETTING = "/etc/svc/volatile/resetting"
-#: The order in which deadlines lie in the mapped file: the lease's, and that of the host's orderly end.
+#: The positions of the deadlines in the mapped file: that of the lease, and that of the host's orderly shutdown.
 LEASE = 0
 STOP = 1
 LOCK_ALL_MEMORY = 3  # MCL_CURRENT | MCL_FUTURE
@@ -44,7 +46,9 @@ _CHILD_LOOK_S = 0.1
 
 
 def now() -> float:
-    """Seconds of the clock of all deadlines: one that runs on through a suspend where the host has it (rule 12)."""
+    """Return the time in seconds on the deadline clock, which keeps running during a suspend if the host supports that
+    (rule 12).
+    """
     return time.clock_gettime(_CLOCK)
 
 
@@ -52,7 +56,10 @@ _CLOCK = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
 
 
 class Deadline:
-    """One deadline, in memory and in the mapped file. `at`: seconds of now(), or None."""
+    """One deadline, kept in memory and in the mapped file.
+
+    `at` is a time of `now`, or None if the deadline is not armed.
+    """
 
     def __init__(self, path: str = KEPT, which: int = LEASE) -> None:
         fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
@@ -63,7 +70,7 @@ class Deadline:
         at, crc = _RECORD.unpack_from(self._map, self._from)
         blank = not any(self._map[self._from : self._from + _RECORD.size])
         if not blank and zlib.crc32(struct.pack(">d", at)) != crc:
-            # Cut short in the middle of a change: something was armed, so the safe reading is a short deadline.
+            # An update was interrupted. A deadline was armed, so the safe assumption is one that expires soon.
             at = now() + _LONGEST_WAIT_S
         self.at = at or None
 
@@ -74,53 +81,64 @@ class Deadline:
 
 
 class Watchdog:
-    """The controller's watchdog (IPMI 2.0, 27), by ipmitool: it counts while a deadline is held, and is stroked then.
+    """Drives the BMC's watchdog (IPMI 2.0, 27) through ipmitool. It counts and gets keepalives while a deadline is
+    armed.
 
-    Raw commands, as ipmitool before 1.8.19 has no `mc watchdog set`. One process at a time, and nobody waits for it.
+    Raw commands are used, because ipmitool before 1.8.19 has no `mc watchdog set`. Only one ipmitool process runs at a
+    time, and the server never blocks on it.
     """
 
     def __init__(self) -> None:
-        self.words: list[str] = []  # how ipmitool is called; empty: there is no watchdog
+        self.words: list[str] = []  # the ipmitool command line; empty if there is no watchdog
         self.period_s = 0.0
-        self.interrupt = 0  # of the last second, as IPMI counts them
-        self.counting = False  # as far as we know
-        self.failed = 0  # commands in a row
-        self._unknown = False  # it may count since before this boot: stopped once, if nothing is held
+        self.interrupt = 0  # the pre-timeout interrupt in the last second, as IPMI numbers it
+        self.counting = False  # the last known state
+        self.failed = 0  # the number of consecutive failed commands
+        self._unknown = False  # it may still count from before this boot, so stop it once if no deadline is armed
         self._due_at = self._until = 0.0
         self._pid = 0
         self._todo: list[str] = []  # "set", "stroke", "stop"
-        self._given_up: list[str] = []  # how to call what is to be stopped, once the configuration has no watchdog
+        # the command line for stopping a watchdog that was removed from the configuration
+        self._given_up: list[str] = []
 
     @property
     def said(self) -> str:
         if self.failed:
             return "failing"
-        return "off" if not self.words else "counting" if self.counting else "stopped"
+        if not self.words:
+            return "off"
+        return "counting" if self.counting else "stopped"
 
     @property
     def busy(self) -> bool:
         return self._pid != 0 or bool(self._todo)
 
-    def follow(self, period_s: float, interrupt: int, words: list[str]) -> None:
-        """Another configuration, or the same again. No words: what counts is stopped."""
-        if words and (period_s, interrupt, words) != (self.period_s, self.interrupt, self.words):
+    def follow(self, period_s: float, interrupt: int, argv: list[str]) -> None:
+        """Apply a configuration, which may be unchanged. If `argv` is empty, a counting watchdog is stopped."""
+        if argv and (period_s, interrupt, argv) != (self.period_s, self.interrupt, self.words):
             self.period_s = period_s
             self.interrupt = interrupt
-            self.words = words
+            self.words = argv
             self._todo = []
             self._due_at = 0.0
             self.failed = 0
             self.counting = False
             self._unknown = True
-        elif not words and self.words:
-            self.words, self._given_up, self._due_at = [], self.words, 0.0
+        elif not argv and self.words:
+            self._given_up = self.words
+            self.words = []
+            self._due_at = 0.0
 
-    def _command(self, order: str) -> list[str]:
-        """Set Watchdog Timer (27.6; SMS/OS, hard reset or no action, in 100 ms), which stops it; or Reset (27.5)."""
-        if order == "stroke":
+    def _command(self, action: str) -> list[str]:
+        """Build the ipmitool command for `action`.
+
+        A keepalive is Reset Watchdog Timer (27.5). The others are Set Watchdog Timer (27.6), which also stops the
+        timer: use SMS/OS, hard reset or no action, and a count in units of 100 ms.
+        """
+        if action == "stroke":
             return [*self.words, "raw", "0x06", "0x22"]
         count = round(self.period_s * 10)
-        numbers = (1 | self.interrupt << 4, 1 if self.interrupt else 0) if order == "set" else (0, 0)
+        numbers = (1 | self.interrupt << 4, 1 if self.interrupt else 0) if action == "set" else (0, 0)
         return [
             *(self.words or self._given_up),
             "raw",
@@ -134,7 +152,10 @@ class Watchdog:
         ]
 
     def step(self, instant: float, held: bool) -> None:
-        """Do what is due; `held`: a deadline is held, so the watchdog is to count."""
+        """Start the next command if one is due.
+
+        `held` is True while a deadline is armed, so that the watchdog must count.
+        """
         if self._pid:
             self._reap(instant)
         if self._pid:
@@ -142,14 +163,21 @@ class Watchdog:
         held = held and bool(self.words)
         if not self._todo and instant >= self._due_at and (held or self.counting or self._unknown):
             self._unknown = False
-            self._todo = ["stop"] if not held else ["stroke"] if self.counting else ["set", "stroke"]
+            if not held:
+                self._todo = ["stop"]
+            elif self.counting:
+                self._todo = ["stroke"]
+            else:
+                self._todo = ["set", "stroke"]
             self._due_at = instant + self.period_s / 4
         if self._todo:
             self._run(instant)
 
     def _run(self, instant: float) -> None:
-        """fork(2), not posix_spawn(3C): that one waits for exec(2), which may have to read a disk that hangs."""
-        command = self._command(self._todo[0])  # not in the child, which must not come back with an error
+        """Start the next command with fork(2). posix_spawn(3C) would wait for exec(2), which may have to read a hung
+        disk.
+        """
+        command = self._command(self._todo[0])  # built before the fork: the child must never return with an error
         try:
             self._pid = os.fork()
         except (OSError, MemoryError):
@@ -168,67 +196,70 @@ class Watchdog:
             os.kill(self._pid, signal.SIGKILL)
 
     def _ended(self, instant: float, ok: bool) -> None:
-        order = self._todo.pop(0) if self._todo else ""
+        action = self._todo.pop(0) if self._todo else ""
         if ok:
             self.failed = 0
-            self.counting = order == "stroke"
+            self.counting = action == "stroke"
             if self._todo:
                 self._run(instant)
         else:
-            # A stroke that failed is begun anew: the controller may have forgotten what was set. A stop is tried again.
+            # After a failed keepalive, set the timer again, because the BMC may have lost its settings. A failed stop
+            # is retried.
             self._todo.clear()
-            self.counting = order == "stop"
+            self.counting = action == "stop"
             self.failed += 1
             self._due_at = instant + self.period_s / 10
 
 
 def _become(command: list[str]) -> None:
-    """In a child: another program, as urgent as any, which says nothing. Never comes back.
+    """Execute a command in a child, outside the real-time class and with its output discarded. Never returns.
 
-    In a process group of its own: SMF ends a whole group when one of it dumps core or is killed (startd/method.c).
+    The child gets its own process group, because SMF kills a whole group if one member dumps core or is killed
+    (startd/method.c).
     """
     try:
         os.setpgid(0, 0)
         if hasattr(os, "sched_getscheduler") and os.sched_getscheduler(0) == os.SCHED_RR:
             os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))
-        silence = os.open(os.devnull, os.O_WRONLY)
+        devnull = os.open(os.devnull, os.O_WRONLY)
         for number in (1, 2):
-            os.dup2(silence, number)
+            os.dup2(devnull, number)
         os.execvp(command[0], command)
     finally:
         os._exit(1)
 
 
 class Keeper:
-    """What failfast holds: two deadlines, what happens at their end, the watchdog. `ending`: SMF wants it gone."""
+    """The state of failfast: two deadlines, the expiry action and the watchdog."""
 
     def __init__(self, path: str = KEPT) -> None:
         self.lease = Deadline(path, LEASE)
         self.stop = Deadline(path, STOP)
         self.expiry = PRESET
         self.watchdog = Watchdog()
+        # True once SMF has asked failfast to stop
         self.ending = False
 
     @property
     def at(self) -> float | None:
-        """The first of the deadlines."""
-        held = [one.at for one in (self.lease, self.stop) if one.at is not None]
-        return min(held) if held else None
+        """The earliest armed deadline, or None."""
+        armed = [deadline.at for deadline in (self.lease, self.stop) if deadline.at is not None]
+        return min(armed) if armed else None
 
     @property
     def idle(self) -> bool:
-        """Nothing is held, and the watchdog does not count, or cannot be stopped."""
+        """Whether no deadline is armed, and the watchdog is stopped or cannot be stopped."""
         return self.at is None and not self.watchdog.busy and (not self.watchdog.counting or self.watchdog.failed > 2)
 
     def answer(self, datagram: bytes) -> bytes:
-        """Carry out one request; the answer to send back. What is no request changes nothing."""
-        words = datagram.split(b"\0")[0].decode("ascii", "replace").split()
-        said = self._carry_out(words, datagram.split(b"\0")[1:]) if len(words) in (2, 3) else None
-        return b"bad " + datagram[:100] if said is None else f"ok {words[1]} {said}".rstrip().encode()
+        """Execute one request, and return the reply. An invalid request changes nothing."""
+        args = datagram.split(b"\0")[0].decode("ascii", "replace").split()
+        reply = self._carry_out(args, datagram.split(b"\0")[1:]) if len(args) in (2, 3) else None
+        return b"bad " + datagram[:100] if reply is None else f"ok {args[1]} {reply}".rstrip().encode()
 
-    def _carry_out(self, words: list[str], more: list[bytes]) -> str | None:
-        verb = words[0]
-        value = words[2] if len(words) == 3 else None
+    def _carry_out(self, args: list[str], extra_args: list[bytes]) -> str | None:
+        verb = args[0]
+        value = args[2] if len(args) == 3 else None
         if verb == "disarm" and value is None:
             self.lease.set(None)
         elif verb == "stop" and value == "none":
@@ -239,8 +270,10 @@ class Keeper:
             self.expiry = str(value)
         elif verb == "watchdog" and value == "off":
             self.watchdog.follow(0.0, 0, [])
-        elif verb == "watchdog" and _instant(value) and len(more) > 1 and more[0] in (b"0", b"2", b"3"):
-            self.watchdog.follow(_instant(value) or 0.0, int(more[0]), [os.fsdecode(word) for word in more[1:]])
+        elif verb == "watchdog" and _instant(value) and len(extra_args) > 1 and extra_args[0] in (b"0", b"2", b"3"):
+            self.watchdog.follow(
+                _instant(value) or 0.0, int(extra_args[0]), [os.fsdecode(arg) for arg in extra_args[1:]]
+            )
         elif verb == "state" and value is None:
             return f"pid={os.getpid()} expiry={self.expiry} watchdog={self.watchdog.said}"
         else:
@@ -248,17 +281,17 @@ class Keeper:
         return ""
 
 
-def _instant(word: str | None) -> float | None:
-    """A positive finite number; None when it is no such thing."""
+def _instant(text: str | None) -> float | None:
+    """Parse a positive finite number, or return None."""
     try:
-        at = float(word or "")
+        number = float(text or "")
     except ValueError:
         return None
-    return at if 0 < at < float("inf") else None
+    return number if 0 < number < float("inf") else None
 
 
 def complain(text: str) -> None:
-    """A line for the SMF log, which may be on a full disk: that keeps no host from being reset."""
+    """Write a line to the SMF log. Errors are ignored, so that a full disk cannot prevent a reset."""
     try:
         os.write(2, ("sundog-failfast: %s\n" % text).encode("utf-8", "backslashreplace"))
     except OSError:
@@ -266,7 +299,7 @@ def complain(text: str) -> None:
 
 
 def be_urgent() -> None:
-    """Ask for the real-time class, above the coordinator; carry on with a warning when refused."""
+    """Enter the real-time class above the coordinator's priority. Log a warning and continue if that is refused."""
     try:
         os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(os.sched_get_priority_min(os.SCHED_RR) + 1))
     except (AttributeError, OSError) as error:
@@ -289,8 +322,8 @@ def lock_in_memory() -> None:
 
 def listen(path: str = SOCKET) -> socket.socket:
     """Bind the socket where only root can reach it; `path` becomes a link to it. Raises OSError."""
-    sock, hidden = sockets.bind_privately(path)
-    sockets.publish(path, hidden)
+    sock, private_path = sockets.bind_privately(path)
+    sockets.publish(path, private_path)
     sockets.hide_earlier(os.path.join(os.path.dirname(path), sockets.COORDINATOR))
     return sock
 
@@ -302,10 +335,10 @@ def serve(
     clock: Callable[[], float] = now,
     once: bool = False,
 ) -> None:
-    """Answer requests and call `expire` from the deadline on, again and again, until the host is gone.
+    """Serve requests. Once a deadline has expired, call `expire` repeatedly until the host is down.
 
-    The clock is looked at before anything that has arrived meanwhile: a host that was stopped and goes on after its
-    deadline has no right to a longer one. Comes back when SMF wants it gone and nothing is held.
+    The clock is checked before any pending request: a host that was paused beyond its deadline must not get an
+    extension. Returns when SMF has asked failfast to stop and no deadline is armed.
     """
     poller = select.poll()
     poller.register(sock, select.POLLIN)
@@ -315,17 +348,17 @@ def serve(
             expire(keeper.expiry)
             if once:
                 return
-            # Not a word in the log: it is on a disk, which may hang.
+            # Log nothing: the log is on a disk, which may hang.
             time.sleep(_TRY_AGAIN_S)
             continue
         keeper.watchdog.step(instant, keeper.at is not None)
-        # A fresh look at the clock: starting a child may have taken what is left.
+        # Read the clock again: starting a child may have used up the remaining time.
         if poller.poll(_wait_ms(keeper, clock())) and not (keeper.at is not None and clock() >= keeper.at):
             _take(sock, keeper)
 
 
 def _wait_ms(keeper: Keeper, instant: float) -> int | None:
-    """Until when nothing has to be done unless a request comes."""
+    """Return how long to wait for a request, in milliseconds, or None for no limit."""
     longest_s = _CHILD_LOOK_S if keeper.watchdog.busy else _LONGEST_WAIT_S
     if keeper.at is None:
         return None if keeper.idle else int(longest_s * 1000)
@@ -335,47 +368,48 @@ def _wait_ms(keeper: Keeper, instant: float) -> int | None:
 def _take(sock: socket.socket, keeper: Keeper) -> None:
     try:
         datagram, sender = sock.recvfrom(_LONGEST_DATAGRAM)
-        said = keeper.answer(datagram)
+        reply = keeper.answer(datagram)
         if sender:
-            sock.sendto(said, sender)
+            sock.sendto(reply, sender)
     except (OSError, MemoryError):
-        pass  # the asker is gone or does not read; it will ask again
+        pass  # the client has exited or is not reading; it will retry
 
 
 def is_disabled(wait_s: float) -> bool:
-    """Does SMF end failfast for good, and not to start another one? Yes, if that is not known within `wait_s`."""
+    """Return whether SMF is disabling failfast rather than restarting it. True if that is not known within `wait_s`."""
     try:
-        receives, sends = os.pipe()
+        read_fd, write_fd = os.pipe()
         pid = os.posix_spawn(
             "/usr/bin/svcs",
             ["svcs", "-H", "-o", "nstate", FMRI],
             os.environ,
             setpgroup=0,
-            file_actions=[(os.POSIX_SPAWN_DUP2, sends, 1)],
+            file_actions=[(os.POSIX_SPAWN_DUP2, write_fd, 1)],
         )
-        os.close(sends)
-        said = os.read(receives, 100) if select.select([receives], [], [], wait_s)[0] else b""
-        os.close(receives)
-        if not said:
+        os.close(write_fd)
+        output = os.read(read_fd, 100) if select.select([read_fd], [], [], wait_s)[0] else b""
+        os.close(read_fd)
+        if not output:
             os.kill(pid, signal.SIGKILL)
-            return True  # not waited for: it may hang in the kernel
+            return True  # do not wait for svcs, which may hang in the kernel
         os.waitpid(pid, 0)
     except OSError:
         return True
-    return said.strip() != b"offline"
+    return output.strip() != b"offline"
 
 
 def asked_to_end(keeper: Keeper, expire: Callable[[str], None] = reset) -> None:
-    """SIGTERM. Another failfast holds the deadlines again; if there is to be none, this one holds them to their end.
+    """Handle SIGTERM. After a restart the next failfast restores the deadlines; otherwise this one keeps enforcing
+    them.
 
-    From reboot(8) and halt(8) it means that SMF stands still, and that all processes are killed in some seconds, this
-    one too, before the file systems are written and unmounted. So what is active here ends now.
+    SIGTERM from reboot(8) or halt(8) means that SMF is frozen. All processes, including this one, will be killed within
+    seconds, before the file systems are flushed and unmounted. So if a deadline is armed, the host is reset now.
     """
     if keeper.at is not None and os.path.exists(RESETTING):
         keeper.lease.set(now())
-        expire("reset")  # a crash dump would tell nothing
-        return  # to where it is tried again
-    left_s = _LONGEST_WAIT_S if keeper.at is None else max(0.0, keeper.at - now()) / 2
-    if keeper.idle or not is_disabled(min(left_s, _LONGEST_WAIT_S)):
+        expire("reset")  # a crash dump would be of no use
+        return  # the main loop retries the reset
+    wait_s = _LONGEST_WAIT_S if keeper.at is None else max(0.0, keeper.at - now()) / 2
+    if keeper.idle or not is_disabled(min(wait_s, _LONGEST_WAIT_S)):
         os._exit(0)
     keeper.ending = True

@@ -1,8 +1,8 @@
-"""Where failfast and the coordinator bind the datagram sockets by which they talk: in a folder for root alone.
+"""Binds the datagram sockets of failfast and the coordinator in a directory that only root can access.
 
-Earlier releases bound both in /var/run/sundog, where any user of illumos could send to them. During an upgrade either
-process may still be of such a release. So the coordinator goes on sending to the old name of failfast's socket, which
-is now a symbolic link, and whichever process is restarted first moves the other's socket into the private folder.
+Earlier releases bound both in /var/run/sundog, where any user of illumos could send to them. During an upgrade, either
+process may still run such a release. So the coordinator keeps sending to the old name of failfast's socket, which is
+now a symbolic link, and the process that is restarted first moves the other's socket into the private directory.
 """
 
 from __future__ import annotations
@@ -17,24 +17,29 @@ COORDINATOR = "coordinator"
 
 
 def bind_privately(path: str) -> tuple[socket.socket, str]:
-    """Bind a socket that has the name of `path` in the private folder beside it; also return where. Raises OSError."""
-    hidden = _private_path(path)
-    remove(hidden)
+    """Bind a socket with the name of `path` in the private directory beside it. Return the socket and its path.
+
+    Raises OSError.
+    """
+    private_path = _private_path(path)
+    remove(private_path)
     sock = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
     sock.setblocking(False)
     try:
-        sock.bind(hidden)
+        sock.bind(private_path)
     except OSError:
         sock.close()
         raise
-    return sock, hidden
+    return sock, private_path
 
 
-def publish(path: str, hidden: str) -> None:
-    """Make `path` a link to the socket `hidden` in one step, so that no sender finds it missing. Raises OSError."""
-    new = f"{hidden}.link"
+def publish(path: str, private_path: str) -> None:
+    """Atomically make `path` a link to the socket `private_path`, so that no sender finds it missing. Raises
+    OSError.
+    """
+    new = f"{private_path}.link"
     remove(new)
-    os.symlink(hidden, new)
+    os.symlink(private_path, new)
     os.replace(new, path)
 
 
@@ -57,7 +62,7 @@ def hide_earlier(path: str) -> None:
         except FileExistsError:
             pass
         except OSError:
-            os.replace(moved, path)  # /var/run is full: a socket that nobody reaches would reset the host
+            os.replace(moved, path)  # /var/run is full, and an unreachable socket would cause a host reset
 
 
 def remove(path: str) -> None:
@@ -68,5 +73,5 @@ def remove(path: str) -> None:
 
 
 def _private_path(path: str) -> str:
-    folder, name = os.path.split(os.path.abspath(path))
-    return os.path.join(make_run_folder(folder), name)
+    directory, name = os.path.split(os.path.abspath(path))
+    return os.path.join(make_run_folder(directory), name)

@@ -1,11 +1,15 @@
-"""Ways to be sure that a node is off, or cannot write. Each file is a type of fence device (sundog/kinds.py).
+"""Fence devices, which ensure that a node is powered off or cannot write. Each file is one type (sundog/kinds.py).
 
-Besides `Params`, `TITLE` and `EXAMPLE` a type has `device(level, node, me)`, which gives its parts.device.Device.
-It may have:
-* `BARS`: it keeps the node from its disks and leaves it running; `BY_HAND`: an operator stands in for a device;
-* `KEYS` and `build(spec, cluster)`, where its keys are more than annotations can say;
-* `check(node, spec, report)`: mistakes of its own; `identity(spec)`: what no two nodes may share, else its `address`;
-* `label(params)`: what messages call it; `takes_s(params)`: its time, where that is longer than the usual timeout.
+Besides `Params`, `TITLE` and `EXAMPLE`, a type has `device(level, node, me)`, which returns a `Device` of
+fence/parts/device.py. A type may also define:
+* `BARS`: the device blocks the node's disk access and leaves the node running.
+* `BY_HAND`: an operator takes the place of a device.
+* `KEYS` and `build(spec, cluster)`, if annotations cannot describe its keys.
+* `check(node, spec, report)`: validation that is specific to the type.
+* `identity(spec)`: a value that no two nodes may share. The default is the `address` key.
+* `label(params)`: the name of the device in messages.
+* `takes_s(params)`: the time that the device needs, if that is longer than the usual timeout.
 
-All calls of a device block, bounded by the patience that they are given (seconds); none retries, chooses or logs.
+All calls of a device block, at most for the timeout that they are given, in seconds. A device does not retry, decide or
+log.
 """

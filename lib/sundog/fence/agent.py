@@ -1,7 +1,8 @@
-"""A ClusterLabs fence agent (github.com/ClusterLabs/fence-agents, FenceAgentAPI.md): options by standard input.
+"""Fences a node with a ClusterLabs fence agent (github.com/ClusterLabs/fence-agents, FenceAgentAPI.md).
 
-One `name=value` a line. Exit status of `status`: 0 on, 2 off, 1 failed; of the other actions: 0 done. Some agents also
-end with 2 when they are misused or lack a file: it means off only with the words that all of them print then.
+Options are passed on standard input, one `name=value` per line. The action `status` exits with 0 for on, 2 for off and
+1 for a failure. The other actions exit with 0 on success. Some agents also exit with 2 after a usage error or if a file
+is missing, so status 2 means off only together with the line that all agents print in that case.
 """
 
 from sundog.config.model import FenceLevel
@@ -29,18 +30,18 @@ def identity(spec: Record) -> tuple[str, ...]:
     if "agent" not in spec:
         return ()
     agent = str(spec.value("agent"))
-    given = {name: found.value for name, found in spec.record("options").items()}
-    controller = agents.controller(agent, given)
-    return (controller, "") if controller else (agent, *sorted(f"{name}={value}" for name, value in given.items()))
+    options = {name: option.value for name, option in spec.record("options").items()}
+    controller = agents.controller(agent, options)
+    return (controller, "") if controller else (agent, *sorted(f"{name}={value}" for name, value in options.items()))
 
 
-def label(p: Agent) -> str:
-    where = dict(p.options)
-    return f"{p.agent} {where.get('ip', where.get('ipaddr', ''))}"
+def label(params: Agent) -> str:
+    options = dict(params.options)
+    return f"{params.agent} {options.get('ip', options.get('ipaddr', ''))}"
 
 
-def takes_s(p: Agent) -> int:
-    return time_of(p.agent, dict(p.options))
+def takes_s(params: Agent) -> int:
+    return time_of(params.agent, dict(params.options))
 
 
 def device(level: FenceLevel, node: str, me: str) -> Device:
@@ -59,56 +60,59 @@ class AgentDevice(Device):
         self._tool()
         self._secrets()
 
-    def status(self, patience_s: float) -> str:
-        done = self._ask("status", patience_s)
-        if done.ok:
+    def status(self, timeout_s: float) -> str:
+        result = self._ask("status", timeout_s)
+        if result.ok:
             return ON
-        if done.rc != 2:
-            raise self._failure(done)
-        if _SAYS_OFF not in done.out.splitlines():
-            raise self._failure(done, f" without '{_SAYS_OFF}'")
+        if result.rc != 2:
+            raise self._failure(result)
+        if _SAYS_OFF not in result.out.splitlines():
+            raise self._failure(result, f" without '{_SAYS_OFF}'")
         return OFF
 
-    def off(self, patience_s: float) -> None:
-        self._do("off", patience_s)
+    def off(self, timeout_s: float) -> None:
+        self._do("off", timeout_s)
 
-    def on(self, patience_s: float) -> None:
-        self._do("on", patience_s)
+    def on(self, timeout_s: float) -> None:
+        self._do("on", timeout_s)
 
-    def _do(self, action: str, patience_s: float) -> None:
-        done = self._ask(action, patience_s)
-        if not done.ok:
-            raise self._failure(done)
+    def _do(self, action: str, timeout_s: float) -> None:
+        result = self._ask(action, timeout_s)
+        if not result.ok:
+            raise self._failure(result)
 
-    def _ask(self, action: str, patience_s: float) -> Done:
-        own = self.params
+    def _ask(self, action: str, timeout_s: float) -> Done:
+        params = self.params
         tool = self._tool()
-        given = [("action", action), *own.options, *self._secrets()]
+        options = [("action", action), *params.options, *self._secrets()]
         if (
-            own.agent in TIMED
-            and self.level.timeout_s > time_of(own.agent, dict(own.options))
-            and "power_timeout" not in [plain(name) for name, _ in own.options]
+            params.agent in TIMED
+            and self.level.timeout_s > time_of(params.agent, dict(params.options))
+            and "power_timeout" not in [plain(name) for name, _ in params.options]
         ):
-            # Else it gives up before the time that the configuration gives it.
-            given.append(("power_timeout", f"{self.level.timeout_s:.0f}"))
-        lines = [f"{name}={_kept(value)}" for name, value in given]
-        done = self.run([tool], timeout_s=patience_s, input="\n".join(lines) + "\n")
-        if done.timed_out:
+            # Otherwise the agent gives up before the configured timeout.
+            options.append(("power_timeout", f"{self.level.timeout_s:.0f}"))
+        lines = [f"{name}={_kept(value)}" for name, value in options]
+        result = self.run([tool], timeout_s=timeout_s, input="\n".join(lines) + "\n")
+        if result.timed_out:
             raise NoAnswer(
-                f"{self.name} did not end within {done.took_s:.0f} s", self._by_hand(action), done.last_line or None
+                f"{self.name} did not end within {result.took_s:.0f} s", self._by_hand(action), result.last_line or None
             )
-        return done
+        return result
 
     def _secrets(self) -> list[tuple[str, str]]:
         files = (*self.params.secrets, ("password", self.params.password_file))
         return [(name, secret(path)) for name, path in files if path]
 
     def _tool(self) -> str:
-        """Raises FenceFailed, also for an agent whose word is worth nothing: an earlier version took it."""
-        why = objection(self.params.agent, dict(self.params.options))
-        if why:
-            raise FenceFailed(why, "put a device that cuts the power in its place")
-        tool = installed(*(f"{place}/{self.params.agent}" for place in PLACES))
+        """Return the path of the agent.
+
+        Raises FenceFailed, also for an unreliable agent that an earlier version accepted.
+        """
+        problem = objection(self.params.agent, dict(self.params.options))
+        if problem:
+            raise FenceFailed(problem, "replace it with a fence device that cuts the power")
+        tool = installed(*(f"{directory}/{self.params.agent}" for directory in PLACES))
         if tool is None:
             raise FenceFailed(
                 f"{self.params.agent} is in none of {', '.join(PLACES)}",
@@ -116,9 +120,9 @@ class AgentDevice(Device):
             )
         return tool
 
-    def _failure(self, done: Done, how: str = "") -> FenceFailed:
+    def _failure(self, result: Done, detail: str = "") -> FenceFailed:
         return FenceFailed(
-            f"{self.name} failed with status {done.rc}{how}", self._by_hand("status"), done.last_line or None
+            f"{self.name} failed with status {result.rc}{detail}", self._by_hand("status"), result.last_line or None
         )
 
     def _by_hand(self, action: str) -> str:
@@ -126,5 +130,5 @@ class AgentDevice(Device):
 
 
 def _kept(value: str) -> str:
-    """The agents' library takes blanks and a pair of quotes off each value."""
+    """Quote a value if necessary: the agents' library strips spaces and one pair of quotes from each value."""
     return f'"{value}"' if value != value.strip() or value[:1] == value[-1:] == '"' else value

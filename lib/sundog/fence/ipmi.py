@@ -1,7 +1,7 @@
-"""A BMC by IPMI 2.0 over the LAN (RMCP+), through ipmitool(1), the host's own.
+"""Fences a node through its BMC with IPMI 2.0 over LAN (RMCP+), using the host's ipmitool(1).
 
-The password goes by -f FILE, never on the command line. Words as ipmitool's lib/ipmi_chassis.c and lanplus.c print
-them; only with -v does it tell a login that is refused from silence.
+The password is passed with -f FILE, never on the command line. The parsed messages come from lib/ipmi_chassis.c and
+lanplus.c of ipmitool. Only with -v does ipmitool distinguish a refused login from a BMC that does not respond.
 """
 
 from typing import Annotated, NamedTuple, Optional
@@ -17,10 +17,10 @@ TITLE = "controller by IPMI"
 EXAMPLE = "{type: ipmi, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc}"
 
 _USER_BYTES = 16  # IPMI 2.0, 22.28
-#: Seconds that ipmitool waits for one answer, and how often it asks (-N, -R).
+#: How long ipmitool waits for one reply, in seconds, and how many attempts it makes (-N, -R).
 _ONE_ANSWER_S = 1
 _TIMES = 3
-#: What it says of a login that was refused, and of a controller that does not even say how to log in.
+#: The messages of ipmitool for a refused login, and for a BMC that does not even report its login methods.
 _REFUSED = ("rakp 2 hmac", "rakp 2 message indicates", "rakp 4 message", "unauthorized", "password")
 _SILENT = ("Get Auth Capabilities error", "Get Channel Authentication Capabilities")
 
@@ -42,7 +42,7 @@ def check(node: str, spec: Record, report: Report) -> None:
         report.refuse(
             spec["user"].mark,
             f"fence.{node}: user {quoted(user)} is longer than the {_USER_BYTES} bytes that IPMI takes",
-            "give it a user with a shorter name",
+            "use a BMC user with a shorter name",
         )
 
 
@@ -60,37 +60,38 @@ class IpmiDevice(Device):
     def ready(self) -> None:
         self._tool()
 
-    def status(self, patience_s: float) -> str:
-        said = self._ask("status", patience_s).out.lower()
-        if "power is off" in said:
+    def status(self, timeout_s: float) -> str:
+        output = self._ask("status", timeout_s).out.lower()
+        if "power is off" in output:
             return OFF
-        return ON if "power is on" in said else UNKNOWN
+        return ON if "power is on" in output else UNKNOWN
 
-    def off(self, patience_s: float) -> None:
-        self._ask("off", patience_s)
+    def off(self, timeout_s: float) -> None:
+        self._ask("off", timeout_s)
 
-    def on(self, patience_s: float) -> None:
-        self._ask("on", patience_s)
+    def on(self, timeout_s: float) -> None:
+        self._ask("on", timeout_s)
 
-    def _ask(self, verb: str, patience_s: float) -> Done:
+    def _ask(self, verb: str, timeout_s: float) -> Done:
         tool = self._tool()
-        own = self.params
-        suite = [] if own.cipher is None else ["-C", str(own.cipher)]
-        # By itself it asks for an administrator's session, which is refused to an operator, who may switch the power.
+        params = self.params
+        cipher_args = [] if params.cipher is None else ["-C", str(params.cipher)]
+        # By default ipmitool requests an administrator session. An operator account may switch the power, but is
+        # refused such a session.
         argv = [
             tool,
             "-v",
             "-I",
             "lanplus",
             "-H",
-            own.address,
+            params.address,
             "-U",
-            own.user,
+            params.user,
             "-L",
             "OPERATOR",
             "-f",
-            own.password_file,
-            *suite,
+            params.password_file,
+            *cipher_args,
             "-N",
             str(_ONE_ANSWER_S),
             "-R",
@@ -99,36 +100,39 @@ class IpmiDevice(Device):
             "power",
             verb,
         ]
-        done = self.run(argv, timeout_s=patience_s)
-        if done.ok:
-            return done
-        raise self._failure(done)
+        result = self.run(argv, timeout_s=timeout_s)
+        if result.ok:
+            return result
+        raise self._failure(result)
 
     def _tool(self) -> str:
+        """Check that ipmitool and the password file are usable, and return the path of ipmitool. Raises FenceFailed."""
         tool = program()
         if tool is None:
             raise FenceFailed("this host has no ipmitool", "pkg install ipmitool")
         path = self.params.password_file
-        secret(path)  # for its mode: ipmitool would read any
-        why = unread(path)
-        if why:
-            raise FenceFailed(f"password file {path} {why}", "")
+        secret(path)  # checks the file's mode, which ipmitool ignores
+        problem = unread(path)
+        if problem:
+            raise FenceFailed(f"password file {path} {problem}", "")
         return tool
 
-    def _failure(self, done: Done) -> FenceFailed:
-        said = done.last_line or None
-        by_hand = f"try: {' '.join(done.argv)}"
-        if done.timed_out:
-            return NoAnswer(f"{self.name} did not answer within {done.took_s:.0f} s", by_hand, said)
-        told = next((line for line in done.said.splitlines() if any(word in line.lower() for word in _REFUSED)), "")
-        if told:
+    def _failure(self, result: Done) -> FenceFailed:
+        output = result.last_line or None
+        remedy = f"try: {' '.join(result.argv)}"
+        if result.timed_out:
+            return NoAnswer(f"{self.name} did not answer within {result.took_s:.0f} s", remedy, output)
+        refusal = next(
+            (line for line in result.said.splitlines() if any(phrase in line.lower() for phrase in _REFUSED)), ""
+        )
+        if refusal:
             return LoginRefused(
-                f"{self.name} does not take user {self.params.user} or the password in {self.params.password_file}",
-                by_hand,
-                told.strip("> "),
+                f"{self.name} rejects user {self.params.user} or the password in {self.params.password_file}",
+                remedy,
+                refusal.strip("> "),
             )
-        if any(word in done.said for word in _SILENT):
-            return NoAnswer(f"{self.name} does not answer", by_hand, said)
-        if "Unable to establish" in done.said:
-            return NoAnswer(f"{self.name} does not answer, or refuses the login of {self.params.user}", by_hand, said)
-        return FenceFailed(f"{self.name} refused", by_hand, said)
+        if any(phrase in result.said for phrase in _SILENT):
+            return NoAnswer(f"{self.name} does not answer", remedy, output)
+        if "Unable to establish" in result.said:
+            return NoAnswer(f"{self.name} does not answer, or refuses the login of {self.params.user}", remedy, output)
+        return FenceFailed(f"{self.name} refused the command", remedy, output)

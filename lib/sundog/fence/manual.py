@@ -1,17 +1,17 @@
-"""No device: an operator looks at the node, sees to it that it is off, and says so."""
+"""Manual fencing: an operator makes sure that the node is powered off, and confirms it."""
 
 from typing import NamedTuple
 
 from sundog.config.model import FenceLevel
 from sundog.fence.parts.device import UNKNOWN, Device, OperatorNeeded
 
-TITLE = "an operator's word"
+TITLE = "confirmation by an operator"
 EXAMPLE = "{type: manual}"
 BY_HAND = True
 
 
 class Params(NamedTuple):
-    """It has no keys."""
+    """This type has no keys."""
 
 
 def device(level: FenceLevel, node: str, me: str) -> Device:
@@ -19,13 +19,13 @@ def device(level: FenceLevel, node: str, me: str) -> Device:
 
 
 class ManualDevice(Device):
-    def status(self, patience_s: float) -> str:
+    def status(self, timeout_s: float) -> str:
         return UNKNOWN
 
-    def off(self, patience_s: float) -> None:
+    def off(self, timeout_s: float) -> None:
         raise OperatorNeeded(
-            f"an operator must see to it that {self.node} is off", f"then: sundog fence confirm {self.node}"
+            f"an operator must make sure that {self.node} is off", f"then: sundog fence confirm {self.node}"
         )
 
-    def on(self, patience_s: float) -> None:
-        """Whoever switched it off switches it on."""
+    def on(self, timeout_s: float) -> None:
+        """Do nothing: the operator who powered the node off also powers it on."""

@@ -1,7 +1,7 @@
-"""A BMC by Redfish (DMTF DSP0266, schema ComputerSystem): PowerState, and the action ComputerSystem.Reset.
+"""Fences a node through its BMC with Redfish (DMTF DSP0266): PowerState and the action Reset of a ComputerSystem.
 
-HTTPS with Basic authentication, or with a session where that is switched off (DSP0266, 13.3.4). The certificate is
-checked against `certificate`, a file of PEM, or not at all.
+Requests use HTTPS with Basic authentication, or with a session if Basic authentication is disabled (DSP0266, 13.3.4).
+The BMC's certificate is verified against the PEM file `certificate`, unless that key is "unchecked".
 """
 
 import base64
@@ -32,12 +32,12 @@ RESET = "#ComputerSystem.Reset"
 _LARGEST = 1 << 20
 _MOVED = (301, 302, 307, 308)
 _GOODBYE_S = 5.0
-#: PowerState, as the schema has it. Only "Off" is off: one on its way there still has power.
+#: The values of PowerState in the schema. Only "Off" counts as off: a system that is powering off still has power.
 _STATES: Mapping[str, str] = {"On": ON, "PoweringOn": ON, "PoweringOff": ON, "Paused": ON, "Off": OFF}
 
 
 class Certificate(Field):
-    """A file of PEM certificates, or the word that none is looked at."""
+    """The path of a PEM file with certificates, or "unchecked" to skip verification."""
 
     kind = "a certificate"
     example = "/etc/sundog/bmc.pem, or unchecked"
@@ -58,7 +58,7 @@ class ResourcePath(Field):
         return (
             ""
             if text.startswith("/redfish/") and text.isprintable() and " " not in text
-            else "it does not begin with '/redfish/', or has a blank"
+            else "it does not begin with '/redfish/', or contains a space"
         )
 
 
@@ -71,12 +71,14 @@ class Params(NamedTuple):
     user: Annotated[str, "a user who may switch the power"]
     password_file: Annotated[AbsPath, "its password, mode 0600"]
     certificate: Annotated[Certificate, "PEM of the controller or of its issuer, whatever their dates"]
-    system: Annotated[ResourcePath, "the ComputerSystem", "the only one that there is"] = ResourcePath("")
+    system: Annotated[ResourcePath, "the ComputerSystem", "the only system"] = ResourcePath("")
     port: Annotated[Port, "TCP port"] = Port(443)
 
 
 class Answer(NamedTuple):
-    """`location`: where it sends us, or what it has made. `token`: of a new session."""
+    """An HTTP response. `location` is the target of a redirect or a new resource, and `token` belongs to a
+    new session.
+    """
 
     status: int
     text: bytes
@@ -89,179 +91,195 @@ def device(level: FenceLevel, node: str, me: str) -> Device:
 
 
 class RedfishDevice(Device):
-    resumes = True  # until the service has said otherwise
+    resumes = True  # until the service shows that it cannot suspend
     unsaid = "'system' must be the path of a ComputerSystem, which has a PowerState"
 
     def __init__(self, level: FenceLevel, node: str) -> None:
         super().__init__(level, node)
         assert isinstance(level.params, Params)
         self.params = level.params
-        self._token = self._session = ""  # once Basic authentication was refused
+        self._token = self._session = ""  # set once Basic authentication has been refused
 
     def ready(self) -> None:
         secret(self.params.password_file)
         self._context()
 
-    def status(self, patience_s: float) -> str:
-        until = time.monotonic() + patience_s
-        system = self._get(self._system(until), until)
+    def status(self, timeout_s: float) -> str:
+        deadline = time.monotonic() + timeout_s
+        system = self._get(self._system(deadline), deadline)
         state = _STATES.get(str(system.get("PowerState")), UNKNOWN)
         if state == OFF:
-            self.resumes = self._suspends(system, until)
+            self.resumes = self._suspends(system, deadline)
         return state
 
-    def off(self, patience_s: float) -> None:
-        self._reset("ForceOff", patience_s)
+    def off(self, timeout_s: float) -> None:
+        self._reset("ForceOff", timeout_s)
 
-    def on(self, patience_s: float) -> None:
-        self._reset("On", patience_s)
+    def on(self, timeout_s: float) -> None:
+        self._reset("On", timeout_s)
 
     def close(self) -> None:
-        """A controller has room for some sessions only. Nobody waits for its answer."""
+        """Log out in the background, because a BMC allows only a few sessions."""
         if self._session:
-            with contextlib.suppress(RuntimeError):  # no thread: it ends by itself, later
+            with contextlib.suppress(RuntimeError):  # without a thread, the session expires by itself
                 threading.Thread(target=self._log_out, daemon=True, name="redfish").start()
 
-    def _suspends(self, system: Mapping[str, Any], until: float) -> bool:
-        """May "Off" be a machine that was suspended to a disk? Yes, unless the service says what it can do, and not
-        that."""
+    def _suspends(self, system: Mapping[str, Any], deadline: float) -> bool:
+        """Return whether "Off" may mean suspended to disk: True unless the service lists its reset types without
+        Suspend.
+        """
         action = _mapping(_mapping(system.get("Actions")).get(RESET))
-        kinds = action.get("ResetType@Redfish.AllowableValues")
-        told = action.get("@Redfish.ActionInfo")
-        if not isinstance(kinds, list) and isinstance(told, str):
-            parameters = self._get(told, until).get("Parameters")
-            kinds = (
+        reset_types = action.get("ResetType@Redfish.AllowableValues")
+        info_path = action.get("@Redfish.ActionInfo")
+        if not isinstance(reset_types, list) and isinstance(info_path, str):
+            parameters = self._get(info_path, deadline).get("Parameters")
+            reset_types = (
                 next(
-                    (one.get("AllowableValues") for one in parameters if _mapping(one).get("Name") == "ResetType"), None
+                    (item.get("AllowableValues") for item in parameters if _mapping(item).get("Name") == "ResetType"),
+                    None,
                 )
                 if isinstance(parameters, list)
                 else None
             )
-        return not isinstance(kinds, list) or "Suspend" in kinds
+        return not isinstance(reset_types, list) or "Suspend" in reset_types
 
-    def _system(self, until: float) -> str:
-        """The path of the system: as configured, or the only one that the service has."""
+    def _system(self, deadline: float) -> str:
+        """Return the path of the system: the configured one, or the only one that the service has."""
         if self.params.system:
             return self.params.system
-        members = self._get(SYSTEMS, until).get("Members")
-        paths = [one.get("@odata.id") for one in members if isinstance(one, dict)] if isinstance(members, list) else []
+        members = self._get(SYSTEMS, deadline).get("Members")
+        paths = (
+            [item.get("@odata.id") for item in members if isinstance(item, dict)] if isinstance(members, list) else []
+        )
         if len(paths) != 1 or not isinstance(paths[0], str):
             raise FenceFailed(
                 f"{self.name} has {len(paths)} systems under {SYSTEMS}",
-                "say which is meant by 'system: PATH'",
+                "select one with 'system: PATH'",
                 ", ".join(map(str, paths)) or None,
             )
         return paths[0]
 
-    def _reset(self, kind: str, patience_s: float) -> None:
-        until = time.monotonic() + patience_s
-        path = self._system(until)
-        action = _mapping(_mapping(self._get(path, until).get("Actions")).get(RESET))
+    def _reset(self, reset_type: str, timeout_s: float) -> None:
+        deadline = time.monotonic() + timeout_s
+        path = self._system(deadline)
+        action = _mapping(_mapping(self._get(path, deadline).get("Actions")).get(RESET))
         target = action.get("target") or f"{path}/Actions/ComputerSystem.Reset"
-        self._exchange("POST", str(target), until, {"ResetType": kind})
+        self._exchange("POST", str(target), deadline, {"ResetType": reset_type})
 
-    def _get(self, path: str, until: float) -> dict[str, Any]:
-        return self._exchange("GET", path, until)
+    def _get(self, path: str, deadline: float) -> dict[str, Any]:
+        return self._exchange("GET", path, deadline)
 
-    def _exchange(self, verb: str, path: str, until: float, body: Optional[dict[str, str]] = None) -> dict[str, Any]:
-        """One redirect is followed: some controllers send who asks for /redfish/v1/Systems to /redfish/v1/Systems/."""
-        answer = self._asked(verb, path, until, body)
-        if answer.status == 401 and not self._token:
-            login = self._log_in(until)
+    def _exchange(
+        self, method: str, path: str, deadline: float, body: Optional[dict[str, str]] = None
+    ) -> dict[str, Any]:
+        """Send a request, logging in if necessary, and return the JSON object in the response.
+
+        One redirect is followed, because some BMCs redirect /redfish/v1/Systems to /redfish/v1/Systems/.
+        """
+        response = self._asked(method, path, deadline, body)
+        if response.status == 401 and not self._token:
+            login = self._log_in(deadline)
             if self._token:
-                answer = self._asked(verb, path, until, body)
+                response = self._asked(method, path, deadline, body)
             elif login.status == 403:
-                answer = login  # it says why; a 401 may only be for Basic authentication
-        if answer.status in _MOVED and answer.location:
-            path = self._moved(verb, path, answer.location)
-            answer = self._asked(verb, path, until, body)
-        return self._understood(verb, path, answer.status, answer.text)
+                response = login  # this response gives the reason; the 401 may concern only Basic authentication
+        if response.status in _MOVED and response.location:
+            path = self._moved(method, path, response.location)
+            response = self._asked(method, path, deadline, body)
+        return self._understood(method, path, response.status, response.text)
 
-    def _log_in(self, until: float) -> Answer:
-        """Begin a session, for a service that takes no Basic authentication."""
-        links = _mapping(_mapping(_read(self._asked("GET", ROOT, until, None, login=False).text)).get("Links"))
+    def _log_in(self, deadline: float) -> Answer:
+        """Create a session, for a service that does not accept Basic authentication."""
+        links = _mapping(_mapping(_read(self._asked("GET", ROOT, deadline, None, login=False).text)).get("Links"))
         path = str(_mapping(links.get("Sessions")).get("@odata.id") or SESSIONS)
         login = {"UserName": self.params.user, "Password": secret(self.params.password_file)}
-        made = self._asked("POST", path, until, login, login=False)
-        if made.status in _MOVED and made.location:
-            made = self._asked("POST", self._moved("POST", path, made.location), until, login, login=False)
-        if 200 <= made.status < 300 and made.token:
-            self._token = made.token
-            self._session = urlsplit(made.location).path
-        return made
+        response = self._asked("POST", path, deadline, login, login=False)
+        if response.status in _MOVED and response.location:
+            response = self._asked("POST", self._moved("POST", path, response.location), deadline, login, login=False)
+        if 200 <= response.status < 300 and response.token:
+            self._token = response.token
+            self._session = urlsplit(response.location).path
+        return response
 
     def _log_out(self) -> None:
         with contextlib.suppress(FenceFailed):
             self._asked("DELETE", self._session, time.monotonic() + _GOODBYE_S, None)
 
-    def _moved(self, verb: str, path: str, location: str) -> str:
-        """The path on this host that a redirect names. Another host would be given the password: raises FenceFailed."""
-        try:
-            to = urlsplit(urljoin(path, location))
-            elsewhere = to.hostname not in (None, self.params.address.lower())
-        except ValueError:
-            elsewhere = True
-        if elsewhere:
-            raise FenceFailed(f"{self.name} sends {verb} {path} to another host", self._by_hand(path), location)
-        return to._replace(scheme="", netloc="").geturl()
+    def _moved(self, method: str, path: str, location: str) -> str:
+        """Return the path that a redirect names.
 
-    def _asked(self, verb: str, path: str, until: float, body: Optional[dict[str, str]], login: bool = True) -> Answer:
-        own = self.params
-        left_s = until - time.monotonic()
-        if left_s <= 0:
+        Raises FenceFailed for another host, which would receive the password.
+        """
+        try:
+            target = urlsplit(urljoin(path, location))
+            is_other_host = target.hostname not in (None, self.params.address.lower())
+        except ValueError:
+            is_other_host = True
+        if is_other_host:
+            raise FenceFailed(f"{self.name} redirects {method} {path} to another host", self._by_hand(path), location)
+        return target._replace(scheme="", netloc="").geturl()
+
+    def _asked(
+        self, method: str, path: str, deadline: float, body: Optional[dict[str, str]], login: bool = True
+    ) -> Answer:
+        params = self.params
+        remaining_s = deadline - time.monotonic()
+        if remaining_s <= 0:
             raise NoAnswer(f"{self.name} did not answer in time", self._by_hand(path))
         headers = {"Accept": "application/json", "Content-Type": "application/json"}
         if login and self._token:
             headers["X-Auth-Token"] = self._token
         elif login:
-            basic = base64.b64encode(f"{own.user}:{secret(own.password_file)}".encode()).decode()
+            basic = base64.b64encode(f"{params.user}:{secret(params.password_file)}".encode()).decode()
             headers["Authorization"] = f"Basic {basic}"
         # getaddrinfo refuses a subclass of int.
-        connection = http.client.HTTPSConnection(own.address, int(own.port), timeout=left_s, context=self._context())
+        connection = http.client.HTTPSConnection(
+            params.address, int(params.port), timeout=remaining_s, context=self._context()
+        )
         try:
-            connection.request(verb, path, None if body is None else json.dumps(body), headers)
-            answer = connection.getresponse()
+            connection.request(method, path, None if body is None else json.dumps(body), headers)
+            response = connection.getresponse()
             return Answer(
-                answer.status,
-                answer.read(_LARGEST),
-                answer.getheader("Location") or "",
-                answer.getheader("X-Auth-Token") or "",
+                response.status,
+                response.read(_LARGEST),
+                response.getheader("Location") or "",
+                response.getheader("X-Auth-Token") or "",
             )
         except ssl.SSLCertVerificationError as error:
             raise FenceFailed(
-                f"{self.name} shows another certificate than those in {own.certificate}",
+                f"{self.name} presents a certificate that does not match {params.certificate}",
                 f"if it has a new one: openssl s_client -connect {self._place()} < /dev/null | "
-                f"openssl x509 > {own.certificate}",
+                f"openssl x509 > {params.certificate}",
                 error.verify_message,
             ) from None
         except (OSError, http.client.HTTPException) as error:
-            raise NoAnswer(f"{self.name} does not answer {verb} {path}", self._by_hand(path), str(error)) from None
+            raise NoAnswer(f"{self.name} does not answer {method} {path}", self._by_hand(path), str(error)) from None
         finally:
             connection.close()
 
-    def _understood(self, verb: str, path: str, status: int, text: bytes) -> dict[str, Any]:
-        said = f"status {status} {_told(text)}".strip()
+    def _understood(self, method: str, path: str, status: int, text: bytes) -> dict[str, Any]:
+        detail = f"status {status} {_told(text)}".strip()
         if status == 401:
             raise LoginRefused(
-                f"{self.name} does not take user {self.params.user} or the password in {self.params.password_file}",
+                f"{self.name} rejects user {self.params.user} or the password in {self.params.password_file}",
                 self._by_hand(path),
-                said,
+                detail,
             )
         if status == 403:
-            # Also for a password that is to be changed first: only the controller's own words tell.
+            # A password that must be changed first also gives 403. Only the BMC's message shows the difference.
             raise LoginRefused(
-                f"{self.name} does not let user {self.params.user} {verb} {path}", self._by_hand(path), said
+                f"{self.name} does not let user {self.params.user} {method} {path}", self._by_hand(path), detail
             )
         if not 200 <= status < 300:
-            raise FenceFailed(f"{self.name} refused {verb} {path}", self._by_hand(path), said)
-        found = _read(text or b"{}")
-        if not isinstance(found, dict):
+            raise FenceFailed(f"{self.name} refused {method} {path}", self._by_hand(path), detail)
+        document = _read(text or b"{}")
+        if not isinstance(document, dict):
             raise FenceFailed(
-                f"{self.name} answers {path} with something that is no JSON object",
-                "is it a Redfish service?",
+                f"{self.name} answers {path} with something that is not a JSON object",
+                "check that it is a Redfish service",
                 clean(text, 60),
             )
-        return found
+        return document
 
     def _by_hand(self, path: str) -> str:
         return f"try: curl -k -u {self.params.user} https://{self._place()}{path}"
@@ -286,14 +304,16 @@ def _read(text: bytes) -> Any:
 
 
 def _mapping(value: Any) -> Mapping[str, Any]:
-    """What is there, if it is one: services are not all as the schema has them."""
+    """Return `value` if it is a mapping, else an empty one. Not all services follow the schema."""
     return value if isinstance(value, dict) else {}
 
 
 def _told(text: bytes) -> str:
-    """The service's own words for what went wrong (DSP0266, 8.6)."""
+    """Return the service's own error message (DSP0266, 8.6)."""
     error = _mapping(_mapping(_read(text)).get("error"))
-    more = error.get("@Message.ExtendedInfo")
-    parts: list[Any] = [_mapping(one).get("Message") for one in more] if isinstance(more, list) else []
-    words = [one for one in (*parts, error.get("message")) if isinstance(one, str) and one]
-    return clean(" ".join(words[: len(parts)] or words), 400) or clean(text, 200)
+    extended_info = error.get("@Message.ExtendedInfo")
+    parts: list[Any] = (
+        [_mapping(item).get("Message") for item in extended_info] if isinstance(extended_info, list) else []
+    )
+    messages = [item for item in (*parts, error.get("message")) if isinstance(item, str) and item]
+    return clean(" ".join(messages[: len(parts)] or messages), 400) or clean(text, 200)

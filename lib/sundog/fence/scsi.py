@@ -1,7 +1,7 @@
-"""Shared disks that keep a node's writes out: SCSI-3 persistent reservations, Write Exclusive - Registrants Only.
+"""Fences a node from shared disks with SCSI-3 persistent reservations of type Write Exclusive - Registrants Only.
 
-Every node has its key on every disk (claim.py). A node is barred when its key is on none of its disks, each of which is
-reserved for who has one: whoever lost its key has each write refused by the disk itself, whenever it goes on.
+Every node registers its key on every disk (fence/parts/claim.py). A node is fenced when all its disks are reserved and
+none has its key. The disks themselves then refuse each of its writes, whenever the node resumes.
 """
 
 import os
@@ -22,8 +22,8 @@ KEYS = scsi.KEYS
 build = scsi.level_of
 
 
-def label(p: scsi.Scsi) -> str:
-    return f"scsi {', '.join(map(scsi.whole, p.disks or p.devices[0][1]))}"
+def label(params: scsi.Scsi) -> str:
+    return f"scsi {', '.join(map(scsi.whole, params.disks or params.devices[0][1]))}"
 
 
 def device(level: FenceLevel, node: str, me: str) -> Device:
@@ -32,60 +32,64 @@ def device(level: FenceLevel, node: str, me: str) -> Device:
 
 class ScsiDevice(Device):
     bars = True
-    found = "has no key of it on any disk"
-    done = "took its key off every disk"
+    found = "has no key of the node on any disk"
+    done = "removed the node's key from every disk"
 
     def __init__(self, level: FenceLevel, node: str, me: str, run: Run = run) -> None:
         super().__init__(level, node)
         assert isinstance(level.params, scsi.Scsi)
         self.params = level.params
         self.me = me
-        self.victim, self.own = scsi.key(self.params.cluster, node), scsi.key(self.params.cluster, me)
+        self.victim = scsi.key(self.params.cluster, node)
+        self.own = scsi.key(self.params.cluster, me)
         self.disks = [Disk(path, run) for path in self.params.on(me)]
 
     def ready(self) -> None:
         translated(tool)
         self._must_have_disks()
-        away = [disk.path for disk in self.disks if not os.path.exists(disk.path)]
-        if away:
-            raise FenceFailed(f"disk {', '.join(away)} is not on this host", "list its disks: format")
+        missing = [disk.path for disk in self.disks if not os.path.exists(disk.path)]
+        if missing:
+            raise FenceFailed(f"disk {', '.join(missing)} is not on this host", "list its disks: format")
 
-    def status(self, patience_s: float) -> str:
-        """ON: its key is on a disk. OFF: on none, and all are reserved for keys of this cluster, ours among them."""
-        self._must_have_disks()
-        until = time.monotonic() + patience_s
-        keyed = all_of(self.disks, lambda disk: self._has_key(disk, until), until)
-        return ON if any(keyed) else OFF
+    def status(self, timeout_s: float) -> str:
+        """Return ON if any disk has the node's key, else OFF.
 
-    def off(self, patience_s: float) -> None:
+        Every disk must be reserved, have this node's key, and have no key from outside the cluster.
+        """
         self._must_have_disks()
-        until = time.monotonic() + patience_s
-        all_of(self.disks, lambda disk: self._bar(disk, until), until)
+        deadline = time.monotonic() + timeout_s
+        has_key = all_of(self.disks, lambda disk: self._has_key(disk, deadline), deadline)
+        return ON if any(has_key) else OFF
+
+    def off(self, timeout_s: float) -> None:
+        self._must_have_disks()
+        deadline = time.monotonic() + timeout_s
+        all_of(self.disks, lambda disk: self._bar(disk, deadline), deadline)
 
     def _must_have_disks(self) -> None:
-        """No disk at all would be no key on any."""
+        """Raise FenceFailed if there are no disks, because an empty list would look like a fenced node."""
         if not self.disks:
             raise FenceFailed(
-                f"the fence of type scsi has no devices for this host, {self.me or 'which is no node'}",
+                f"the fence of type scsi has no devices for this host, {self.me or 'which is not a node'}",
                 "add them to its devices in the configuration",
             )
 
-    def _has_key(self, disk: Disk, until: float) -> bool:
-        keys = disk.keys(left(until))
-        held = disk.reservation(left(until))
-        refuse_strangers(disk, self.params.cluster, keys, held)
+    def _has_key(self, disk: Disk, deadline: float) -> bool:
+        keys = disk.keys(left(deadline))
+        reservation = disk.reservation(left(deadline))
+        refuse_strangers(disk, self.params.cluster, keys, reservation)
         if self.own not in keys:
             raise FenceFailed(
                 f"disk {disk.path} has no key of this node, {self.me} ({self.own:#x})",
-                "it gets there when nothing runs here: sundog log tells what it waits for",
+                "the key is registered when no group runs here; 'sundog log' shows what it waits for",
             )
-        if held is None:
+        if reservation is None:
             raise FenceFailed(
-                f"disk {disk.path} is not reserved: who has no key can write to it",
-                "it is reserved when every node of the cluster has its key there",
+                f"disk {disk.path} is not reserved: a node without a key can write to it",
+                "the disk is reserved once every node of the cluster has registered its key",
             )
         return self.victim in keys
 
-    def _bar(self, disk: Disk, until: float) -> None:
-        if self.victim in disk.keys(left(until)):
-            disk.preempt(self.own, self.victim, self.params.method == scsi.PREEMPT_ABORT, left(until))
+    def _bar(self, disk: Disk, deadline: float) -> None:
+        if self.victim in disk.keys(left(deadline)):
+            disk.preempt(self.own, self.victim, self.params.method == scsi.PREEMPT_ABORT, left(deadline))

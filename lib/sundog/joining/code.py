@@ -1,4 +1,4 @@
-"""The code that lets one host into a cluster: six words, 60 random bits and 6 that tell a typing error."""
+"""The invitation code that admits a host to a cluster: six words with 60 random bits and a 6-bit checksum."""
 
 import hashlib
 import re
@@ -15,46 +15,47 @@ _KNOWN_BY = 4  # letters
 
 
 class BadCode(ConfigProblem):
-    """What was typed cannot be a code. Its text never repeats what was typed."""
+    """The input is not a valid code. The message never repeats the input."""
 
 
 def make() -> str:
-    """A new one."""
+    """Return a new random code."""
     return coded(secrets.randbits(COUNT * _WORD_BITS - _CHECK_BITS))
 
 
 def coded(number: int) -> str:
-    whole = number << _CHECK_BITS | _check(number)
-    places = range((COUNT - 1) * _WORD_BITS, -1, -_WORD_BITS)
-    return " ".join(WORDS[whole >> place & (1 << _WORD_BITS) - 1] for place in places)
+    """Return the words for a number and its checksum."""
+    bits = number << _CHECK_BITS | _check(number)
+    shifts = range((COUNT - 1) * _WORD_BITS, -1, -_WORD_BITS)
+    return " ".join(WORDS[bits >> shift & (1 << _WORD_BITS) - 1] for shift in shifts)
 
 
 def read(text: str) -> str:
-    """The code as `make` wrote it, from what was typed: any case, words apart by anything. Raises BadCode."""
+    """Return the canonical form of a typed code, which may have any case and any separators. Raises BadCode."""
     typed = re.findall(r"[^\W\d_]+", text.lower())
     if len(typed) != COUNT:
         raise BadCode(f"a code has {COUNT} words, not {len(typed)}", "type it as 'sundog invite' shows it")
-    whole = 0
-    for place, word in enumerate(typed, 1):
-        found = _number(word)
-        if found is None:
-            raise BadCode(f"word {place} is none that a code can have", "compare it with what 'sundog invite' shows")
-        whole = whole << _WORD_BITS | found
-    number = whole >> _CHECK_BITS
-    if whole & (1 << _CHECK_BITS) - 1 != _check(number):
+    bits = 0
+    for position, word in enumerate(typed, 1):
+        index = _number(word)
+        if index is None:
+            raise BadCode(f"word {position} is not a valid code word", "compare it with what 'sundog invite' shows")
+        bits = bits << _WORD_BITS | index
+    number = bits >> _CHECK_BITS
+    if bits & (1 << _CHECK_BITS) - 1 != _check(number):
         raise BadCode(
-            "these words are no code: one of them is another, or two have changed places",
+            "these words are not a valid code: one is wrong, or two are swapped",
             "compare them with what 'sundog invite' shows",
         )
     return coded(number)
 
 
 def _number(word: str) -> Optional[int]:
-    """Of a word; its first letters are enough."""
+    """Return the index of a word, or None. The first four letters are enough."""
     if word in WORDS:
         return WORDS.index(word)
-    found = [number for number, known in enumerate(WORDS) if len(word) >= _KNOWN_BY and known.startswith(word)]
-    return found[0] if found else None
+    matches = [number for number, known in enumerate(WORDS) if len(word) >= _KNOWN_BY and known.startswith(word)]
+    return matches[0] if matches else None
 
 
 def _check(number: int) -> int:

@@ -1,6 +1,6 @@
-"""Where a host that invites listens. Who proves to have the code is let in; a wrong try only costs time.
+"""The listener of the inviting host. It admits a host that proves that it has the invitation code.
 
-A code is not given up for wrong tries, or any neighbour could end an invitation.
+A wrong attempt only costs time. It does not invalidate the code, or any host on the network could end an invitation.
 """
 
 import errno
@@ -16,25 +16,29 @@ from sundog.joining.line import SHORT, Line, LineLost
 from sundog.link.tcp.certificate import Certificate
 
 VERSION = 1
-_PROVEN_WITHIN_S = 30.0  # a slow processor has 600,000 rounds to go
+_PROVEN_WITHIN_S = 30.0  # the 600,000 PBKDF2 rounds take long on a slow processor
 _WRONG_COSTS_S = 1.0
-# connections that have proven nothing: all, and those of one address
+# The limits on unauthenticated connections: in total, and from one address.
 _MOST = 64
 _MOST_OF_ONE = 4
 
-#: Called on a thread of its own with the line to a guest who has the code, and the guest's address.
+#: Called in its own thread with the connection to an authenticated host, and that host's address.
 Welcome = Callable[[Line, str], None]
 
 
 class PortInUse(SundogError):
-    """Another program listens there."""
+    """Another program listens on the port."""
 
 
 class Door:
-    def __init__(self, code: str, certificate: Certificate, welcome: Welcome, tell: Callable[[str], None]) -> None:
+    """Accepts TLS connections, authenticates them by the invitation code, and passes them to a handler."""
+
+    def __init__(
+        self, code: str, certificate: Certificate, handle_join: Welcome, report: Callable[[str], None]
+    ) -> None:
         self.certificate = certificate
-        self.welcome = welcome
-        self.tell = tell
+        self.welcome = handle_join
+        self.tell = report
         self.salt = proof.fresh()
         self.key = proof.stretched(code, self.salt)
         self._listening: list[socket.socket] = []
@@ -42,8 +46,11 @@ class Door:
         self._lock = threading.Lock()
 
     def open(self, addresses: Sequence[str], port: int) -> list[tuple[str, int]]:
-        """Listen on those of the addresses that this host has; which they are. Raises SundogError when it has none."""
-        trouble = "it has no address in the cluster"
+        """Listen on those of `addresses` that this host has, and return the endpoints.
+
+        Raises SundogError if there is none.
+        """
+        problem = "it has no address in the cluster"
         for address in addresses:
             family = socket.AF_INET6 if ":" in address else socket.AF_INET
             try:
@@ -54,25 +61,25 @@ class Door:
                     self._listening = []
                     raise PortInUse(
                         f"port {port} of {address} is in use on this host",
-                        "does another 'sundog invite' run here? else choose one with --port",
+                        "check whether another 'sundog invite' runs here, or choose a port with --port",
                     ) from None
-                trouble = f"{address}: {error.strerror}"
+                problem = f"{address}: {error.strerror}"
         if not self._listening:
             raise SundogError(
-                f"this host cannot be reached by another: {trouble}",
-                "'ipadm show-addr' lists its addresses; are they those in cluster.yaml?",
+                f"other hosts cannot reach this host: {problem}",
+                "compare the addresses in cluster.yaml with 'ipadm show-addr'",
             )
-        for one in self._listening:
-            _begin(self._accept, one)
-        return [one.getsockname()[:2] for one in self._listening]
+        for sock in self._listening:
+            _begin(self._accept, sock)
+        return [sock.getsockname()[:2] for sock in self._listening]
 
     def close(self) -> None:
-        for one in self._listening:
+        for sock in self._listening:
             try:
-                one.shutdown(socket.SHUT_RDWR)  # wakes the thread that waits in accept(3C)
+                sock.shutdown(socket.SHUT_RDWR)  # wakes the thread that waits in accept(3C)
             except OSError:
                 pass
-            one.close()
+            sock.close()
 
     def _accept(self, listening: socket.socket) -> None:
         while True:
@@ -92,53 +99,53 @@ class Door:
                 _begin(self._client, sock, address)
 
     def _client(self, sock: socket.socket, address: str) -> None:
-        end: Union[socket.socket, Line] = sock
+        to_close: Union[socket.socket, Line] = sock
         try:
             try:
                 sock.settimeout(_PROVEN_WITHIN_S)
-                end = line = Line(self.certificate.context.wrap_socket(sock, server_side=True))
-                proven = self._proves(line, address)
+                to_close = connection = Line(self.certificate.context.wrap_socket(sock, server_side=True))
+                is_authenticated = self._proves(connection, address)
             finally:
                 with self._lock:
                     self._unproven[address] -= 1
-            if proven:
-                self.welcome(line, address)
+            if is_authenticated:
+                self.welcome(connection, address)
         except (OSError, LineLost):
-            pass  # a port scanner, or one who has thought better of it
+            pass  # a port scanner, or a host that cancelled
         finally:
-            end.close()
+            to_close.close()
 
-    def _proves(self, line: Line, address: str) -> bool:
-        """Has its other end the code? Then it is given the proof of this one."""
+    def _proves(self, connection: Line, address: str) -> bool:
+        """Return whether the peer proves that it has the code. If it does, send it this host's proof."""
         nonce = proof.fresh()
-        line.say(sundog=VERSION, salt=self.salt.hex(), nonce=nonce.hex())
-        said = line.hear(_PROVEN_WITHIN_S, SHORT)
-        theirs = unhexed(said.get("nonce"))
-        given = unhexed(said.get("proof"))
-        seen = (self.certificate.der, self.salt, nonce + theirs)
-        if proof.holds(given, self.key, proof.GUEST, *seen):
-            line.say(ok=True, proof=proof.proof(self.key, proof.HOST, *seen).hex())
+        connection.say(sundog=VERSION, salt=self.salt.hex(), nonce=nonce.hex())
+        reply = connection.hear(_PROVEN_WITHIN_S, SHORT)
+        peer_nonce = unhexed(reply.get("nonce"))
+        peer_proof = unhexed(reply.get("proof"))
+        transcript = (self.certificate.der, self.salt, nonce + peer_nonce)
+        if proof.holds(peer_proof, self.key, proof.GUEST, *transcript):
+            connection.say(ok=True, proof=proof.proof(self.key, proof.HOST, *transcript).hex())
             return True
         time.sleep(_WRONG_COSTS_S)
         self.tell(f"{address} has tried a wrong code")
-        line.say(
+        connection.say(
             ok=False,
-            error="the code is not the one that is shown there now",
-            remedy="an earlier one counts no more: type what 'sundog invite' shows",
+            error="the code does not match the current invitation",
+            remedy="earlier codes are no longer valid; type the one that 'sundog invite' shows",
         )
         return False
 
 
 def unhexed(text: Any) -> bytes:
-    """The bytes of a salt, a nonce or a proof. Raises LineLost for anything else."""
+    """Decode a salt, a nonce or a proof. Raises `LineLost` for anything else."""
     try:
-        found = bytes.fromhex(text)
+        raw = bytes.fromhex(text)
     except (TypeError, ValueError):
-        found = b""
-    if len(found) != proof.SIZE:
-        raise LineLost("the other host does not speak as a host of Sundog does")
-    return found
+        raw = b""
+    if len(raw) != proof.SIZE:
+        raise LineLost("the other host does not follow Sundog's join protocol")
+    return raw
 
 
-def _begin(work: Callable[..., None], *words: Any) -> None:
-    threading.Thread(target=work, args=words, daemon=True).start()
+def _begin(target: Callable[..., None], *args: Any) -> None:
+    threading.Thread(target=target, args=args, daemon=True).start()

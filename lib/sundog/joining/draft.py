@@ -1,4 +1,4 @@
-"""The first cluster.yaml of a cluster of one host, with comments that say what comes next."""
+"""Generates the first cluster.yaml of a one-node cluster, with comments that explain the next steps."""
 
 from dataclasses import dataclass
 from typing import Sequence
@@ -10,14 +10,14 @@ KEY_FILE = "/etc/sundog/key"
 
 @dataclass(frozen=True)
 class Draft:
-    """What `sundog init` has found and been told."""
+    """The values that `sundog init` has detected or was given."""
 
     cluster: str
     node: str
     seats: tuple[Seat, ...]
     key_file: str = KEY_FILE
-    vote_disk: str = ""  # "": none yet
-    candidates: tuple[str, ...] = ()  # for one
+    vote_disk: str = ""  # "" if there is no quorum disk yet
+    candidates: tuple[str, ...] = ()  # partitions that could be a quorum disk
     controller: str = ""  # the address of the host's BMC
 
     def text(self) -> str:
@@ -27,19 +27,19 @@ class Draft:
 
     def _head(self) -> Sequence[str]:
         return (
-            f"# Cluster {self.cluster}: the same on every host. To change it, edit a copy on any of them:",
+            f"# Cluster {self.cluster}. This file is the same on every node. To change it, edit a copy on any node:",
             "#   sundog check COPY && sundog apply COPY",
             "",
             f"cluster: {self.cluster}",
-            _with(f"key_file: {self.key_file}", "the secret of the cluster: on every host, for root alone"),
-            _with("timing: {timeout: 2s}", "a host that is silent for so long loses its groups to others"),
+            _with(f"key_file: {self.key_file}", "the cluster key: on every node, readable only by root"),
+            _with("timing: {timeout: 2s}", "the groups of a node that is silent for this long fail over"),
         )
 
     def _nodes(self) -> Sequence[str]:
         addresses = ", ".join(seat.address for seat in self.seats)
         return (
             "",
-            "# 'sundog invite' takes more hosts in and writes them here.",
+            "# 'sundog invite' adds more nodes and lists them here.",
             "nodes:",
             _with(f"  {self.node}: {{addresses: [{_quoted(addresses)}]}}", remark(self.controller)),
         )
@@ -47,41 +47,43 @@ class Draft:
     def _links(self) -> Sequence[str]:
         return (
             "",
-            "# Hosts hear each other on these; two that share no switch are better than one.",
+            "# Heartbeat links. Two that share no switch are better than one.",
             "links:",
             *(
                 _with(
                     f"  lan{number}: {{type: lan, network: {_quoted(seat.network)}}}",
                     f"{seat.interface} here"
-                    + ("" if seat.lasting else ", by DHCP: have it give this host the same address always"),
+                    + ("" if seat.lasting else ", by DHCP: reserve a fixed address for this host"),
                 )
                 for number, seat in enumerate(self.seats, 1)
             ),
         )
 
     def _quorum(self) -> Sequence[str]:
-        """Two hosts have no majority without each other."""
-        why = (
+        """Return the quorum section. Two nodes need a tie-breaker, because neither has quorum without the other."""
+        introduction = (
             "",
-            "# More than half of the votes must be there. Each host has one; two hosts need a third from",
-            "# elsewhere: a small raw partition that all of them reach, or a witness on another host.",
+            "# Quorum needs more than half of the votes. Each node has one, so two nodes need a tie-breaker:",
+            "# a quorum disk (a small raw partition that all nodes reach), or a witness on another host.",
         )
         if self.vote_disk:
-            return (*why, "quorum:", "  holders:", f"    disk1: {{type: disk, device: {self.vote_disk}}}")
+            return (*introduction, "quorum:", "  holders:", f"    disk1: {{type: disk, device: {self.vote_disk}}}")
         blank = (
-            (f"# Blank here, and of use if the other hosts reach it too: {', '.join(self.candidates)}",)
+            (f"# Blank partitions, usable if the other nodes reach them too: {', '.join(self.candidates)}",)
             if self.candidates
             else ()
         )
         device = self.candidates[0] if self.candidates else "/dev/rdsk/c0t5d0s6"
-        return (*why, *blank, "#quorum:", "#  holders:", f"#    disk1: {{type: disk, device: {device}}}")
+        return (*introduction, *blank, "#quorum:", "#  holders:", f"#    disk1: {{type: disk, device: {device}}}")
 
     def _fence(self) -> Sequence[str]:
-        """Not in force: without the password no group of a dead host would start elsewhere."""
+        """Return the fence section, commented out: without the password, the groups of a failed node would not fail
+        over.
+        """
         return (
             "",
-            "# What switches a host off, so that it is certain that it writes no more. A line for each host;",
-            "# the password is the first line of a file of mode 0600, on every host.",
+            "# Fence devices power a failed node off, so that it can no longer write. Add one line for each node;",
+            "# the password is the first line of a file with mode 0600, on every node.",
             "#fence:",
             f"#  {self.node}: [{{type: ipmi, address: {self.controller or '10.9.0.1'}, user: sundog, "
             "password_file: /etc/sundog/bmc}]",
@@ -90,7 +92,7 @@ class Draft:
     def _groups(self) -> Sequence[str]:
         return (
             "",
-            "# What the cluster runs: resources that move together from host to host.",
+            "# Groups: sets of resources that run on one node and fail over together.",
             "#groups:",
             "#  web:",
             f"#    nodes: [{self.node}]",
@@ -101,7 +103,7 @@ class Draft:
 
 
 def remark(controller: str) -> str:
-    """Beside a node, for who writes the section fence."""
+    """Return the comment beside a node that gives its BMC address, as a help for writing the fence section."""
     return f"its controller is {controller}" if controller else ""
 
 
@@ -110,12 +112,12 @@ def _with(line: str, remark: str) -> str:
 
 
 def _quoted(text: str) -> str:
-    """An IPv6 address has colons, which YAML may take for its own."""
+    """Quote the IPv6 addresses in a list, because YAML may treat their colons as syntax."""
     return ", ".join(f'"{part}"' if ":" in part else part for part in text.split(", "))
 
 
 def _example(seat: Seat) -> str:
-    """An address in its network that looks free for a group."""
+    """Return a plausible floating IP address in the interface's network."""
     import ipaddress
 
     network = ipaddress.ip_network(seat.network)

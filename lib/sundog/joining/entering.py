@@ -1,4 +1,4 @@
-"""What a host that joins says to one that invites. Nothing is written before a person agrees."""
+"""The joining host's side of the join protocol. Nothing is written before the operator confirms."""
 
 import time
 from dataclasses import dataclass, replace
@@ -20,12 +20,12 @@ _APPLIES_WITHIN_S = 900.0
 
 
 class NotJoined(SundogError):
-    """The other host, or the person here, said no."""
+    """The inviting host or the local operator refused the join."""
 
 
 @dataclass(frozen=True)
 class Offer:
-    """What this host would join, and as what."""
+    """The cluster that this host would join, and the name and addresses that it would have as a node."""
 
     cluster: str
     nodes: tuple[str, ...]
@@ -34,59 +34,61 @@ class Offer:
 
 
 def enter(
-    line: Line, guest: Guest, places: Places, agrees: Callable[[Offer], bool], tell: Callable[[str], None]
+    connection: Line, joiner: Guest, places: Places, confirm: Callable[[Offer], bool], report: Callable[[str], None]
 ) -> Cluster:
-    """Join over a line that is proven; the cluster with this host. `tell`: why it takes its time.
+    """Join a cluster over an authenticated connection, and return the configuration that includes this host.
 
-    Raises NotJoined, LineLost, SundogError.
+    `confirm` asks the operator, and `report` reports the reason for a delay. Raises NotJoined, `LineLost`, SundogError.
     """
-    line.say(host=replace(guest, clock=time.time()).plain())
-    answer = _agreed(line.hear(_ANSWERS_WITHIN_S))
-    offer = Offer(told(answer, "cluster"), _names(answer, "nodes"), told(answer, "node"), _names(answer, "addresses"))
-    if not agrees(offer):
-        line.say(joins=False)
+    connection.say(host=replace(joiner, clock=time.time()).plain())
+    reply = _agreed(connection.hear(_ANSWERS_WITHIN_S))
+    offer = Offer(told(reply, "cluster"), _names(reply, "nodes"), told(reply, "node"), _names(reply, "addresses"))
+    if not confirm(offer):
+        connection.say(joins=False)
         raise NotJoined(f"this host has not joined cluster {offer.cluster}, and nothing was written")
-    line.say(joins=True)
-    given = line.hear(_ANSWERS_WITHIN_S)
-    if "waits" in given:
-        tell(f"{told(given, 'waits')} more to join by this code; control-C ends it.")
-        given = line.hear(_OTHERS_WITHIN_S)
-    if "source" not in given:
-        _agreed(given)
+    connection.say(joins=True)
+    payload = connection.hear(_ANSWERS_WITHIN_S)
+    if "waits" in payload:
+        report(f"Waiting for {told(payload, 'waits')} more to join with this code; press Control-C to cancel.")
+        payload = connection.hear(_OTHERS_WITHIN_S)
+    if "source" not in payload:
+        _agreed(payload)
     try:
-        source, files = str(given["source"]), {str(name): str(text) for name, text in given["files"].items()}
-        key_file, key = str(given["key_file"]), str(given["key"]).encode("ascii")
+        source = str(payload["source"])
+        files = {str(name): str(text) for name, text in payload["files"].items()}
+        key_file = str(payload["key_file"])
+        key = str(payload["key"]).encode("ascii")
     except (KeyError, AttributeError, UnicodeEncodeError):
-        raise LineLost("the other host does not speak as a host of Sundog does") from None
+        raise LineLost("the other host does not follow Sundog's join protocol") from None
     cluster = parse(source, name="cluster.yaml", types=parameters(), files=files)
     try:
-        laying = Laying(key_file, key, source, files, places.etc)
+        staged = Laying(key_file, key, source, files, places.etc)
     except SundogError:
-        line.say(ok=False)
+        connection.say(ok=False)
         raise
     try:
-        line.say(ok=True)
-        _agreed(line.hear(_APPLIES_WITHIN_S))
+        connection.say(ok=True)
+        _agreed(connection.hear(_APPLIES_WITHIN_S))
     except LineLost as error:
-        laying.drop()
+        staged.drop()
         raise LineLost(
-            f"{error.what}; nothing was written here, and the cluster may have this host's name already",
-            "join again: that is no hindrance",
+            f"{error.what}; nothing was written here, but the cluster may already list this host",
+            "join again; an existing entry does not prevent that",
         ) from None
     except BaseException:
-        laying.drop()
+        staged.drop()
         raise
-    laying.settle()
-    extras.store(given, places)
+    staged.settle()
+    extras.store(payload, places)
     return cluster
 
 
-def _agreed(answer: dict[str, Any]) -> dict[str, Any]:
-    if answer.get("ok") is not True:
-        raise NotJoined(told(answer, "error") or "the other host gave no reason", told(answer, "remedy"))
-    return answer
+def _agreed(reply: dict[str, Any]) -> dict[str, Any]:
+    if reply.get("ok") is not True:
+        raise NotJoined(told(reply, "error") or "the other host gave no reason", told(reply, "remedy"))
+    return reply
 
 
-def _names(answer: dict[str, Any], key: str) -> tuple[str, ...]:
-    found = answer.get(key)
-    return tuple(told({"": one}, "") for one in found) if isinstance(found, list) else ()
+def _names(reply: dict[str, Any], key: str) -> tuple[str, ...]:
+    names = reply.get(key)
+    return tuple(told({"": name}, "") for name in names) if isinstance(names, list) else ()

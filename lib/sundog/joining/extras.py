@@ -1,4 +1,6 @@
-"""What a host that joins needs before its coordinator starts: the secrets, and the pools that a restore holds back."""
+"""Transfers the state that a joining host needs before its coordinator starts: secrets, and pools that a restore holds
+back.
+"""
 
 from typing import Any
 
@@ -9,14 +11,14 @@ from sundog.secret.store import SecretStore, parse_updates
 
 
 def gather(places: Places) -> dict[str, Any]:
-    """Raises SundogError."""
+    """Return the state to send to a joining host. Raises SundogError."""
     return {"secrets": SecretStore(places.etc, places.var).updates(), "restored": restored.pending()}
 
 
-def store(given: dict[str, Any], places: Places) -> None:
-    """A host of an earlier version sends neither. Raises SundogError."""
-    SecretStore(places.etc, places.var).apply(parse_updates(given.get("secrets", {})))
+def store(payload: dict[str, Any], places: Places) -> None:
+    """Store the received state. A host of an earlier version sends none. Raises SundogError."""
+    SecretStore(places.etc, places.var).apply(parse_updates(payload.get("secrets", {})))
     try:
-        restored.record({str(pool): str(guid) for pool, guid in given.get("restored", {}).items()})
+        restored.record({str(pool): str(guid) for pool, guid in payload.get("restored", {}).items()})
     except OSError as error:
         raise SundogError(f"{error.filename}: {error.strerror}", "run it as root") from None

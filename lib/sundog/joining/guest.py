@@ -1,4 +1,7 @@
-"""Who wants to join, and whether it can: pure. A host says its own; the host that invites judges it."""
+"""Decides whether a host can join the cluster.
+
+The joining host describes itself, and the inviting host runs these pure checks.
+"""
 
 import ipaddress
 from dataclasses import dataclass
@@ -8,7 +11,7 @@ from sundog.config.fields import Address, BadValue, Name
 from sundog.config.model import Cluster, LanLink, WitnessHolder
 from sundog.errors import SundogError
 
-#: Clocks decide nothing in a cluster, but who reads two journals side by side goes by them.
+#: The cluster does not depend on wall clocks, but an operator who compares two journals does.
 APART_S = 30.0
 NO_HOSTID = "00000000"
 
@@ -19,10 +22,12 @@ class NotAdmitted(SundogError):
 
 @dataclass(frozen=True)
 class Guest:
+    """A host that wants to join, as it describes itself."""
+
     name: str
     addresses: tuple[str, ...]  # without prefix
     hostid: str
-    clock: float  # seconds since 1970, when it was said
+    clock: float  # seconds since 1970, at the time of sending
     controller: str = ""  # the address of its BMC
 
     def plain(self) -> dict[str, Any]:
@@ -36,9 +41,9 @@ class Guest:
 
 
 def guest_of(plain: Any) -> Guest:
-    """What came over the line. Raises NotAdmitted when it is not of this form."""
+    """Parse the description that a joining host has sent. Raises NotAdmitted if it is malformed."""
     try:
-        addresses = tuple(Address.parse(one).identity for one in plain["addresses"][:64])
+        addresses = tuple(Address.parse(address).identity for address in plain["addresses"][:64])
         controller = Address.parse(plain["controller"]) if plain.get("controller") else ""
         hostid = f"{int(plain['hostid'], 16):08x}"
         return Guest(str(Name.parse(plain["name"])), addresses, hostid, float(plain["clock"]), str(controller))
@@ -46,52 +51,52 @@ def guest_of(plain: Any) -> Guest:
         raise NotAdmitted(error.what, error.remedy) from None
     except (TypeError, ValueError, KeyError, AttributeError, OverflowError):
         raise NotAdmitted(
-            "the host does not say its name, addresses, hostid and time",
+            "the host did not send its name, addresses, hostid and time",
             "install the same version of Sundog on both hosts",
         ) from None
 
 
 @dataclass(frozen=True)
 class Living:
-    """What is known of the nodes that there are: who is up, and the hostids."""
+    """The existing nodes that are up, and the hostids of the nodes."""
 
     up: Collection[str]
     hostids: Mapping[str, str]
 
-    def beside(self, guest: Guest) -> "Living":
-        """With a guest that is joining."""
-        return Living({*self.up, guest.name}, {**self.hostids, guest.name: guest.hostid})
+    def beside(self, joiner: Guest) -> "Living":
+        """Return a copy that includes a host that is joining."""
+        return Living({*self.up, joiner.name}, {**self.hostids, joiner.name: joiner.hostid})
 
 
-def must_agree(guest: Guest, now: float) -> None:
-    """Raises NotAdmitted where the clocks differ."""
-    ahead = guest.clock - now
+def must_agree(joiner: Guest, now: float) -> None:
+    """Raise NotAdmitted if the joining host's clock differs too much from `now`."""
+    ahead = joiner.clock - now
     if not abs(ahead) <= APART_S:
         raise NotAdmitted(
-            f"the clock of {guest.name} is {_long(abs(ahead))} {'ahead of' if ahead > 0 else 'behind'} this cluster's",
-            "have both hosts set theirs by NTP: svcadm enable network/ntp",
+            f"the clock of {joiner.name} is {_long(abs(ahead))} {'ahead of' if ahead > 0 else 'behind'} this cluster's",
+            "synchronise both hosts with NTP: svcadm enable network/ntp",
         )
 
 
-def seats(guest: Guest, cluster: Cluster, living: Living) -> tuple[str, ...]:
-    """The addresses that the guest has as a node, one in each network; () when it is the node that it is called.
+def seats(joiner: Guest, cluster: Cluster, known_nodes: Living) -> tuple[str, ...]:
+    """Return the addresses that the joining host gets as a node, one in each network. Raises NotAdmitted.
 
-    Such a host stands in cluster.yaml, and only lacks the files. Raises NotAdmitted.
+    Returns () if cluster.yaml already lists this host as a node, so that it only needs the files.
     """
-    same = next((name for name in cluster.nodes if name.casefold() == guest.name.casefold()), None)
-    known = same == guest.name and same not in living.up and not lacking_addresses(guest, cluster)
-    if same is not None and not known:
+    existing = next((name for name in cluster.nodes if name.casefold() == joiner.name.casefold()), None)
+    is_rejoining = existing == joiner.name and existing not in known_nodes.up and not lacking_addresses(joiner, cluster)
+    if existing is not None and not is_rejoining:
         raise NotAdmitted(
-            f"there is a node {same} in cluster {cluster.name}, at {', '.join(cluster.nodes[same].addresses)}",
-            "give this host a name of its own; to take that node's place, use 'sundog node replace'",
+            f"there is a node {existing} in cluster {cluster.name}, at {', '.join(cluster.nodes[existing].addresses)}",
+            "give this host a unique name; to replace that node, use 'sundog node replace'",
         )
-    _hostid(guest, living)
-    return () if known else _places(guest, cluster)
+    _hostid(joiner, known_nodes)
+    return () if is_rejoining else _places(joiner, cluster)
 
 
-def lacking_addresses(guest: Guest, cluster: Cluster) -> Sequence[str]:
-    """Return the addresses of the node of the guest's name that the guest does not have."""
-    return sorted(_same(cluster.nodes[guest.name].addresses) - set(guest.addresses))
+def lacking_addresses(joiner: Guest, cluster: Cluster) -> Sequence[str]:
+    """Return the addresses that are configured for the node of this name, but missing on the joining host."""
+    return sorted(_same(cluster.nodes[joiner.name].addresses) - set(joiner.addresses))
 
 
 def _long(seconds: float) -> str:
@@ -101,51 +106,53 @@ def _long(seconds: float) -> str:
     return f"{seconds:.0f} s"
 
 
-def _hostid(guest: Guest, living: Living) -> None:
-    twin = next((name for name, hostid in living.hostids.items() if hostid == guest.hostid and name != guest.name), "")
-    if twin:
+def _hostid(joiner: Guest, known_nodes: Living) -> None:
+    duplicate = next(
+        (name for name, hostid in known_nodes.hostids.items() if hostid == joiner.hostid and name != joiner.name), ""
+    )
+    if duplicate:
         raise NotAdmitted(
-            f"{guest.name} has the hostid of {twin}, {guest.hostid}: ZFS could not tell them apart",
-            "is one a copy of the other? give one of them another hostid",
+            f"{joiner.name} has the hostid of {duplicate}, {joiner.hostid}: ZFS could not tell them apart",
+            "one host may be a clone of the other; give one of them another hostid",
         )
 
 
-def _places(guest: Guest, cluster: Cluster) -> tuple[str, ...]:
-    found = []
+def _places(joiner: Guest, cluster: Cluster) -> tuple[str, ...]:
+    chosen = []
     links = [link.network for link in cluster.links.values() if isinstance(link, LanLink)]
     for network in map(ipaddress.ip_network, (*links, *cluster.networks.values())):
-        own = next((one for one in guest.addresses if ipaddress.ip_address(one) in network), None)
-        if own is not None:
-            found.append(own)
+        match = next((address for address in joiner.addresses if ipaddress.ip_address(address) in network), None)
+        if match is not None:
+            chosen.append(match)
     if links and not any(
-        ipaddress.ip_address(one) in ipaddress.ip_network(network) for one in found for network in links
+        ipaddress.ip_address(address) in ipaddress.ip_network(network) for address in chosen for network in links
     ):
         raise NotAdmitted(
-            f"{guest.name} ({', '.join(guest.addresses) or 'no address'}) is in no network that the "
+            f"{joiner.name} ({', '.join(joiner.addresses) or 'no address'}) is in no network that the "
             f"cluster has a link on: {', '.join(links)}",
             "give it an address there: ipadm create-addr",
         )
-    for one in found:
-        owner = _owner(one, cluster)
+    for address in chosen:
+        owner = _owner(address, cluster)
         if owner:
             raise NotAdmitted(
-                f"address {one} of {guest.name} is taken: it is {owner}",
+                f"address {address} of {joiner.name} is taken: it is {owner}",
                 "give this host an address of its own: ipadm create-addr",
             )
-    return tuple(found)
+    return tuple(chosen)
 
 
 def _owner(address: str, cluster: Cluster) -> Optional[str]:
-    """What the cluster has the address for."""
+    """Describe what the cluster uses an address for, or return None if it is unused."""
     for node in cluster.nodes.values():
         if address in _same(node.addresses):
             return f"that of node {node.name}"
     for group in cluster.groups.values():
         if f"address {address}" in group.holds:
             return f"the floating address of group {group.name}"
-    for holder in cluster.holders.values():
-        if isinstance(holder, WitnessHolder) and address in _same([holder.address]):
-            return f"that of witness {holder.name}"
+    for device in cluster.holders.values():
+        if isinstance(device, WitnessHolder) and address in _same([device.address]):
+            return f"that of witness {device.name}"
     for node_name, levels in cluster.fence.items():
         if address in _same([getattr(level.params, "address", "") for level in levels]):
             return f"that of the controller of node {node_name}"
@@ -153,5 +160,5 @@ def _owner(address: str, cluster: Cluster) -> Optional[str]:
 
 
 def _same(addresses: Sequence[str]) -> set[str]:
-    """As ipaddress writes them."""
-    return {str(ipaddress.ip_address(one)) for one in addresses if one}
+    """Return the addresses in the canonical form of the ipaddress module."""
+    return {str(ipaddress.ip_address(address)) for address in addresses if address}

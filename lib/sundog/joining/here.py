@@ -1,4 +1,4 @@
-"""What this host has that a cluster is made of: its name, its addresses and their networks, shared disks, its BMC."""
+"""Detects what this host contributes to a cluster: its name, addresses and networks, blank disk slices and BMC."""
 
 import glob
 import ipaddress
@@ -16,106 +16,117 @@ from sundog.solaris.run import CommandNotRun, Run
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 RAW_DISKS = "/dev/rdsk"
-VOTE_BYTES = 4096 + 8 * 65536  # of a vote partition for eight hosts
+VOTE_BYTES = 4096 + 8 * 65536  # the size of a quorum disk for eight nodes
 _DISKS_WITHIN_S = 10.0
 _BMC_WITHIN_S = 10.0
 _MOST_CANDIDATES = 8
-#: Slice 2 is the whole disk, 8 and 9 are a label's own.
+#: Slice 2 is the whole disk, and slices 8 and 9 belong to the disk label.
 _SLICE = re.compile(r"(c\d+(?:t\w+)?d\d+)s(\d+)")
 _NO_SLICES = ("2", "8", "9")
 
 
 class Seat(NamedTuple):
-    """An address of this host that other hosts reach."""
+    """An address at which other hosts can reach this host."""
 
     interface: str
     address: str
     network: str
-    lasting: bool  # not by DHCP
+    lasting: bool  # False for an address from DHCP
 
 
 def own_name() -> str:
-    """As a node is called. Raises SundogError for a host name that no node can have."""
+    """Return this host's name as a node name. Raises SundogError if the host name is not a valid node name."""
     name = os.uname().nodename.split(".")[0]
     try:
         return str(Name.parse(name))
     except BadValue as error:
         raise SundogError(
-            f"this host cannot be a node by its name: {error.what}",
-            "give it another one: svccfg -s system/identity:node, or hostname(1)",
+            f"the host name is not a valid node name: {error.what}",
+            "rename the host: svccfg -s system/identity:node, or hostname(1)",
         ) from None
 
 
 def seats(run: Run) -> list[Seat]:
-    """Of each interface the address by which other hosts reach it, IPv4 first, each in a network of its own.
+    """Return one reachable address per interface, each in a different network. IPv4 is preferred.
 
-    Raises SundogError where another machine uses one of them as well.
+    Raises SundogError if another machine also uses one of the addresses.
     """
-    under = ipadm.groups(run)
-    found: dict[str, Seat] = {}
-    for one in sorted(ipadm.addresses(run), key=lambda one: ":" in one.address):
-        if one.kind not in ("static", "dhcp") or one.interface in under or "->" in one.cidr or "/" not in one.cidr:
-            continue
-        face = ipaddress.ip_interface(f"{one.address}/{one.prefix}")
-        if face.ip.is_loopback or face.ip.is_link_local or face.network.num_addresses == 1:
-            continue
-        if one.state == "duplicate":
-            raise SundogError(
-                f"address {one.address} of {one.interface} is taken: another machine in its network has it as well",
-                f"give this host another one; 'arp {one.address}' may tell whose it is",
-            )
-        if one.state == "ok" and not any(
-            ipaddress.ip_network(seat.network).overlaps(face.network) for seat in found.values()
+    ipmp_members = ipadm.groups(run)
+    by_interface: dict[str, Seat] = {}
+    for entry in sorted(ipadm.addresses(run), key=lambda entry: ":" in entry.address):
+        if (
+            entry.kind not in ("static", "dhcp")
+            or entry.interface in ipmp_members
+            or "->" in entry.cidr
+            or "/" not in entry.cidr
         ):
-            found.setdefault(one.interface, Seat(one.interface, str(face.ip), str(face.network), one.kind == "static"))
-    return sorted(found.values(), key=lambda seat: seat.interface)
+            continue
+        interface = ipaddress.ip_interface(f"{entry.address}/{entry.prefix}")
+        if interface.ip.is_loopback or interface.ip.is_link_local or interface.network.num_addresses == 1:
+            continue
+        if entry.state == "duplicate":
+            raise SundogError(
+                f"address {entry.address} of {entry.interface} is taken: another machine in its network has it as well",
+                f"give this host another address; 'arp {entry.address}' may show the other machine",
+            )
+        if entry.state == "ok" and not any(
+            ipaddress.ip_network(chosen.network).overlaps(interface.network) for chosen in by_interface.values()
+        ):
+            by_interface.setdefault(
+                entry.interface,
+                Seat(entry.interface, str(interface.ip), str(interface.network), entry.kind == "static"),
+            )
+    return sorted(by_interface.values(), key=lambda chosen: chosen.interface)
 
 
 def addresses(run: Run) -> tuple[str, ...]:
-    """All by which other hosts may reach this one."""
-    first = [seat.address for seat in seats(run)]
+    """Return all addresses at which other hosts may reach this host, the primary ones first."""
+    primary = [chosen.address for chosen in seats(run)]
     rest = [
-        one.address
-        for one in ipadm.addresses(run)
-        if one.state == "ok"
-        and one.kind in ("static", "dhcp")
-        and "/" in one.cidr
-        and not ipaddress.ip_address(one.address).is_loopback
-        and not ipaddress.ip_address(one.address).is_link_local
+        entry.address
+        for entry in ipadm.addresses(run)
+        if entry.state == "ok"
+        and entry.kind in ("static", "dhcp")
+        and "/" in entry.cidr
+        and not ipaddress.ip_address(entry.address).is_loopback
+        and not ipaddress.ip_address(entry.address).is_link_local
     ]
-    return tuple(dict.fromkeys(first + rest))
+    return tuple(dict.fromkeys(primary + rest))
 
 
 def vote_candidates() -> list[str]:
-    """Blank slices of disks without a pool: any may be shared, and hold votes. What hangs is left out."""
-    found: list[str] = []
+    """Return blank slices on disks without a pool. Any of them may be shared, and so serve as a quorum disk.
 
-    def look() -> None:
+    The scan has a timeout, so a hung disk does not block the caller.
+    """
+    candidates: list[str] = []
+
+    def scan() -> None:
         disks: dict[str, list[str]] = {}
         for path in sorted(glob.glob(f"{RAW_DISKS}/*")):
             parts = _SLICE.fullmatch(os.path.basename(path))
             if parts and parts[2] not in _NO_SLICES:
                 disks.setdefault(parts[1], []).append(path)
         for slices in disks.values():
-            found.extend(_blank(slices))
+            candidates.extend(_blank(slices))
 
-    looking = threading.Thread(target=look, daemon=True)
-    looking.start()
-    looking.join(_DISKS_WITHIN_S)
-    return found[:_MOST_CANDIDATES]
+    scanner = threading.Thread(target=scan, daemon=True)
+    scanner.start()
+    scanner.join(_DISKS_WITHIN_S)
+    return candidates[:_MOST_CANDIDATES]
 
 
 def _blank(slices: list[str]) -> list[str]:
-    """Those that hold nothing and have room; none where one of them has a pool."""
+    """Return the slices of one disk that are blank and large enough, or none if any slice holds a pool."""
     blank = []
     for path in slices:
         try:
-            what = label.found(path)
+            content = label.found(path)
         except OSError:
             continue  # there is no such slice
-        if what is None and _has_room(path):
+        if content is None and _has_room(path):
             blank.append(path)
-        elif what is not None and what.kind == "zfs":
+        elif content is not None and content.kind == "zfs":
             return []
     return blank
 
@@ -131,22 +142,25 @@ def _has_room(path: str) -> bool:
 
 
 def gave_up(run: Run) -> bool:
-    """Has the coordinator been enabled before there was a configuration? Then enabling it again does nothing."""
+    """Return whether the coordinator is in the SMF state maintenance, in which enabling it again has no effect.
+
+    That happens if it was enabled before a configuration existed.
+    """
     try:
-        return any(seen.state == "maintenance" for seen in smf.states(run, COORDINATOR).values())
+        return any(instance.state == "maintenance" for instance in smf.states(run, COORDINATOR).values())
     except SundogError:
-        return False  # SMF does not answer: who starts it will hear why
+        return False  # SMF does not respond; starting the coordinator will show the error
 
 
 def controller(run: Run) -> str:
-    """The address of this host's own BMC, by the host's driver for it; "" where none is told."""
+    """Return the address of this host's BMC, read through the local driver, or "" if it is unknown."""
     tool = watchdog.program()
     for interface in ("bmc", "open") if tool else ():
         try:
-            done = run([tool, "-I", interface, "lan", "print"], timeout_s=_BMC_WITHIN_S)
+            result = run([tool, "-I", interface, "lan", "print"], timeout_s=_BMC_WITHIN_S)
         except CommandNotRun:
             return ""
-        told = re.search(r"^IP Address\s*:\s*([0-9a-fA-F.:]+)\s*$", done.out, re.MULTILINE)
-        if done.ok and told and told[1] != "0.0.0.0":
-            return told[1]
+        match = re.search(r"^IP Address\s*:\s*([0-9a-fA-F.:]+)\s*$", result.out, re.MULTILINE)
+        if result.ok and match and match[1] != "0.0.0.0":
+            return match[1]
     return ""

@@ -1,4 +1,4 @@
-"""The cluster of a host that invites: what it is now, and what it becomes by one node more."""
+"""The inviting host's view of its cluster: reads the configuration, and adds joining hosts to it."""
 
 import os
 from pathlib import Path
@@ -20,24 +20,27 @@ from sundog.solaris.host import Host
 
 
 class Home:
+    """The cluster to which the inviting host adds nodes, whether or not its coordinator runs."""
+
     def __init__(self, coordinator: Coordinator, places: Places, host: Host) -> None:
         self.coordinator = coordinator
         self.places = places
         self.host = host
 
     def cluster(self) -> Cluster:
-        """As it is now. Raises ConfigError, SundogError."""
+        """Return the current configuration. Raises ConfigError, SundogError."""
         if not os.path.exists(self.places.file):
             raise SundogError(
                 f"this host is in no cluster: there is no {self.places.file}",
-                "'sundog init' makes one, 'sundog join HOST' joins that of another host",
+                "'sundog init' creates a cluster, and 'sundog join HOST' joins an existing one",
             )
-        found = load(self.places.file, parameters())
-        if self.coordinator.running() is not None and self.coordinator.quorum()["config_digest"] != found.digest:
+        loaded = load(self.places.file, parameters())
+        if self.coordinator.running() is not None and self.coordinator.quorum()["config_digest"] != loaded.digest:
             raise SundogError(
-                f"{self.places.file} is not the configuration in force", "sundog apply it first, or put the other back"
+                f"{self.places.file} is not the active configuration",
+                "run 'sundog apply' first, or undo the changes to the file",
             )
-        return found
+        return loaded
 
     def living(self) -> Living:
         status = self.coordinator.running()
@@ -50,46 +53,49 @@ class Home:
             {**{name: node.get("hostid", "") for name, node in nodes.items()}, status["node"]: hostid},
         )
 
-    def with_guests(self, guests: Sequence[Guest]) -> tuple[Cluster, Cluster]:
-        """The cluster before, and with the guests; the same where they are its nodes already. Raises NotAdmitted."""
+    def with_guests(self, joiners: Sequence[Guest]) -> tuple[Cluster, Cluster]:
+        """Return the configuration without and with the joining hosts. Raises NotAdmitted.
+
+        Both are the same object if the hosts are already nodes.
+        """
         old = new = self.cluster()
-        living = self.living()
-        for guest in guests:
-            found = seats(guest, new, living)
-            new = self._with(new, guest, found) if found else new
-            living = living.beside(guest)
+        known_nodes = self.living()
+        for joiner in joiners:
+            addresses = seats(joiner, new, known_nodes)
+            new = self._with(new, joiner, addresses) if addresses else new
+            known_nodes = known_nodes.beside(joiner)
         others = [name for name in old.nodes if name != own_name()]
         if others and new is not old and self.coordinator.running() is None:
             raise NotAdmitted(
-                f"no coordinator runs on the host that invites, and {', '.join(others)} would not hear "
-                f"of {guests[-1].name}",
-                "start it there, and on the others",
+                f"no coordinator runs on the inviting host, so {', '.join(others)} would not learn of "
+                f"{joiners[-1].name}",
+                "start the coordinator there, and on the other nodes",
             )
         return old, new
 
-    def _with(self, cluster: Cluster, guest: Guest, found: tuple[str, ...]) -> Cluster:
-        addresses = ", ".join(f'"{one}"' if ":" in one else one for one in found)
-        text = with_node(cluster.source, guest.name, f"{{addresses: [{addresses}]}}", remark(guest.controller))
+    def _with(self, cluster: Cluster, joiner: Guest, node_addresses: tuple[str, ...]) -> Cluster:
+        addresses = ", ".join(f'"{address}"' if ":" in address else address for address in node_addresses)
+        text = with_node(cluster.source, joiner.name, f"{{addresses: [{addresses}]}}", remark(joiner.controller))
         if size_of(text) > MAX_FILE_BYTES:
-            raise NotAdmitted(larger_than_limit(f"with {guest.name}, cluster.yaml"), SHRINK)
+            raise NotAdmitted(larger_than_limit(f"with {joiner.name}, cluster.yaml"), SHRINK)
         reading = examine(
             text,
             name="cluster.yaml",
             types=parameters(),
             fetch=lambda file: text_of(Path(named(self.places.etc, file))),
         )
-        if reading.cluster is None or set(reading.cluster.nodes) != {*cluster.nodes, guest.name}:
-            wrong = [problem for problem in reading.problems if problem.severity == ERROR]
+        if reading.cluster is None or set(reading.cluster.nodes) != {*cluster.nodes, joiner.name}:
+            errors = [problem for problem in reading.problems if problem.severity == ERROR]
             raise NotAdmitted(
-                f"the configuration does not take {guest.name} in as it is: "
-                f"{wrong[0].text if wrong else 'its nodes are written in an unusual way'}",
-                f"add {guest.name} by hand ({wrong[0].remedy if wrong else addresses}), sundog apply it, "
+                f"{joiner.name} cannot be added to the configuration automatically: "
+                f"{errors[0].text if errors else 'its nodes are written in an unusual way'}",
+                f"add {joiner.name} by hand ({errors[0].remedy if errors else addresses}), sundog apply it, "
                 "and join again",
             )
         return reading.cluster
 
     def apply(self, old: Cluster, new: Cluster) -> str:
-        """Make it the cluster's; what there is to say. Raises SundogError."""
+        """Activate the configuration `new`, and return a message for the operator. Raises SundogError."""
         if self.cluster().digest != old.digest:
             raise SundogError("the configuration was changed meanwhile", "join again")
         if new.digest == old.digest:

@@ -1,4 +1,7 @@
-"""The way of a host that joins to the line of one that invites: its proof first, then the host's."""
+"""Connects a joining host to the inviting host.
+
+The joining host proves the code first, then verifies the inviter's proof.
+"""
 
 import socket
 
@@ -13,54 +16,54 @@ _ANSWERS_WITHIN_S = 30.0
 
 
 class NotLetIn(SundogError):
-    """There is no way to the other host, or it does not take the code, or has not got it itself."""
+    """The inviting host is unreachable, rejects the code, or cannot prove that it has the code."""
 
 
 def knock(host: str, port: int, code: str) -> Line:
-    """The line to `host`, which has the code too. Raises NotLetIn, LineLost."""
+    """Return a mutually authenticated connection to `host`. Raises `NotLetIn`, `LineLost`."""
     try:
-        plain = socket.create_connection((host, port), timeout=_CONNECTS_WITHIN_S)
+        sock = socket.create_connection((host, port), timeout=_CONNECTS_WITHIN_S)
     except socket.gaierror as error:
         raise NotLetIn(f"{host}: {error.strerror}", "type the address that 'sundog invite' shows there") from None
     except OSError as error:
         raise NotLetIn(
             f"{host} port {port}: {error.strerror or 'no answer'}",
-            f"is 'sundog invite' still waiting there? a firewall in between must let TCP port {port} through",
+            f"check that 'sundog invite' is still waiting there, and that no firewall blocks TCP port {port}",
         ) from None
     try:
-        line = Line(guests_context().wrap_socket(plain, server_hostname=None))
+        connection = Line(guests_context().wrap_socket(sock, server_hostname=None))
     except OSError as error:
-        plain.close()
+        sock.close()
         raise NotLetIn(
             f"{host} port {port}: it does not answer as 'sundog invite' does ({error.strerror or error})",
-            "is it the right host and port?",
+            "check the host and the port",
         ) from None
     try:
-        _prove(line, host, code)
+        _prove(connection, host, code)
     except BaseException:
-        line.close()
+        connection.close()
         raise
-    return line
+    return connection
 
 
-def _prove(line: Line, host: str, code: str) -> None:
-    certificate = line.sock.getpeercert(binary_form=True)
-    asked = line.hear(_ANSWERS_WITHIN_S, SHORT)
-    if asked.get("sundog") != VERSION or certificate is None:
+def _prove(connection: Line, host: str, code: str) -> None:
+    certificate = connection.sock.getpeercert(binary_form=True)
+    challenge = connection.hear(_ANSWERS_WITHIN_S, SHORT)
+    if challenge.get("sundog") != VERSION or certificate is None:
         raise NotLetIn(
-            f"{host} has another version of Sundog, which lets hosts join in another way",
+            f"{host} runs another version of Sundog, with a different join protocol",
             "install the same version on both hosts",
         )
-    salt = unhexed(asked.get("salt"))
+    salt = unhexed(challenge.get("salt"))
     nonce = proof.fresh()
     key = proof.stretched(code, salt)
-    seen = (certificate, salt, unhexed(asked.get("nonce")) + nonce)
-    line.say(nonce=nonce.hex(), proof=proof.proof(key, proof.GUEST, *seen).hex())
-    answer = line.hear(_ANSWERS_WITHIN_S, SHORT)
-    if answer.get("ok") is not True:
-        raise NotLetIn(f"{host} does not let this host in: {told(answer, 'error')}", told(answer, "remedy"))
-    if not proof.holds(unhexed(answer.get("proof")), key, proof.HOST, *seen):
+    transcript = (certificate, salt, unhexed(challenge.get("nonce")) + nonce)
+    connection.say(nonce=nonce.hex(), proof=proof.proof(key, proof.GUEST, *transcript).hex())
+    reply = connection.hear(_ANSWERS_WITHIN_S, SHORT)
+    if reply.get("ok") is not True:
+        raise NotLetIn(f"{host} refuses this host: {told(reply, 'error')}", told(reply, "remedy"))
+    if not proof.holds(unhexed(reply.get("proof")), key, proof.HOST, *transcript):
         raise NotLetIn(
-            f"what answers as {host} has not got the code: it is another host, or somebody is in between",
-            "nothing was sent to it, or written here; look at the address and the way to it",
+            f"the peer at {host} does not have the code: it is another host, or the connection is being intercepted",
+            "nothing was sent to it or written here; check the address and the route to it",
         )

@@ -1,6 +1,7 @@
-"""Lay down a cluster's key and configuration on a host that has neither: first beside their places, then all at once.
+"""Installs a cluster's key and configuration on a host that has neither.
 
-A key that is there is never written over.
+All files are first staged beside their final paths, and then put in place together. An existing key is never
+overwritten.
 """
 
 import contextlib
@@ -12,7 +13,7 @@ from sundog.errors import SundogError
 
 
 class Laying:
-    """Raises SundogError when a file cannot be written; then nothing is there."""
+    """Stages the files on construction. Raises SundogError, and leaves nothing behind, if a file cannot be written."""
 
     def __init__(self, key_file: str, key: bytes, source: str, files: Mapping[str, str], directory: str) -> None:
         self.key_file = key_file
@@ -30,7 +31,7 @@ class Laying:
             ) from None
 
     def settle(self) -> None:
-        """Put all in place, cluster.yaml last. Raises SundogError."""
+        """Put all files in place, cluster.yaml last. Raises SundogError."""
         try:
             if self.new_key:
                 os.link(beside(self.key_file), self.key_file)
@@ -42,26 +43,27 @@ class Laying:
             self.drop()
             raise SundogError(
                 f"{error.filename2 or error.filename}: {error.strerror}",
-                "see what is there, and who writes it; then begin again",
+                "check the file and which program writes it, then try again",
             ) from None
 
     def drop(self) -> None:
-        """Forget what is not in place."""
+        """Remove the staged files that are not yet in place."""
         with contextlib.suppress(OSError):
             discard((self.key_file, *self.texts))
 
 
 def _has(path: str, key: bytes) -> bool:
-    """Is it there already? Raises SundogError for another one."""
+    """Return whether this key is already installed. Raises SundogError if a different key is."""
     try:
         with open(path, "rb") as file:
-            there = file.read(4096)
+            existing = file.read(4096)
     except FileNotFoundError:
         return False
     except OSError as error:
         raise SundogError(f"{path}: {error.strerror}", "run it as root") from None
-    if there.strip() != key.strip():
+    if existing.strip() != key.strip():
         raise SundogError(
-            f"this host has a key of another cluster: {path}", f"if that is over, put it aside: mv {path} {path}.old"
+            f"this host has a key of another cluster: {path}",
+            f"if that cluster is no longer used, move the key away: mv {path} {path}.old",
         )
     return True

@@ -1,4 +1,4 @@
-"""Hosts that join by one code do so together: each waits until all have come as far, and all go on, or none."""
+"""A barrier for hosts that join with the same code: each waits for the others, and either all continue or none does."""
 
 import threading
 import time
@@ -10,18 +10,21 @@ _LOOK_S = 0.5
 
 
 class NotAll(SundogError):
-    """Somebody is missing."""
+    """Not all invited hosts have reached the barrier."""
 
     def __init__(self) -> None:
-        super().__init__("not all hosts that are to join by this code have done so", "join again")
+        super().__init__("not all hosts that were invited with this code have joined", "join again")
 
 
 class Meeting:
-    """A point that `hosts` threads reach. `then` is called once, when the last has; what it raises, all hear."""
+    """A barrier for `hosts` threads.
 
-    def __init__(self, hosts: int, then: Callable[[], None]) -> None:
+    The action runs once, when the last thread arrives, and its error is raised in all threads.
+    """
+
+    def __init__(self, hosts: int, action: Callable[[], None]) -> None:
         self._hosts = hosts
-        self._then = then
+        self._then = action
         self._changed = threading.Condition()
         self._here = 0
         self._round = 0
@@ -29,32 +32,36 @@ class Meeting:
 
     @property
     def missing(self) -> int:
-        """How many more it waits for, if one comes now."""
+        """The number of threads that would still be missing if one arrived now."""
         return self._hosts - self._here - 1
 
-    def wait(self, within_s: float, stays: Callable[[], None]) -> None:
-        """`stays` raises when who waits has gone away: the others go on waiting. Raises SundogError."""
-        until = time.monotonic() + within_s
+    def wait(self, within_s: float, check_alive: Callable[[], None]) -> None:
+        """Wait for the other threads. Raises SundogError.
+
+        `check_alive` is called periodically, and raises if this thread's host has disconnected. The other threads then
+        keep waiting.
+        """
+        deadline = time.monotonic() + within_s
         with self._changed:
-            own = self._round
+            own_round = self._round
             self._here += 1
             if self._here == self._hosts:
                 self._end(self._outcome())
             try:
-                while own == self._round:
+                while own_round == self._round:
                     if not self._changed.wait(_LOOK_S):
-                        stays()
-                        if time.monotonic() > until:
+                        check_alive()
+                        if time.monotonic() > deadline:
                             raise NotAll
             except BaseException:
-                self._here -= own == self._round
+                self._here -= own_round == self._round
                 raise
-            end = self._ends[own]
-        if end is not None:
-            raise end
+            error = self._ends[own_round]
+        if error is not None:
+            raise error
 
     def dismiss(self) -> None:
-        """Who waits is told that not all have come. It can be tried again."""
+        """Make the waiting threads fail with `NotAll`. The barrier can be used again."""
         with self._changed:
             if self._here:
                 self._end(NotAll())
@@ -66,8 +73,8 @@ class Meeting:
             return error
         return None
 
-    def _end(self, end: Optional[SundogError]) -> None:
-        self._ends[self._round] = end
+    def _end(self, error: Optional[SundogError]) -> None:
+        self._ends[self._round] = error
         self._round = self._round + 1
         self._here = 0
         self._changed.notify_all()

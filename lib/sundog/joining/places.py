@@ -1,4 +1,4 @@
-"""Where a host keeps what makes it a node, and what speaks against making it one of another cluster."""
+"""The paths of a node's configuration and state, and the check that a host does not already belong to a cluster."""
 
 import os
 from dataclasses import dataclass
@@ -11,10 +11,13 @@ from sundog.errors import SundogError
 
 
 class Coordinator(Protocol):
-    """This host's coordinator, as in control/client.py. Each method raises SundogError if it does not answer."""
+    """This host's coordinator, as in control/client.py.
+
+    Each method raises SundogError if the coordinator does not respond.
+    """
 
     def running(self) -> Optional[dict[str, Any]]:
-        """Its status; None: none runs."""
+        """Return the coordinator's status, or None if it is not running."""
 
     def quorum(self) -> dict[str, Any]: ...
 
@@ -39,23 +42,23 @@ class Places:
         return os.path.join(self.etc, "key")
 
     def must_be_free(self, coordinator: Coordinator) -> None:
-        """Raises InCluster when this host has a configuration, a coordinator that runs, or votes that it has cast."""
+        """Raise `InCluster` if this host has a configuration, a running coordinator or a ledger."""
         if os.path.isdir(self.etc) and not os.access(self.etc, os.W_OK):
             raise SundogError(f"{self.etc} cannot be written", "run it as root")
         if os.path.exists(self.file):
             raise InCluster(
                 f"this host is in {self._cluster()} already: {self.file}",
-                f"'sundog invite' takes others in. If this host has left that cluster for good: {END}; "
-                f"then remove what is in {self.etc} and {self.var}",
+                f"'sundog invite' adds other hosts. If this host has left that cluster permanently: {END}; "
+                f"then remove the contents of {self.etc} and {self.var}",
             )
-        told = coordinator.running()
-        if told is not None:
-            raise InCluster(f"this host is in cluster {told['cluster']}: its coordinator runs", "sundog status")
-        votes = os.path.join(self.var, "ledger")
-        if os.path.exists(votes) and os.path.getsize(votes):
+        status = coordinator.running()
+        if status is not None:
+            raise InCluster(f"this host is in cluster {status['cluster']}: its coordinator runs", "sundog status")
+        ledger = os.path.join(self.var, "ledger")
+        if os.path.exists(ledger) and os.path.getsize(ledger):
             raise InCluster(
-                f"this host was in a cluster, and has its votes still: {votes}",
-                f"if it is not to go back there, remove what is in {self.var}",
+                f"this host was in a cluster, and still has its ledger: {ledger}",
+                f"if it will not rejoin that cluster, remove the contents of {self.var}",
             )
 
     def _cluster(self) -> str:

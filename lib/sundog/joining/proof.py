@@ -1,6 +1,7 @@
-"""Two hosts prove to each other that they have the same code, over a line that ends in one certificate.
+"""The proofs by which two hosts show each other that they have the same invitation code.
 
-Who stands in between has another certificate, and learns from a proof only what 600,000 rounds a guess tell of 60 bits.
+A proof is bound to the TLS certificate of the connection, so a man in the middle, who has another certificate, cannot
+relay it. To recover the code from a proof, the attacker must search 60 bits at 600,000 PBKDF2 rounds per guess.
 """
 
 import hashlib
@@ -8,8 +9,8 @@ import hmac
 import secrets
 
 ROUNDS = 600_000  # OWASP's figure for PBKDF2-HMAC-SHA256
-SIZE = 32  # bytes of a salt, a nonce, a proof
-# of one length
+SIZE = 32  # the size of a salt, a nonce and a proof, in bytes
+# Both role labels have the same length.
 GUEST = b"guest"
 HOST = b"host!"
 
@@ -19,12 +20,16 @@ def fresh() -> bytes:
 
 
 def stretched(code: str, salt: bytes) -> bytes:
-    """Takes some tenths of a second, on purpose."""
+    """Derive the key from the code. This deliberately takes some tenths of a second."""
     return hashlib.pbkdf2_hmac("sha256", code.encode(), salt, ROUNDS)
 
 
 def proof(key: bytes, role: bytes, certificate: bytes, salt: bytes, nonces: bytes) -> bytes:
-    """`certificate`: the host's, in DER, as the prover sees it; `nonces`: the host's, then the guest's."""
+    """Compute the proof for one role.
+
+    `certificate` is the inviter's, in DER, as the prover sees it. `nonces` is the inviter's nonce followed by the
+    joiner's.
+    """
     return hmac.digest(key, b"sundog join " + role + hashlib.sha256(certificate).digest() + salt + nonces, "sha256")
 
 

@@ -1,6 +1,6 @@
-"""What a host that invites says to those that have the code, until they are nodes.
+"""The inviting host's side of the join protocol, from authentication until the joining hosts are nodes.
 
-Nothing changes before all guests have the files beside their places and say so.
+Nothing changes until all joining hosts have confirmed that they have staged the files.
 """
 
 import threading
@@ -16,121 +16,128 @@ from sundog.joining.meeting import Meeting
 from sundog.link.key import load_key
 
 _SAYS_WITHIN_S = 60.0
-_READS_WITHIN_S = 300.0  # a configuration, which may be large
-_CONFIRMS_WITHIN_S = 600.0  # a person is asked there, or others have to come
+_READS_WITHIN_S = 300.0  # the joining host reads a configuration, which may be large
+_CONFIRMS_WITHIN_S = 600.0  # an operator must confirm, or other hosts must arrive
 _LOOK_S = 0.1
 
 
 class Reception:
-    """`welcome` is for door.Door. `joined` are those who have, once `over` is set."""
+    """Admits the hosts of one invitation.
 
-    def __init__(self, home: Home, tell: Callable[[str], None], hosts: int = 1) -> None:
+    `welcome` is the listener's handler. `joined` is complete once `over` is set.
+    """
+
+    def __init__(self, home: Home, report: Callable[[str], None], hosts: int = 1) -> None:
         self.home = home
-        self.tell = tell
+        self.tell = report
         self.hosts = hosts
         self.joined: list[Guest] = []
         self.over = threading.Event()
         self._talking = threading.BoundedSemaphore(hosts)
         self._coming: list[Guest] = []
         self._lock = threading.Lock()
-        self._agreed, self._kept = Meeting(hosts, self._decide), Meeting(hosts, self._apply)
+        self._agreed = Meeting(hosts, self._decide)
+        self._kept = Meeting(hosts, self._apply)
         self._said = ""
 
     @property
     def busy(self) -> bool:
-        """Are all here that were invited? Then it is soon over."""
+        """Whether all invited hosts have connected, so that the invitation will finish soon."""
         return len(self._coming) == self.hosts
 
-    def welcome(self, line: Line, address: str) -> None:
+    def welcome(self, connection: Line, address: str) -> None:
+        """Run the join protocol with one authenticated host, and report a failure."""
         if not self._talking.acquire(blocking=False):
-            line.say(
-                ok=False, error="another host is joining by this code", remedy="'sundog invite' shows one for each"
+            connection.say(
+                ok=False,
+                error="another host is joining with this code",
+                remedy="run 'sundog invite' once for each host",
             )
             return
         try:
             if not self.over.is_set():
-                self._receive(line, address)
+                self._receive(connection, address)
         except LineLost as error:
-            self.tell(f"{address} has the code, and has not joined: {error}")
+            self.tell(f"{address} has the code, but did not join: {error}")
         except SundogError as error:
             self.tell(f"{address} is refused: {error}")
-            line.say(
+            connection.say(
                 ok=False, error=error.what + (f" (it said: {error.said})" if error.said else ""), remedy=error.remedy
             )
         finally:
             self._talking.release()
 
     def give_up(self, within_s: float) -> None:
-        """Nobody else comes: who waits is told."""
+        """Stop waiting for further hosts, and send an error to those that are waiting."""
         until = time.monotonic() + within_s
         while self._coming and not self.over.is_set() and time.monotonic() < until:
             self._agreed.dismiss()
             time.sleep(_LOOK_S)
 
-    def _receive(self, line: Line, address: str) -> None:
-        guest = guest_of(line.hear(_SAYS_WITHIN_S).get("host"))
-        must_agree(guest, time.time())
+    def _receive(self, connection: Line, address: str) -> None:
+        joiner = guest_of(connection.hear(_SAYS_WITHIN_S).get("host"))
+        must_agree(joiner, time.time())
         with self._lock:
-            old, new = self.home.with_guests([*self._coming, guest])
-            self._coming.append(guest)
+            old, new = self.home.with_guests([*self._coming, joiner])
+            self._coming.append(joiner)
         try:
-            line.say(
+            connection.say(
                 ok=True,
                 cluster=new.name,
-                nodes=[name for name in new.nodes if name != guest.name],
-                node=guest.name,
-                addresses=list(new.nodes[guest.name].addresses),
+                nodes=[name for name in new.nodes if name != joiner.name],
+                node=joiner.name,
+                addresses=list(new.nodes[joiner.name].addresses),
             )
-            if line.hear(_CONFIRMS_WITHIN_S, SHORT).get("joins") is not True:
-                raise LineLost(f"{guest.name} has thought better of it")
-            self._let_in(line, guest, load_key_text(old.key_file))
+            if connection.hear(_CONFIRMS_WITHIN_S, SHORT).get("joins") is not True:
+                raise LineLost(f"{joiner.name} cancelled the join")
+            self._let_in(connection, joiner, load_key_text(old.key_file))
         finally:
             with self._lock:
-                self._coming.remove(guest)
+                self._coming.remove(joiner)
 
-    def _let_in(self, line: Line, guest: Guest, key: str) -> None:
+    def _let_in(self, connection: Line, joiner: Guest, key: str) -> None:
         missing = self._agreed.missing
         if missing:
-            self.tell(f"{guest.name} is here, and waits for {missing} more")
-            line.say(waits=missing)
-        self._agreed.wait(_CONFIRMS_WITHIN_S, line.must_stand)
+            self.tell(f"{joiner.name} has connected, and waits for {missing} more")
+            connection.say(waits=missing)
+        self._agreed.wait(_CONFIRMS_WITHIN_S, connection.must_stand)
         new = self._new
         try:
-            line.say(
+            connection.say(
                 key_file=new.key_file,
                 key=key,
                 source=new.source,
                 files=dict(new.files),
                 **extras.gather(self.home.places),
             )
-            if line.hear(_READS_WITHIN_S, SHORT).get("ok") is not True:
-                raise LineLost(f"{guest.name} cannot keep the files")
+            if connection.hear(_READS_WITHIN_S, SHORT).get("ok") is not True:
+                raise LineLost(f"{joiner.name} cannot store the files")
         except LineLost:
             self._kept.dismiss()
             raise
-        self._kept.wait(_READS_WITHIN_S, line.must_stand)
+        self._kept.wait(_READS_WITHIN_S, connection.must_stand)
         try:
-            line.say(ok=True, text=self._said)
+            connection.say(ok=True, text=self._said)
         except LineLost:
             raise LineLost(
-                f"it went away before it heard that {self._said}", "let it join again, by the same code"
+                f"it disconnected before it received the result: {self._said}", "join it again with the same code"
             ) from None
         with self._lock:
-            self.joined.append(guest)
+            self.joined.append(joiner)
             if len(self.joined) == self.hosts:
                 self.over.set()
 
     def _decide(self) -> None:
-        """All have agreed: what the cluster is to be."""
+        """Compute the new configuration, once all joining hosts have confirmed."""
         self._old, self._new = self.home.with_guests(self._coming)
 
     def _apply(self) -> None:
-        """All have the files beside their places."""
+        """Apply the new configuration, once all joining hosts have staged the files."""
         self._said = self.home.apply(self._old, self._new)
 
 
 def load_key_text(path: str) -> str:
-    """The key file as it stands, once it is known to be good. Raises ConfigProblem."""
+    """Validate the key file, and return its text unchanged. Raises ConfigProblem."""
     load_key(path)
     with open(path, encoding="ascii") as file:
         return file.read()

@@ -1,4 +1,4 @@
-"""The cluster of a host that invites a reinstalled host to take the place of a node."""
+"""The inviting host's view of its cluster when a reinstalled host replaces a node."""
 
 from typing import Callable, Optional, Sequence
 
@@ -21,26 +21,29 @@ class ReplacingHome(Home):
         self._revoke = revoke
         self.version: Optional[int] = None
 
-    def with_guests(self, guests: Sequence[Guest]) -> tuple[Cluster, Cluster]:
+    def with_guests(self, joiners: Sequence[Guest]) -> tuple[Cluster, Cluster]:
         cluster = self.cluster()
         if self.node not in cluster.nodes:
             raise NotAdmitted(f"{self.node} has been removed from the cluster meanwhile", "'sundog invite' adds it")
-        for guest in guests:
-            if guest.name != self.node:
+        for joiner in joiners:
+            if joiner.name != self.node:
                 raise NotAdmitted(
-                    f"this code is for {self.node}, and the host is called {guest.name}",
+                    f"this code is for {self.node}, and the host is called {joiner.name}",
                     f"give the host the name {self.node}; 'sundog invite' adds a host of another name",
                 )
-            lacking = lacking_addresses(guest, cluster)
-            if lacking:
+            missing = lacking_addresses(joiner, cluster)
+            if missing:
                 raise NotAdmitted(
-                    f"the host lacks the address {', '.join(lacking)} of node {self.node}",
+                    f"the host does not have the address {', '.join(missing)} of node {self.node}",
                     f"create it with 'ipadm create-addr', or apply other addresses for {self.node} first",
                 )
-        return super().with_guests(guests)
+        return super().with_guests(joiners)
 
     def apply(self, old: Cluster, new: Cluster) -> str:
-        """The host has the files beside their places. A second attempt with the same code makes no second version."""
+        """Replace the node, once the host has staged the files.
+
+        A second attempt with the same code creates no second version.
+        """
         if self.cluster().digest != old.digest:
             raise SundogError("the configuration was changed meanwhile", "join again")
         if self.version is None:

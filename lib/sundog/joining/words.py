@@ -1,6 +1,7 @@
-"""The 2048 words that codes are made of, 11 bits each, in order.
+"""The 2048 words of invitation codes, 11 bits each. The words and their order are part of the join protocol.
 
-Sundog's own choice of common English words: each is known by its first four letters, and few are one letter apart.
+They are Sundog's own choice of common English words. The first four letters identify a word, and few words differ in
+only one letter.
 """
 
 _TEXT = """

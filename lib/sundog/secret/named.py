@@ -1,4 +1,4 @@
-"""The files of a host that a configuration names: passwords, keys and certificates."""
+"""Finds the credential files that a configuration refers to: passwords, keys and certificates."""
 
 from dataclasses import fields, is_dataclass
 from typing import Any, Iterator, Mapping, Optional
@@ -9,19 +9,20 @@ from sundog.errors import ConfigProblem
 
 
 def settings(value: Any, key: str = "", zone: str = "") -> Iterator[tuple[str, str, str]]:
-    """Key, text and zone of each setting below `value`. Items of a list or mapping have its key.
+    """Yield the key, text and zone of each setting below `value`. Items of a list or mapping have their container's
+    key.
 
-    The zone is that in which a monitor runs, else "".
+    The zone is the one in which a monitor runs, or "".
     """
     if isinstance(value, str):
         yield key, value, zone
     elif is_dataclass(value) or hasattr(value, "_fields"):
         zone = value.zone if isinstance(value, Monitor) else zone
-        for name in [one.name for one in fields(value)] if is_dataclass(value) else value._fields:
+        for name in [item.name for item in fields(value)] if is_dataclass(value) else value._fields:
             yield from settings(getattr(value, name), name, zone)
     elif isinstance(value, (tuple, Mapping)):
-        for one in value.values() if isinstance(value, Mapping) else value:
-            yield from settings(one, key, zone)
+        for item in value.values() if isinstance(value, Mapping) else value:
+            yield from settings(item, key, zone)
 
 
 def is_credential(key: str, text: str) -> bool:
@@ -29,12 +30,12 @@ def is_credential(key: str, text: str) -> bool:
 
 
 def credential_files(cluster: Cluster) -> list[str]:
-    """The paths of all of them, the cluster key included."""
+    """Return the paths of all credential files, including the cluster key."""
     return list(dict.fromkeys(str(text) for key, text, _ in settings(cluster) if is_credential(key, text)))
 
 
 def check_against(cluster: Optional[Cluster], name: str, removes: bool, force: bool) -> None:
-    """Raises ConfigProblem if setting or removing the secret would damage the configuration."""
+    """Raise ConfigProblem if setting or removing the secret would damage the configuration."""
     if cluster is None:
         return
     path = f"{DIRECTORY}/{name}"

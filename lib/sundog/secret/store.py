@@ -1,8 +1,8 @@
-"""The secrets of this host: each value in /etc/sundog/NAME, and an index of their versions in /var/sundog.
+"""Stores this host's secrets: each value in /etc/sundog/NAME, and an index of their versions in /var/sundog.
 
-The newest version of a secret wins on every node. A removal is a version too, so that a node that was down cannot
-bring the secret back. The index has a salted digest of each value, by which a file that was changed by hand is known:
-such a file is neither overwritten by the same version nor passed to other nodes. Blocking.
+The newest version of a secret wins on every node. A removal is a version too, so that a node that was down cannot bring
+the secret back. The index has a salted digest of each value, which reveals a file that was changed by hand. Such a file
+is neither overwritten by the same version nor passed to other nodes. All calls block.
 """
 
 import contextlib
@@ -29,7 +29,10 @@ REMOVED = "removed"
 
 
 class Version(NamedTuple):
-    """`stamp`: microseconds since 1970, and always above that of the version it replaces. A removal has no `digest`."""
+    """One version of a secret. A removal has no `digest`.
+
+    `stamp` is in microseconds since 1970, and is always greater than the stamp of the version that it replaces.
+    """
 
     stamp: int
     salt: str
@@ -41,7 +44,7 @@ class Version(NamedTuple):
 
 
 class Update(NamedTuple):
-    """`value` is the text of the file, and None for a removal."""
+    """A version with its value. `value` is the text of the file, or None for a removal."""
 
     version: Version
     value: Optional[str]
@@ -51,7 +54,7 @@ class Update(NamedTuple):
 
 
 def new_update(value: Optional[str], author: str, after: int) -> Update:
-    """An update that is newer than the stamp `after`, whatever this host's clock says."""
+    """Create an update that is newer than the stamp `after`, even if this host's clock is behind."""
     salt = os.urandom(16).hex()
     stamp = max(time.time_ns() // 1000, after + 1)
     return Update(Version(stamp, salt, "" if value is None else _digest(salt, value), author), value)
@@ -62,7 +65,7 @@ def _digest(salt: str, value: str) -> str:
 
 
 def parse_versions(plain: Any) -> dict[str, Version]:
-    """Name -> version, from their JSON form. Raises SundogError."""
+    """Parse versions by name from their JSON form. Raises SundogError."""
     if not isinstance(plain, dict):
         raise SundogError("the list of secrets is malformed")
     for name, fields in plain.items():
@@ -72,7 +75,7 @@ def parse_versions(plain: Any) -> dict[str, Version]:
 
 
 def parse_updates(plain: Any) -> dict[str, Update]:
-    """Name -> update, from their JSON form. Raises SundogError."""
+    """Parse updates by name from their JSON form. Raises SundogError."""
     if not isinstance(plain, dict) or not all(isinstance(pair, list) and len(pair) == 2 for pair in plain.values()):
         raise SundogError("the list of secrets is malformed")
     updates = {}
@@ -85,7 +88,7 @@ def parse_updates(plain: Any) -> dict[str, Update]:
 
 
 class SecretStore:
-    """Every method raises SundogError."""
+    """The secrets of this host. Every method raises SundogError."""
 
     def __init__(self, etc: str = DIRECTORY, var: str = VAR) -> None:
         self.etc = etc
@@ -110,16 +113,17 @@ class SecretStore:
             ) from None
 
     def states(self) -> dict[str, tuple[Version, str]]:
+        """Map each secret to its version and the state of its file."""
         with self._lock:
             return {name: (version, self._inspect(name, version)[0]) for name, version in self.versions().items()}
 
     def _inspect(self, name: str, version: Version) -> tuple[str, Optional[str]]:
-        """The state of the file, and its text if that is the version's value."""
+        """Return the state of the file, and its text if that matches the version."""
         if not version.digest:
             return REMOVED, None
         try:
             with open(self.path(name), "rb") as file:
-                about = os.fstat(file.fileno())
+                status = os.fstat(file.fileno())
                 text = file.read(MAX_BYTES + 2).decode(errors="replace")
         except FileNotFoundError:
             return MISSING, None
@@ -127,19 +131,19 @@ class SecretStore:
             return MODIFIED, None
         if not version.matches(text):
             return MODIFIED, None
-        is_private = about.st_uid == os.geteuid() and not stat.S_IMODE(about.st_mode) & 0o077
+        is_private = status.st_uid == os.geteuid() and not stat.S_IMODE(status.st_mode) & 0o077
         return OK if is_private else MODIFIED, text
 
     def updates(self) -> dict[str, Update]:
-        """What this host can pass on: its removals, and the values that it has unchanged."""
+        """Return the updates that this host can pass on: its removals, and the values that are unchanged."""
         with self._lock:
-            found = {
+            updates = {
                 name: Update(version, self._inspect(name, version)[1]) for name, version in self.versions().items()
             }
-        return {name: update for name, update in found.items() if update.value or not update.version.digest}
+        return {name: update for name, update in updates.items() if update.value or not update.version.digest}
 
     def wanted(self, offered: Mapping[str, Version]) -> list[str]:
-        """The offered secrets that are newer than this host's, or whose file it has lost."""
+        """Return the offered secrets that are newer than this host's, or whose file this host has lost."""
         states = self.states()
         return [
             name
@@ -163,13 +167,13 @@ class SecretStore:
                 raise SundogError(f"{path}: {error.strerror}", to_look_at(os.path.dirname(path))) from None
             return names
 
-    def _write(self, name: str, value: Optional[str], before: Optional[Version]) -> None:
+    def _write(self, name: str, value: Optional[str], previous: Optional[Version]) -> None:
         path = self.path(name)
         try:
             if value is not None:
                 os.makedirs(self.etc, 0o755, exist_ok=True)
                 write_whole(path, value.encode(), PRIVATE)
-            elif before is not None and before.digest and os.path.lexists(path):
+            elif previous is not None and previous.digest and os.path.lexists(path):
                 os.unlink(path)
                 sync_directory(self.etc)
         finally:
@@ -177,7 +181,7 @@ class SecretStore:
                 os.unlink(beside(path))
 
     def check_change(self, name: str, value: Optional[str]) -> None:
-        """Raises ConfigProblem unless the secret can be set, or removed if `value` is None."""
+        """Raise ConfigProblem unless the secret can be set, or removed if `value` is None."""
         names = [known for known, version in self.versions().items() if version.digest]
         if value is None and name not in names:
             raise ConfigProblem(f"there is no secret {name}", "'sundog secret list' shows the secrets")
@@ -194,9 +198,9 @@ class SecretStore:
         text = None if value is None else f"{value}\n"
         with self._lock:
             self.check_change(name, value)
-            own, state = self.states().get(name, (None, MISSING))
-            newest = max(filter(None, (own, newest)), default=None)
-            if own is not None and own == newest and state == OK and text is not None and own.matches(text):
+            local, state = self.states().get(name, (None, MISSING))
+            newest = max(filter(None, (local, newest)), default=None)
+            if local is not None and local == newest and state == OK and text is not None and local.matches(text):
                 return False
             self.apply({name: new_update(text, author, newest.stamp if newest else 0)})
             return True

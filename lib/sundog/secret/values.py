@@ -1,4 +1,4 @@
-"""What a secret may be called, and what it may hold. No message here quotes a value."""
+"""Validates the names and values of secrets. No message in this module quotes a value."""
 
 import codecs
 import re
@@ -8,7 +8,7 @@ from sundog.errors import ConfigProblem
 from sundog.text import shorten
 
 MAX_BYTES = 16 << 10
-#: Whoever uses a password file reads only this much of it.
+#: The readers of a password file read only this much of it.
 MAX_FIRST_LINE_BYTES = 4000
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 _RESERVED = frozenset({FILE, TRAVELLING, BEFORE, ASIDE, "key", "keys", "console", "console.yaml", "witness.yaml"})
@@ -19,9 +19,9 @@ def is_name(text: str) -> bool:
 
 
 def name_of_path(path: str) -> str:
-    """The name of the secret that is kept at `path`, or "" if none can be."""
-    folder, _, name = path.rpartition("/")
-    return name if folder == DIRECTORY and is_name(name) else ""
+    """Return the name of the secret that is stored at `path`, or "" if no secret can be stored there."""
+    directory, _, name = path.rpartition("/")
+    return name if directory == DIRECTORY and is_name(name) else ""
 
 
 def parse_name(text: str) -> str:
@@ -41,7 +41,7 @@ def parse_name(text: str) -> str:
 
 
 def normalise(raw: bytes, what: str) -> str:
-    """The text without a byte order mark, carriage returns or final newlines. Spaces are kept.
+    """Decode a value, and remove a byte order mark, carriage returns and final newlines. Spaces are kept.
 
     `what` names the input in messages. Raises ConfigProblem.
     """

@@ -1,0 +1,1 @@
+"""Adapters for the commands and facilities of Solaris and illumos."""

@@ -1,18 +1,18 @@
-"""Lines of fields as zoneadm and ipadm print them for programs: ':' separates, a backslash takes the next as it is."""
+"""Splits the parsable output of zoneadm and ipadm: ':' separates fields, and a backslash escapes a character."""
 
 
 def fields(line: str) -> list[str]:
-    """The fields of one line, without their backslashes."""
-    found: list[str] = []
+    """Split one line into its fields, and remove the escaping backslashes."""
+    values: list[str] = []
     field = ""
-    rest = iter(line)
-    for char in rest:
+    chars = iter(line)
+    for char in chars:
         if char == "\\":
-            field += next(rest, "")
+            field += next(chars, "")
         elif char == ":":
-            found.append(field)
+            values.append(field)
             field = ""
         else:
             field += char
-    found.append(field)
-    return found
+    values.append(field)
+    return values

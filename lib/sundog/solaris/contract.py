@@ -1,7 +1,8 @@
-"""What SMF's methods have begun, by the process contracts (contract(5)) that svc.startd made for them.
+"""Finds and signals the processes of an SMF instance through its process contracts (contract(5)).
 
-ctstat(1) knows the instance of each, whatever session or process group its members have made for themselves, and also
-when svc.startd has given it up, which it does with a start that failed and on svcadm mark -I maintenance.
+ctstat(1) reports the instance of each contract, whichever session or process group its members have created. It does so
+even after svc.startd has abandoned the contract, which happens after a failed start and on `svcadm mark -I
+maintenance`.
 """
 
 import os
@@ -22,35 +23,37 @@ _LIST_AGAIN_S = 5.0
 
 
 class NotEnded(SundogError):
-    """A process takes no signal: it waits in the kernel."""
+    """A process does not react to signals because it is blocked in the kernel."""
 
 
 class Contract(NamedTuple):
-    zone: bool  # is it of another zone?
+    zone: bool  # True if the contract belongs to another zone
     fmri: str
     members: tuple[int, ...]
-    method: str = ""  # which one has begun it: "start", "stop"
+    method: str = ""  # the method that created the contract: "start", "stop"
 
 
 def end_all(run: Run, fmri: str) -> None:
-    """Kill what is left of all that methods of this instance have begun, but this process. Returns when nobody is.
+    """Kill all processes that the instance's methods have started, except this one, and wait until they have exited.
 
-    Raises CommandFailed, NotEnded.
+    Raises CommandFailed, `NotEnded`.
     """
     deadline = time.monotonic() + ENDED_WITHIN_S
     while True:
-        there = left(run, fmri, signal.SIGKILL)
-        if not there:
+        remaining = left(run, fmri, signal.SIGKILL)
+        if not remaining:
             return
         if time.monotonic() >= deadline:
-            raise NotEnded(f"process {there[0]} does not end", f"pstack {there[0]} tells what it waits for")
+            raise NotEnded(
+                f"process {remaining[0]} does not exit", f"'pstack {remaining[0]}' shows where it is blocked"
+            )
         time.sleep(_PAUSE_S)
 
 
 def terminate(run: Run, fmri: str, term_at: float, kill_at: float) -> None:
-    """End the processes of an instance, but this one: SIGTERM at one monotonic instant, SIGKILL at the other.
+    """Terminate the processes of an instance, except this one: SIGTERM at `term_at`, SIGKILL at `kill_at`.
 
-    Returns as soon as none is left. Raises CommandFailed, NotEnded.
+    Both are times of the monotonic clock. Returns as soon as no process is left. Raises CommandFailed, `NotEnded`.
     """
     if _are_gone_by(run, fmri, min(term_at, kill_at)):
         return
@@ -61,6 +64,7 @@ def terminate(run: Run, fmri: str, term_at: float, kill_at: float) -> None:
 
 
 def _are_gone_by(run: Run, fmri: str, deadline: float) -> bool:
+    """Wait until the instance has no processes, at most until `deadline`. Return whether all have exited."""
     while True:
         pids = left(run, fmri)
         if not pids or time.monotonic() >= deadline:
@@ -69,7 +73,7 @@ def _are_gone_by(run: Run, fmri: str, deadline: float) -> bool:
 
 
 def wait_for_exit(pids: Sequence[int], deadline: float) -> None:
-    """Until these processes have ended, or until that monotonic instant."""
+    """Wait until these processes have exited, at most until the monotonic time `deadline`."""
     while any(map(exists, pids)) and time.monotonic() < deadline:
         time.sleep(_PAUSE_S)
 
@@ -81,49 +85,51 @@ def exists(pid: int) -> bool:
         return True
 
 
-def left(run: Run, fmri: str, number: int = 0) -> list[int]:
-    """The pids of those that run yet of all that methods of this instance have begun, but this process.
+def left(run: Run, fmri: str, signal_number: int = 0) -> list[int]:
+    """Send the signal `signal_number` (0: none) to the instance's processes, except this one.
 
-    Each gets the signal `number`; 0 is none. Raises CommandFailed.
+    Returns the pids of those that still exist. Raises CommandFailed.
     """
-    return [pid for pid in members(run, fmri) if pid != os.getpid() and _signal(pid, number)]
+    return [pid for pid in members(run, fmri) if pid != os.getpid() and _signal(pid, signal_number)]
 
 
 def go_on(run: Run, fmris: Collection[str]) -> None:
-    """Let the processes of these instances go on that a signal has stopped: they take none that ends them before.
+    """Send SIGCONT to the processes of these instances, because a stopped process does not act on SIGTERM.
 
     Raises CommandFailed.
     """
-    for one in contracts(run):
-        if one.fmri in fmris and not one.zone:
-            for pid in one.members:
+    for contract in contracts(run):
+        if contract.fmri in fmris and not contract.zone:
+            for pid in contract.members:
                 _signal(pid, signal.SIGCONT)
 
 
 def members(run: Run, fmri: str) -> list[int]:
-    """The pids of all that is in contracts of an instance. Raises CommandFailed."""
-    return [pid for one in contracts(run) if one.fmri == fmri and not one.zone for pid in one.members]
+    """Return the pids in all contracts of an instance. Raises CommandFailed."""
+    return [
+        pid for contract in contracts(run) if contract.fmri == fmri and not contract.zone for pid in contract.members
+    ]
 
 
 def owners(run: Run) -> dict[int, str]:
-    """Pid -> the instance of this zone whose methods have begun it; "" for others. Raises CommandFailed."""
-    return {pid: "" if one.zone else one.fmri for one in contracts(run) for pid in one.members}
+    """Map each pid to the instance whose methods started it, or to "" in another zone. Raises CommandFailed."""
+    return {pid: "" if contract.zone else contract.fmri for contract in contracts(run) for pid in contract.members}
 
 
 def stopped(run: Run, fmri: str) -> tuple[int, ...]:
-    """The processes of an instance, if each one is stopped, by a signal or a debugger. Raises CommandFailed."""
+    """Return the pids of an instance if a signal or a debugger has stopped all of them. Raises CommandFailed."""
     pids = members(run, fmri)
     if not pids:
         return ()
-    done = run([PS, "-e", "-o", "pid=", "-o", "s="], timeout_s=LOOK_S)
-    if not done.ok:
-        raise CommandFailed(done)
-    rows = _states(done.out)
+    result = run([PS, "-e", "-o", "pid=", "-o", "s="], timeout_s=LOOK_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    rows = _states(result.out)
     states = {pid: rows[str(pid)] for pid in pids if rows.get(str(pid), "Z")[0] != "Z"}
     return tuple(sorted(states)) if all(state[0] in "Tt" for state in states.values()) else ()
 
 
-@lru_cache(2)  # a monitor reads one answer for each of hundreds of instances
+@lru_cache(2)  # a monitor parses the same output for each of hundreds of instances
 def _states(text: str) -> dict[str, str]:
     return dict(line.split()[:2] for line in text.splitlines() if len(line.split()) > 1)
 
@@ -133,34 +139,34 @@ def halted(pids: Sequence[int]) -> str:
 
 
 def contracts(run: Run) -> list[Contract]:
-    """All process contracts, those of the zones too. Raises CommandFailed."""
-    done = run([CTSTAT, "-v", "-t", "process"], timeout_s=LOOK_S)
-    if not done.ok:
-        raise CommandFailed(done)
-    return list(_listed(done.out))
+    """Return all process contracts, including those of other zones. Raises CommandFailed."""
+    result = run([CTSTAT, "-v", "-t", "process"], timeout_s=LOOK_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    return list(_listed(result.out))
 
 
 @lru_cache(2)
 def _listed(text: str) -> list[Contract]:
-    found: list[Contract] = []
+    parsed: list[Contract] = []
     for line in text.splitlines():
         key, _, value = line.strip().partition(":")
         row = line.split()
         if line[:1].isdigit() and len(row) > 1:  # CTID ZONEID TYPE …
-            found.append(Contract(row[1] != "0", "", ()))
-        elif found and key == "member processes":
-            found[-1] = found[-1]._replace(members=tuple(int(word) for word in value.split() if word.isdigit()))
-        elif found and key == "service fmri":
-            found[-1] = found[-1]._replace(fmri=value.strip())
-        elif found and key == "aux":
-            found[-1] = found[-1]._replace(method=value.strip())
-    return found
+            parsed.append(Contract(row[1] != "0", "", ()))
+        elif parsed and key == "member processes":
+            parsed[-1] = parsed[-1]._replace(members=tuple(int(word) for word in value.split() if word.isdigit()))
+        elif parsed and key == "service fmri":
+            parsed[-1] = parsed[-1]._replace(fmri=value.strip())
+        elif parsed and key == "aux":
+            parsed[-1] = parsed[-1]._replace(method=value.strip())
+    return parsed
 
 
-def _signal(pid: int, number: int) -> bool:
-    """Was it there? ctstat lists itself as well, and has ended."""
+def _signal(pid: int, signal_number: int) -> bool:
+    """Send a signal, and return whether the process exists. ctstat also lists itself, and has exited by now."""
     try:
-        os.kill(pid, number)
+        os.kill(pid, signal_number)
     except ProcessLookupError:
         return False
     return True

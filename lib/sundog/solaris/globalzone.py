@@ -1,10 +1,10 @@
-"""Refuses to make a non-global zone a node: failfast cannot end a zone, so it would keep its groups past its lease."""
+"""Refuses to make a non-global zone a node: failfast cannot reset a zone, so its groups would outlast its lease."""
 
 from sundog.errors import ConfigProblem
 from sundog.failfast.ending import IN_A_ZONE, USE_GLOBAL_ZONE, is_in_non_global_zone
 
 
 def require_global_zone() -> None:
-    """Raises ConfigProblem in a non-global zone."""
+    """Raise ConfigProblem in a non-global zone."""
     if is_in_non_global_zone():
         raise ConfigProblem(IN_A_ZONE, USE_GLOBAL_ZONE)

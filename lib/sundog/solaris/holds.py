@@ -1,7 +1,7 @@
-"""Hold files: one for each SMF instance whose resource is suspended on this host. They end with the boot.
+"""Hold files: one for each SMF instance whose resource is suspended on this host. A reboot removes them.
 
 A service of the host has an exclude_all dependency on its hold file, so SMF does not start it while the file exists.
-The stop method of an `exec` looks for its file too. Both work while no coordinator runs.
+The stop method of an `exec` resource checks for its file too. Both mechanisms work while no coordinator runs.
 """
 
 import contextlib
@@ -17,7 +17,7 @@ DEPENDENCY = "sundog-suspended"
 
 
 class Holds:
-    """`run`: the folder of this boot. All methods but `path` and `has` raise OSError."""
+    """The hold files below `run`, the runtime directory. All methods except `path` and `has` raise OSError."""
 
     def __init__(self, run: str = RUN) -> None:
         self._folder = os.path.join(run, FOLDER)
@@ -37,6 +37,7 @@ class Holds:
             os.unlink(self.path(fmri))
 
     def keep_only(self, fmris: Iterable[str]) -> None:
+        """Remove the hold files of all instances except `fmris`."""
         wanted = set(map(self.path, fmris))
         with contextlib.suppress(FileNotFoundError):
             for entry in list(os.scandir(self._folder)):
@@ -45,14 +46,14 @@ class Holds:
 
 
 def has_dependency(run: Run, fmri: str) -> bool:
-    """Raises CommandFailed."""
+    """Return whether the service has the dependency on its hold file. Raises CommandFailed."""
     return bool(smf.values(run, fmri, f"{DEPENDENCY}/entities"))
 
 
 def add_dependency(run: Run, fmri: str) -> None:
     """Make a stopped service depend on the absence of its hold file. Raises CommandFailed.
 
-    The dependency stays with the service: without the file it has no effect.
+    The dependency is never removed, because it has no effect without the file.
     """
     has_group = f"{DEPENDENCY} " in smf.configure(run, f"select {fmri}\nlistpg {DEPENDENCY}\n")
     properties = {

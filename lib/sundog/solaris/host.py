@@ -1,4 +1,7 @@
-"""This host: how commands are run on it, and who it is. No state, so methods and threads of the daemon share it."""
+"""The local host as resource types see it: a way to run commands, and the hostid.
+
+A `Host` has no mutable state, so SMF methods and the daemon's threads can share one.
+"""
 
 from typing import Any, Sequence
 
@@ -9,10 +12,10 @@ PATIENCE_S = 20.0
 
 
 class Host:
-    """What a resource module is given. `run` is solaris.run.run, or a test's stand-in for the world.
+    """The host object that is passed to a resource type. `run` is the function of solaris/run.py, or a test's fake.
 
-    `fmri`: the instance that it is asked about, where who asks has told that. `stretch`: the factor on time limits;
-    `run` applies it by itself.
+    `fmri` is the SMF instance of the resource in question, if the caller has set it. `stretch` is the timeout
+    multiplier, which `run` applies by itself.
     """
 
     fmri = ""
@@ -22,27 +25,27 @@ class Host:
         self.run = run
 
     def stretched(self, factor: float) -> "Host":
-        """The same host, where every command may take so many times as long."""
+        """Return a copy of this host on which the timeout of every command is multiplied by `factor`."""
         host = Host(lambda argv, *, timeout_s, **more: self.run(argv, timeout_s=timeout_s * factor, **more))
         host.stretch = factor
         return host
 
     def ahead(self, argv: Sequence[str], *, timeout_s: float) -> Run:
-        """Begin a command beside others: the Run that comes back is to be asked for just that, once."""
+        """Start a command in the background. Return a `Run` that must be called exactly once, for that command."""
         if self.run is not run:
             return self.run
-        answer = begin(argv, timeout_s=timeout_s)
-        return lambda *_, **__: answer()
+        wait = begin(argv, timeout_s=timeout_s)
+        return lambda *_, **__: wait()
 
     def run_as(self, user: Any, argv: Sequence[str], *, timeout_s: float) -> Done:
-        """An operator's own command, as solaris.user.run_as has it."""
+        """Run an operator's command as `user`; see solaris/user.py."""
         from sundog.solaris.user import run_as
 
         return run_as(user, argv, timeout_s=timeout_s)
 
     def hostid(self) -> str:
-        """hostid(1): eight hexadecimal digits; "00000000" is a host without one. Raises CommandFailed."""
-        done = self.run([HOSTID], timeout_s=PATIENCE_S)
-        if not done.ok:
-            raise CommandFailed(done)
-        return done.out.strip().lower().rjust(8, "0")
+        """Return the hostid as eight hexadecimal digits, "00000000" if the host has none. Raises CommandFailed."""
+        result = self.run([HOSTID], timeout_s=PATIENCE_S)
+        if not result.ok:
+            raise CommandFailed(result)
+        return result.out.strip().lower().rjust(8, "0")

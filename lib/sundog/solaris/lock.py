@@ -1,6 +1,6 @@
-"""Locks on files, which are released when the process ends, however it ends.
+"""File locks that are released when the process exits, for whatever reason.
 
-A user who can read a file can keep a lock on it, so lock files are created for their owner alone.
+Any user who can read a file can hold a lock on it, so lock files are accessible only to their owner.
 """
 
 import _thread
@@ -13,18 +13,21 @@ from typing import BinaryIO, Iterator
 from sundog.errors import ConfigProblem
 
 _TAKEN = (errno.EACCES, errno.EAGAIN)
-#: On Solaris flock is made of fcntl locks. They belong to the process: they do not keep its threads apart, and closing
-#: any descriptor of the file releases them. So only the thread that has the file's lock here may open the file.
+#: On Solaris, flock is implemented with fcntl locks. These belong to the process: they do not exclude its threads from
+#: each other, and closing any descriptor of the file releases them. So a thread must hold the file's entry in this
+#: table before it opens the file.
 _thread_locks: dict[str, "_thread.LockType"] = {}
 #: Held while `is_locked` has a file open.
 _testing = _thread.allocate_lock()
 
 
 class OnlyOne:
-    """Held from here on. Raises ConfigProblem, with `taken` and `remedy`, if another process has it; OSError.
+    """A lock that allows only one instance of a program. It is held from construction until `close`.
 
-    `earlier` is the file that earlier releases locked, which users could open and may still hold a read lock on. A
-    read lock of our own on it excludes a process of such a release, and does not conflict with theirs.
+    Raises ConfigProblem with the message `taken` and `remedy` if another process holds the lock, and OSError.
+
+    `earlier` is the file that earlier releases locked. Users could open that file, and may still hold a read lock on
+    it. Our own read lock on it excludes a process of such a release, and does not conflict with the users' locks.
     """
 
     def __init__(self, path: str, taken: str, remedy: str, earlier: str = "") -> None:
@@ -55,30 +58,30 @@ class OnlyOne:
 
 @contextlib.contextmanager
 def exclusive(path: str, wait: bool) -> Iterator[bool]:
-    """Keep other threads and processes out; yields whether the lock was taken.
+    """Lock out other threads and processes, and yield whether the lock was acquired.
 
-    It is not taken if somebody has it and `wait` is false, or if the file cannot be created, as in a full /var/run.
+    The lock is not acquired if it is held and `wait` is false, or if the file cannot be created, as in a full /var/run.
     """
     with _testing:
         thread_lock = _thread_locks.setdefault(path, _thread.allocate_lock())
     if not thread_lock.acquire(wait):
         yield False
         return
-    with contextlib.ExitStack() as held:
-        held.callback(thread_lock.release)
+    with contextlib.ExitStack() as cleanup:
+        cleanup.callback(thread_lock.release)
         try:
             with _testing:
                 descriptor = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
-            held.callback(os.close, descriptor)
+            cleanup.callback(os.close, descriptor)
             fcntl.flock(descriptor, fcntl.LOCK_EX if wait else fcntl.LOCK_EX | fcntl.LOCK_NB)
-            taken = True
+            acquired = True
         except OSError:
-            taken = False
-        yield taken
+            acquired = False
+        yield acquired
 
 
 def is_locked(path: str) -> bool:
-    """Whether a thread of this process, or another process, is inside `exclusive(path)`."""
+    """Return whether a thread of this process, or another process, holds the lock that `exclusive` takes on `path`."""
     with _testing:
         if path in _thread_locks and _thread_locks[path].locked():
             return True

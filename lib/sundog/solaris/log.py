@@ -1,4 +1,4 @@
-"""A line for the log that SMF keeps of a service: a file below /var, to which standard error leads."""
+"""Writes lines to standard error, which SMF redirects to the service's log file below /var."""
 
 import os
 
@@ -6,14 +6,14 @@ from sundog.text import printable
 
 
 def harmless(text: str) -> str:
-    """`text`, which may quote anything, without what a terminal would obey."""
+    """Return `text` without the control characters that a terminal would interpret."""
     return printable(text, keep="\n\t")
 
 
 def log(text: str) -> None:
-    """Say it if that can be done. A disk that is full, or fails, must stop nothing that is done besides.
+    """Write a line to the log, and ignore errors: a full or failing disk must not stop the caller.
 
-    Not by sys.stderr: what that could not write fails again when the process ends, and changes its exit status.
+    This bypasses sys.stderr, whose unwritten buffer would fail again at exit and change the exit status.
     """
     try:
         os.write(2, f"{harmless(text)}\n".encode("utf-8", "backslashreplace"))

@@ -1,11 +1,13 @@
-"""Becomes a user as a login does, then executes a command: python -IS login.py USER LC_CTYPE=VALUE|- PROGRAM [WORD…].
+"""Switches to a user as a login does, then executes a command.
+
+Usage: python -IS login.py USER LC_CTYPE=VALUE|- PROGRAM [ARGUMENT…]
 
 pam_setcred(3PAM) puts the process into the user's default project, with its resource controls, and sets the user's
 default and limit privileges (pam_unix_cred(7)). su(8) does that too, but it runs the user's login shell, which may be
 csh or /bin/false, removes LD_* from the environment, and writes to its logs at every health check.
 
-The command replaces this process. It keeps the pid, session, descriptors, folder and environment.
-This file imports nothing of Sundog: it is run by its path.
+The command replaces this process, and keeps its pid, session, descriptors, working directory and environment. This file
+imports nothing from Sundog, because it is run by its path.
 """
 
 import ctypes
@@ -16,7 +18,7 @@ import sys
 from typing import Any, Sequence
 
 SERVICE = b"sundog"
-#: As a shell says of a command that cannot be executed.
+#: The exit status that a shell uses for a command that cannot be executed.
 CANNOT_RUN = 126
 _ESTABLISH_CRED = 1
 _SUCCESS = 0
@@ -43,15 +45,15 @@ class CredentialsRefused(Exception):
 
 
 def set_credentials(user: str) -> None:
-    """Raises CredentialsRefused, OSError."""
+    """Establish the user's project and privileges through PAM. Raises CredentialsRefused, OSError."""
     pam = ctypes.CDLL("libpam.so.1", ctypes.RTLD_GLOBAL)
     pam.pam_strerror.restype = ctypes.c_char_p
     reasons: list[bytes] = []
 
     def converse(count: int, messages: Any, responses: Any, argument: Any) -> int:
         received = [messages[0][index] for index in range(count)]  # Solaris passes a pointer to an array
-        reasons.extend(one.text for one in received if one.style == _ERROR_MSG and one.text)
-        return _SUCCESS if all(one.style in (_ERROR_MSG, _TEXT_INFO) for one in received) else _CONV_ERR
+        reasons.extend(message.text for message in received if message.style == _ERROR_MSG and message.text)
+        return _SUCCESS if all(message.style in (_ERROR_MSG, _TEXT_INFO) for message in received) else _CONV_ERR
 
     handle = ctypes.c_void_p()
     conversation = _Conversation(_Converse(converse), None)
@@ -66,7 +68,7 @@ def set_credentials(user: str) -> None:
 
 
 def become(user: str) -> None:
-    """Raises CredentialsRefused, OSError, KeyError."""
+    """Take on the user's credentials, groups and uid. Raises CredentialsRefused, OSError, KeyError."""
     entry = pwd.getpwnam(user)
     set_credentials(user)
     os.setgid(entry.pw_gid)
@@ -75,7 +77,7 @@ def become(user: str) -> None:
 
 
 def undo_python_startup(locale: str) -> None:
-    """Python ignores two signals, and sets LC_CTYPE where the locale is C (PEP 538)."""
+    """Undo what Python does at startup: it ignores two signals, and sets LC_CTYPE in the C locale (PEP 538)."""
     for number in (signal.SIGPIPE, signal.SIGXFSZ):
         signal.signal(number, signal.SIG_DFL)
     if locale == "-":

@@ -1,4 +1,4 @@
-"""Standard output of a command: what the locale has no character for is escaped, what cannot be written is told."""
+"""Protects a command's standard output: escapes characters that the locale cannot encode, and reports write errors."""
 
 import errno
 import io
@@ -12,12 +12,12 @@ FAILED = 1
 
 
 def printing(program: str, command: Callable[[], int]) -> int:
-    """Run what prints; its exit status, or FAILED when its output cannot be written.
+    """Call `command`, which prints. Return its exit status, or `FAILED` if its output cannot be written.
 
-    A reader that has gone has heard enough, as in `sundog log | head`: that is not said.
+    A closed pipe, as in `sundog log | head`, is not reported.
     """
     if sys.stdout is None:
-        # Called with standard output closed: whatever is opened next would take its place.
+        # Standard output is closed, so the next file that is opened would take its descriptor.
         sys.stdout = os.fdopen(os.open(os.devnull, os.O_WRONLY), "w")
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="backslashreplace")
@@ -28,6 +28,6 @@ def printing(program: str, command: Callable[[], int]) -> int:
     except OSError as error:
         if error.errno != errno.EPIPE:
             log(f"{program}: {error.filename or 'standard output'}: {error.strerror}")
-        # What is still to be written would fail again when the process ends.
+        # The unwritten buffer would fail again when the process exits.
         os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
         return FAILED

@@ -1,7 +1,8 @@
 """Starts a process and waits for its exit. All of Sundog's commands are started here.
 
-A daemon with threads must not fork on illumos, so its spawner does that for it (spawner.py). The process is then no
-child of the daemon: use `wait`, never os.waitpid. Methods and the command line start their processes themselves.
+A daemon with threads must not fork on illumos, so its spawner forks for it (solaris/spawner.py). The process is then
+not a child of the daemon: use `wait`, never os.waitpid. SMF methods and the command line start their processes
+directly.
 """
 
 import _thread
@@ -12,9 +13,9 @@ from typing import Any, Mapping, Optional, Protocol, Sequence
 
 from sundog.solaris.urgency import calm, for_children
 
-#: An entry of passwd(5), as the module pwd gives it.
+#: An entry of passwd(5), as the pwd module returns it.
 Account = Any
-#: A process's input (None: /dev/null), output and error output.
+#: The standard input (None: /dev/null), output and error of a process.
 Streams = Sequence[Optional[int]]
 FOREVER = float("inf")
 _FIRST_PAUSE_S = 0.001
@@ -22,7 +23,7 @@ _LONGEST_PAUSE_S = 0.02
 
 
 class ProcessStarter(Protocol):
-    """Starts processes in place of this one, and waits for them."""
+    """Starts processes on behalf of this process, and waits for them."""
 
     def start(
         self,
@@ -43,14 +44,14 @@ spawner: Optional[ProcessStarter] = None
 
 
 def start(argv: Sequence[str], environment: Mapping[str, str], streams: Optional[Streams] = None) -> int:
-    """Start `argv` in a process group of its own, outside the real-time class, and return its pid. Raises OSError.
+    """Start `argv` in its own process group, outside the real-time class, and return its pid. Raises OSError.
 
-    Without `streams` it inherits those of this process.
+    Without `streams`, the child inherits the streams of this process.
     """
     if spawner is not None:
         return spawner.start(argv, environment, streams or (0, 1, 2), None, None)
     if streams and _thread._count():
-        # Not for a method, which is alone and would pay for importing ctypes.
+        # An SMF method has no threads, and should not pay for importing ctypes.
         from sundog.solaris.unlocked import posix_spawn
 
         return posix_spawn(argv[0], argv, environment, ends=streams, sigdef=[signal.SIGPIPE], **for_children())
@@ -72,7 +73,7 @@ def start(argv: Sequence[str], environment: Mapping[str, str], streams: Optional
 def start_as(
     user: Account, folder: str, argv: Sequence[str], environment: Mapping[str, str], streams: Optional[Streams] = None
 ) -> int:
-    """As `start`, with the ids and groups of `user`, in `folder` and in a session of its own."""
+    """Like `start`, but with the ids and groups of `user`, in the directory `folder` and in its own session."""
     if spawner is not None:
         return spawner.start(argv, environment, streams or (0, 1, 2), user, folder)
     import subprocess
@@ -96,20 +97,20 @@ def start_as(
 
 
 def wait(pid: int, within_s: float = FOREVER) -> Optional[int]:
-    """The exit status, or minus the signal that ended it; None if it still runs after `within_s`.
+    """Wait for a process. Return its exit status, the negated number of the signal that killed it, or None on timeout.
 
-    Once it has returned a status, the pid is no longer valid.
+    The pid is no longer valid once a status has been returned.
     """
     if spawner is not None and spawner.is_parent_of(pid):
         return spawner.wait(pid, within_s)
     deadline = time.monotonic() + within_s
     pause_s = _FIRST_PAUSE_S
     while True:
-        ended, status = os.waitpid(pid, 0 if within_s == FOREVER else os.WNOHANG)
-        if ended:
+        exited, status = os.waitpid(pid, 0 if within_s == FOREVER else os.WNOHANG)
+        if exited:
             return os.waitstatus_to_exitcode(status)
-        left_s = deadline - time.monotonic()
-        if left_s <= 0:
+        remaining_s = deadline - time.monotonic()
+        if remaining_s <= 0:
             return None
-        time.sleep(min(pause_s, left_s))
+        time.sleep(min(pause_s, remaining_s))
         pause_s = min(pause_s * 2, _LONGEST_PAUSE_S)

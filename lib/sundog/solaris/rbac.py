@@ -1,4 +1,4 @@
-"""Who is at the other end of a local socket, and users' authorisations: getpeerucred(3C), auths(1), usermod(8)."""
+"""Identifies the peer of a local socket, and manages users' authorisations: getpeerucred(3C), auths(1), usermod(8)."""
 
 import functools
 import re
@@ -22,7 +22,7 @@ def is_user_name(text: str) -> bool:
 
 
 def peer_uid(connection: Any) -> Optional[int]:
-    """The effective uid of who has connected; None if it is not known, or the peer is in another zone."""
+    """Return the effective uid of the peer, or None if it is unknown or the peer is in another zone."""
     if sys.platform.startswith("sunos"):
         return ucred_uid(_libc(), connection.fileno())
     return int(struct.unpack("iII", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))[1])
@@ -36,6 +36,7 @@ def _libc() -> Any:
 
 
 def ucred_uid(libc: Any, descriptor: int) -> Optional[int]:
+    """Like `peer_uid`, with getpeerucred(3C) from `libc`."""
     import ctypes
 
     credentials = ctypes.c_void_p()
@@ -44,72 +45,72 @@ def ucred_uid(libc: Any, descriptor: int) -> Optional[int]:
     uid = libc.ucred_geteuid(credentials)
     zone = libc.ucred_getzoneid(credentials)
     libc.ucred_free(credentials)
-    # Root of a zone that has the socket mounted is not root here.
+    # The root user of a zone that has the socket mounted is not root in this zone.
     return uid & 0xFFFFFFFF if uid != -1 and zone == libc.getzoneid() else None
 
 
 def authorisations(run: Run, user: str) -> list[str]:
-    """All that the user holds, also by profiles and name services. Raises SundogError."""
-    # Solaris 11 takes these words for subcommands, and 'auths list' would tell root's own.
+    """Return all authorisations of a user, including those from profiles and name services. Raises SundogError."""
+    # Solaris 11 treats these names as subcommands, and 'auths list' would print the authorisations of root.
     if not is_user_name(user) or user in ("list", "info", "check", "add", "modify", "remove", "help"):
         return []
-    done = run([AUTHS, user], timeout_s=WITHIN_S)
-    if done.ok:
-        return done.out.replace(",", " ").split()
-    if re.search("No authorizations|No such user", done.out + done.err):
+    result = run([AUTHS, user], timeout_s=WITHIN_S)
+    if result.ok:
+        return result.out.replace(",", " ").split()
+    if re.search("No authorizations|No such user", result.out + result.err):
         return []
-    raise CommandFailed(done)
+    raise CommandFailed(result)
 
 
 def all_attributes(path: str = USER_ATTR) -> dict[str, dict[str, str]]:
-    """User -> the attributes on that user's line of user_attr(5). Raises SundogError."""
+    """Map each user to the attributes on that user's line of user_attr(5). Raises SundogError."""
     try:
         with open(path, encoding="utf-8", errors="replace") as file:
             lines = file.read().replace("\\\n", "").splitlines()
     except OSError as error:
         raise SundogError(f"{path}: {error.strerror}") from None
-    found: dict[str, dict[str, str]] = {}
+    attributes: dict[str, dict[str, str]] = {}
     for fields in (line.split(":", 4) for line in lines):
         if len(fields) == 5:
             pairs = (pair.partition("=") for pair in fields[4].split(";"))
-            found.setdefault(fields[0], {key.strip(): value for key, _, value in pairs})
-    return found
+            attributes.setdefault(fields[0], {key.strip(): value for key, _, value in pairs})
+    return attributes
 
 
 def own_attributes(user: str, path: str = USER_ATTR) -> dict[str, str]:
-    """The user's line of user_attr(5). Raises SundogError."""
+    """Return the attributes on the user's line of user_attr(5). Raises SundogError."""
     return all_attributes(path).get(user, {})
 
 
 def items(attributes: Mapping[str, str], key: str) -> list[str]:
-    """The entries of an attribute that is a list."""
-    return [one.strip() for one in attributes.get(key, "").split(",") if one.strip()]
+    """Return the entries of an attribute that holds a comma-separated list."""
+    return [name.strip() for name in attributes.get(key, "").split(",") if name.strip()]
 
 
 def assign(run: Run, user: str, names: Sequence[str], remove: bool, path: str = USER_ATTR) -> bool:
-    """Add authorisations to the user's own, or remove them. Returns whether that changed any. Raises SundogError."""
+    """Add authorisations to a user, or remove them. Return whether anything changed. Raises SundogError."""
     attributes = own_attributes(user, path)
-    had = attributes.get("auths", "").replace(",", " ").split()
-    wanted = [one for one in had if one not in names] if remove else list(dict.fromkeys([*had, *names]))
-    if wanted != had:
+    current = attributes.get("auths", "").replace(",", " ").split()
+    wanted = [name for name in current if name not in names] if remove else list(dict.fromkeys([*current, *names]))
+    if wanted != current:
         _modify(run, user, attributes, "-A", wanted)
-    return wanted != had
+    return wanted != current
 
 
 def add_profiles(run: Run, user: str, names: Sequence[str], path: str = USER_ATTR) -> bool:
-    """Add rights profiles to the user's own. Returns whether one was new. Raises SundogError."""
+    """Add rights profiles to a user. Return whether any was new. Raises SundogError."""
     attributes = own_attributes(user, path)
-    had = items(attributes, "profiles")
-    new = [one for one in names if one not in had]
+    current = items(attributes, "profiles")
+    new = [name for name in names if name not in current]
     if new:
-        _modify(run, user, attributes, "-P", had + new)
+        _modify(run, user, attributes, "-P", current + new)
     return bool(new)
 
 
 def _modify(run: Run, user: str, attributes: Mapping[str, str], option: str, names: Sequence[str]) -> None:
-    # The whole list is given: illumos does not know '-A +NAME'.
-    done = run(
+    # Pass the whole list, because illumos does not support '-A +NAME'.
+    result = run(
         [ROLEMOD if attributes.get("type") == "role" else USERMOD, option, ",".join(names), user], timeout_s=WITHIN_S
     )
-    if not done.ok:
-        raise CommandFailed(done, "a user of a name service gets authorisations there")
+    if not result.ok:
+        raise CommandFailed(result, "if the user comes from a name service, assign the authorisations there")

@@ -1,4 +1,4 @@
-"""Which release of its system a host runs, as far as `uname -v` tells one from a later one."""
+"""Reads and compares operating system releases, as far as `uname -v` gives them an order."""
 
 import re
 from typing import Optional
@@ -12,29 +12,34 @@ _KINDS = (re.compile(r"(\d+(?:\.\d+)+)$"), re.compile(r"omnios-r(\d+)\b"))
 
 
 def release(run: Run) -> str:
-    """Raises CommandFailed."""
-    done = run([UNAME, "-v"], timeout_s=LOOK_S)
-    if not done.ok:
-        raise CommandFailed(done)
-    return done.out.strip()
+    """Return the output of `uname -v`. Raises CommandFailed."""
+    result = run([UNAME, "-v"], timeout_s=LOOK_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    return result.out.strip()
 
 
 def is_solaris(run: Run) -> bool:
-    """Oracle Solaris, and not illumos? Raises CommandFailed."""
+    """Return whether the host runs Oracle Solaris rather than illumos. Raises CommandFailed."""
     return release(run).startswith("11.")
 
 
-def is_later(one: str, other: str) -> bool:
-    """Is `one` known to be a later release than `other`?"""
-    mine = _numbers(one)
-    others = _numbers(other)
-    return mine is not None and others is not None and mine[0] == others[0] and mine[1] > others[1]
+def is_later(candidate: str, other: str) -> bool:
+    """Return whether `candidate` is known to be a later release than `other`."""
+    candidate_version = _numbers(candidate)
+    other_version = _numbers(other)
+    return (
+        candidate_version is not None
+        and other_version is not None
+        and candidate_version[0] == other_version[0]
+        and candidate_version[1] > other_version[1]
+    )
 
 
 def _numbers(text: str) -> Optional[tuple[int, tuple[int, ...]]]:
-    """What kind of release it is, and its numbers."""
+    """Return the index of the matching pattern and the version numbers, or None if no pattern matches."""
     for kind, pattern in enumerate(_KINDS):
-        found = pattern.match(text)
-        if found:
-            return kind, tuple(int(part) for part in found.group(1).split("."))
+        match = pattern.match(text)
+        if match:
+            return kind, tuple(int(part) for part in match.group(1).split("."))
     return None

@@ -1,7 +1,7 @@
-"""Runs one of the host's commands to its end. Blocks; durations are seconds.
+"""Runs a command of the host with a timeout, and collects its output. Calls block, and durations are in seconds.
 
-Commands are named by their absolute path and run in the C locale, so that what they print can be read. Made of
-process.py and poll(2): an SMF method must not pay for importing subprocess.
+Commands are named by their absolute path, and run in the C locale so that their output can be parsed. The module is
+built on solaris/process.py and poll(2), because an SMF method must not pay for importing subprocess.
 """
 
 import errno
@@ -15,18 +15,19 @@ from sundog.errors import SundogError
 from sundog.solaris import process, unended
 
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin", "LC_ALL": "C"}
-#: How often an end is looked for while somebody else (a daemon that the command left behind) holds the pipes open.
+#: How often to check for the command's exit while another process, such as a daemon that it started, holds the pipes
+#: open.
 LOOK_EACH_S = 0.05
-#: So long after its SIGKILL a command is waited for; one that hangs in the kernel ends later, or never.
+#: How long to wait for a command after SIGKILL. A command that hangs in the kernel exits later, or never.
 KILLED_WITHIN_S = 1.5
-#: So many of one command may hang like that before it is not started again.
+#: A command is not started again while this many of its processes hang in the kernel.
 MOST_UNENDED = 4
-#: Of a command that may print no more than `most` what comes after this is counted and forgotten.
+#: If a command has an output limit (`most`), output beyond this size is counted but discarded.
 KEPT_BYTES = 4096
 
 
 class Done(NamedTuple):
-    """What came of a command. `rc` is its exit status, or minus the signal that ended it."""
+    """The result of a command. `rc` is its exit status, or the negated number of the signal that killed it."""
 
     argv: tuple[str, ...]
     rc: int
@@ -34,7 +35,7 @@ class Done(NamedTuple):
     err: str
     timed_out: bool
     took_s: float
-    flooded: bool = False  # it was killed for all that it printed, not for the time it took
+    flooded: bool = False  # True if the command was killed for too much output, not for its timeout
 
     @property
     def ok(self) -> bool:
@@ -42,42 +43,47 @@ class Done(NamedTuple):
 
     @property
     def said(self) -> str:
-        """All that it printed, as errors are looked for in it."""
+        """The error output followed by the standard output, in which adapters search for error messages."""
         return f"{self.err}\n{self.out}".strip()
 
     @property
     def last_line(self) -> str:
+        """The last line of the error output, or of the standard output if the error output is empty."""
         lines = (self.err.strip() or self.out.strip()).splitlines()
         return lines[-1].strip() if lines else ""
 
 
-#: What adapters call: run(argv, timeout_s=…, input=…).
+#: The function that adapters call: run(argv, timeout_s=…, input=…).
 Run = Callable[..., Done]
-#: Starts a command in a process group of its own: its words; what are its input (None: nothing), output and errors.
+#: Starts a command in its own process group. Takes argv and the descriptors of input (None: no input), output and
+#: error.
 Start = Callable[[Sequence[str], Optional[int], int, int], int]
 
 
 def named(argv: Sequence[str]) -> str:
-    """What an error calls a command. What a shell is given is an operator's own, and may have a secret in it."""
+    """Return a command as error messages show it.
+
+    A shell's script is omitted: an operator may have put a secret in it.
+    """
     return f"{argv[0]} -c …" if argv[0].endswith("/sh") and "-c" in argv[1:2] else " ".join(argv)
 
 
 class CommandFailed(SundogError):
-    """A command of the host failed in a way that its adapter knows no better word for."""
+    """A command of the host failed in a way for which its adapter has no more specific error."""
 
     def __init__(self, done: Done, remedy: str = "") -> None:
         name = named(done.argv)
-        how = f"did not end within {done.took_s:.0f} s" if done.timed_out else f"failed with status {done.rc}"
-        super().__init__(f"'{name}' {how}", remedy or f"run '{name}' by hand to see why", done.last_line or None)
+        problem = f"did not end within {done.took_s:.0f} s" if done.timed_out else f"failed with status {done.rc}"
+        super().__init__(f"'{name}' {problem}", remedy or f"run '{name}' by hand to see why", done.last_line or None)
         self.done = done
 
 
 class CommandNotRun(SundogError):
-    """The command cannot be started: the host has no process, memory or descriptor for it."""
+    """The command cannot be started, because the host is out of processes, memory or descriptors."""
 
 
 class CommandMissing(CommandNotRun):
-    """The host has not got the command, or not what runs it."""
+    """The command, or its interpreter, does not exist on this host."""
 
 
 def never() -> bool:
@@ -93,11 +99,12 @@ def run(
     start: Optional[Start] = None,
     most: Optional[int] = None,
 ) -> Done:
-    """Run `argv` and wait for it; past `timeout_s` it is killed with the processes of its group.
+    """Run `argv` and return its result. After `timeout_s` the command is killed together with its process group.
 
-    One that does not even end then, because it hangs in the kernel, is left behind. Raises CommandNotRun.
-    `over`: does nobody wait for it any more? It is killed then, too. So is what prints `most` bytes.
-    A command that fails is no error here: the adapter reads what it said.
+    A command that survives SIGKILL, because it hangs in the kernel, is left behind. The command is also killed when
+    `over` returns True (the caller has cancelled it), or when it has printed `most` bytes.
+
+    A non-zero exit status raises no error: the adapter interprets the output. Raises CommandNotRun.
     """
     return begin(argv, timeout_s=timeout_s, input=input, over=over, start=start, most=most)()
 
@@ -111,68 +118,71 @@ def begin(
     start: Optional[Start] = None,
     most: Optional[int] = None,
 ) -> Callable[[], Done]:
-    """The same in two steps: what comes back waits for it, and is to be called once."""
-    began = time.monotonic()
+    """Start a command as `run` does. Return a function that waits for the result and must be called exactly once."""
+    started_at = time.monotonic()
     _refuse_to_pile_up(argv)
-    ends: list[int] = []
+    pipe_fds: list[int] = []
     try:
         for _ in range(2 if input is None else 3):
-            ends += os.pipe()
-        pid = (start or spawn)(argv, None if input is None else ends[4], ends[1], ends[3])
+            pipe_fds += os.pipe()
+        pid = (start or spawn)(argv, None if input is None else pipe_fds[4], pipe_fds[1], pipe_fds[3])
     except OSError as error:
-        for end in ends:
-            os.close(end)
+        for fd in pipe_fds:
+            os.close(fd)
         raise _not_run(argv[0], error) from None
-    for end in ends[1], ends[3], *ends[4:5]:
-        os.close(end)
-    feed = None if input is None else ends[5]
-    conversation = Conversation(pid, argv, {ends[0]: [], ends[2]: []}, feed, (input or "").encode(), over, most)
+    for fd in pipe_fds[1], pipe_fds[3], *pipe_fds[4:5]:
+        os.close(fd)
+    stdin = None if input is None else pipe_fds[5]
+    running = Conversation(pid, argv, {pipe_fds[0]: [], pipe_fds[2]: []}, stdin, (input or "").encode(), over, most)
 
     def wait() -> Done:
-        timed_out = conversation.hold(began + timeout_s)
-        texts = [b"".join(parts).decode("utf-8", "replace") for parts in conversation.heard.values()]
+        timed_out = running.hold(started_at + timeout_s)
+        texts = [b"".join(parts).decode("utf-8", "replace") for parts in running.heard.values()]
         return Done(
-            tuple(argv), conversation.rc, texts[0], texts[1], timed_out, time.monotonic() - began, conversation.floods
+            tuple(argv), running.rc, texts[0], texts[1], timed_out, time.monotonic() - started_at, running.floods
         )
 
     return wait
 
 
 def _refuse_to_pile_up(argv: Sequence[str]) -> None:
-    """What is asked again and again must not fill the process table while a device hangs."""
+    """Raise CommandNotRun if too many processes of this command hang.
+
+    Repeated calls must not fill the process table.
+    """
     pids = unended.same(argv)
     if len(pids) >= MOST_UNENDED:
         raise CommandNotRun(
-            f"'{named(argv)}' is not started again: {len(pids)} of it were killed and have not ended",
-            f"they wait for a device: ps -fp {','.join(map(str, pids))}; iostat -En; a reset ends them",
+            f"'{named(argv)}' is not started again: {len(pids)} earlier runs were killed and have not exited",
+            f"they are blocked on a device: ps -fp {','.join(map(str, pids))}; iostat -En; a host reset ends them",
         )
 
 
 def _not_run(command: str, error: OSError) -> CommandNotRun:
-    what = f"{command} cannot be run: {error.strerror}"
+    message = f"{command} cannot be run: {error.strerror}"
     if error.errno in (errno.EAGAIN, errno.ENOMEM):
-        return CommandNotRun(what, "prstat -s rss and swap -s tell what fills this host")
+        return CommandNotRun(message, "'prstat -s rss' and 'swap -s' show what uses this host's memory")
     if error.errno in (errno.EMFILE, errno.ENFILE):
-        return CommandNotRun(what, f"pfiles {os.getpid()} tells what it has open")
-    # A script is missing, too, when its interpreter is.
-    return CommandMissing(what, f"ls -l {command}; if it is a script: head -1 {command}")
+        return CommandNotRun(message, f"'pfiles {os.getpid()}' lists the open files")
+    # A script is also reported as missing if its interpreter is missing.
+    return CommandMissing(message, f"ls -l {command}; if it is a script: head -1 {command}")
 
 
 def spawn(
     argv: Sequence[str], stdin: Optional[int], out: int, err: int, environment: Mapping[str, str] = ENVIRONMENT
 ) -> int:
-    """Start `argv` in a process group of its own; its pid, for process.wait. Raises OSError."""
+    """Start `argv` in its own process group, and return its pid for solaris/process.py to wait on. Raises OSError."""
     return process.start(argv, environment, (stdin, out, err))
 
 
 class Conversation:
-    """The pipes to a running command, until it has ended."""
+    """A running command, and the pipes to it."""
 
     def __init__(
         self,
         pid: int,
         argv: Sequence[str],
-        heard: dict[int, list[bytes]],
+        output: dict[int, list[bytes]],
         feed: Optional[int],
         text: bytes,
         over: Callable[[], bool],
@@ -180,7 +190,7 @@ class Conversation:
     ) -> None:
         self.pid = pid
         self.argv = argv
-        self.heard = heard
+        self.heard = output
         self.feed = feed
         self.text = text
         self.over = over
@@ -188,10 +198,10 @@ class Conversation:
         self.printed = 0
         self.rc = 0
         self.ended = self.killed = False
-        self.open = set(heard)
+        self.open = set(output)
         self.poll = select.poll()
-        for end in heard:
-            self.poll.register(end, select.POLLIN)
+        for fd in output:
+            self.poll.register(fd, select.POLLIN)
         if feed is not None:
             os.set_blocking(feed, False)
             self.poll.register(feed, select.POLLOUT)
@@ -201,38 +211,38 @@ class Conversation:
         return self.most is not None and self.printed >= self.most
 
     def hold(self, deadline: float) -> bool:
-        """Read, write and wait until the command has ended; True if it had to be killed."""
+        """Transfer data until the command exits, and close the pipes. Return True if the command had to be killed."""
         timed_out = not self.ends_by(deadline)
         if timed_out:
             self.kill()
         while not self.floods and self.exchange(0):
             continue
-        for end in (*self.open, *(() if self.feed is None else (self.feed,))):
-            os.close(end)
+        for fd in (*self.open, *(() if self.feed is None else (self.feed,))):
+            os.close(fd)
         return timed_out
 
     def ends_by(self, deadline: float) -> bool:
-        """Read, write and wait; has the command ended by that instant?"""
-        left = deadline - time.monotonic()
-        while not self.ended and left > 0 and not self.over() and (self.killed or not self.floods):
-            if not self.exchange(min(LOOK_EACH_S, left)):
+        """Transfer data until the command exits, at most until `deadline`. Return whether it has exited."""
+        remaining_s = deadline - time.monotonic()
+        while not self.ended and remaining_s > 0 and not self.over() and (self.killed or not self.floods):
+            if not self.exchange(min(LOOK_EACH_S, remaining_s)):
                 self.reap()
             if not self.open and not self.ended:
-                # It has closed its output, mostly because it is ending.
-                self.reap(min(LOOK_EACH_S, left))
-            left = deadline - time.monotonic()
+                # The command has closed its output, usually because it is about to exit.
+                self.reap(min(LOOK_EACH_S, remaining_s))
+            remaining_s = deadline - time.monotonic()
         if not self.ended:
             self.reap()
         return self.ended
 
     def kill(self) -> None:
-        """End it with its group. What a signal does not end is left behind, as if it had ended by it."""
+        """Kill the command and its process group. A command that survives is left behind, and reported as killed."""
         self.killed = True
         unended.add(self.pid, self.argv)
         try:
             os.killpg(self.pid, signal.SIGKILL)
         except ProcessLookupError:
-            # illumos says so of a group in which all have ended and nobody has waited for them yet.
+            # illumos reports this for a group whose processes have all exited but are not yet reaped.
             pass
         if self.ends_by(time.monotonic() + KILLED_WITHIN_S):
             unended.discard(self.pid)
@@ -241,36 +251,36 @@ class Conversation:
             unended.leave(self.pid)
 
     def exchange(self, wait_s: float) -> bool:
-        """Move what can be moved; False if nothing could within `wait_s`."""
+        """Read and write the pipes that are ready. Return False if none became ready within `wait_s`."""
         if not self.open:
             return False
         ready = self.poll.poll(max(wait_s, 0) * 1000)
-        for end, _ in ready:
-            if end == self.feed:
-                self.write(end)
+        for fd, _ in ready:
+            if fd == self.feed:
+                self.write(fd)
             else:
-                self.read(end)
+                self.read(fd)
         return bool(ready)
 
-    def read(self, end: int) -> None:
-        text = os.read(end, 65536)
+    def read(self, fd: int) -> None:
+        chunk = os.read(fd, 65536)
         if self.most is None or self.printed < KEPT_BYTES:
-            self.heard[end].append(text)
-        self.printed += len(text)
-        if not text:
-            self.open.discard(end)
-            self.poll.unregister(end)
-            os.close(end)
+            self.heard[fd].append(chunk)
+        self.printed += len(chunk)
+        if not chunk:
+            self.open.discard(fd)
+            self.poll.unregister(fd)
+            os.close(fd)
 
-    def write(self, end: int) -> None:
+    def write(self, fd: int) -> None:
         try:
-            self.text = self.text[os.write(end, self.text) :]
+            self.text = self.text[os.write(fd, self.text) :]
         except BrokenPipeError:
-            # It does not want to read more; what it makes of that is in its exit status.
+            # The command reads no more input. Its exit status shows whether that is an error.
             self.text = b""
         if not self.text:
-            self.poll.unregister(end)
-            os.close(end)
+            self.poll.unregister(fd)
+            os.close(fd)
             self.feed = None
 
     def reap(self, within_s: float = 0.0) -> None:

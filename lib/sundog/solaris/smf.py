@@ -1,4 +1,4 @@
-"""SMF through svcs(1), svcadm(8), svcprop(1) and svccfg(8). Acts and reads; never waits for a state."""
+"""Controls and queries SMF through svcs(1), svcadm(8), svcprop(1) and svccfg(8). It never waits for a state."""
 
 import os
 from functools import lru_cache
@@ -19,12 +19,13 @@ OFFLINE = "offline"
 ONLINE = "online"
 DEGRADED = "degraded"
 MAINTENANCE = "maintenance"
-#: What svcs shows for an instance that svc.startd has not taken up; "incomplete" only on Solaris.
+#: The states that svcs shows for an instance that svc.startd has not yet initialised. "incomplete" occurs only on
+#: Solaris.
 UNFINISHED = ("-", "uninitialized", "incomplete")
 
 
 class Seen(NamedTuple):
-    """An instance as svcs shows it; `next_state` is "-" where no method runs."""
+    """The state of an instance as svcs shows it. `next_state` is "-" if no method is running."""
 
     state: str
     next_state: str
@@ -35,13 +36,13 @@ class Seen(NamedTuple):
 
 
 class Restarter(NamedTuple):
-    """What svc.startd has noted of an instance, in its property group `restarter`."""
+    """The properties that svc.startd records for an instance, in the property group `restarter`."""
 
     state: str = ""
     next_state: str = "none"
-    reason: str = ""  # of its last change of state
+    reason: str = ""  # the reason for the last state change
     changed_at: str = ""
-    start_pid: str = ""  # of its last start method
+    start_pid: str = ""  # the pid of the last start method
 
     @property
     def is_moving(self) -> bool:
@@ -49,7 +50,11 @@ class Restarter(NamedTuple):
 
     @property
     def is_operators_request(self) -> bool:
-        """svc.startd keeps the first two through the start, and the third only until it begins (start_instance)."""
+        """Whether an operator requested the last state change.
+
+        svc.startd keeps the first two reasons throughout the start, and the third only until the start begins
+        (start_instance).
+        """
         return self.reason in ("restart_request", "clear_request", "enable_request")
 
 
@@ -63,42 +68,46 @@ _NOTED = {
 
 
 def restarter(run: Run, fmris: Sequence[str]) -> dict[str, Restarter]:
-    """By one svcprop; an instance that does not exist is left out. Raises CommandFailed."""
-    done = run([SVCPROP, "-f", "-p", "restarter", *fmris], timeout_s=PATIENCE_S)
-    if not done.ok and not done.out:
-        raise CommandFailed(done)
-    found: dict[str, dict[str, str]] = {}
-    for row in (line.split(None, 2) for line in done.out.splitlines()):
+    """Read the restarter properties with one svcprop call, omitting instances that do not exist.
+
+    Raises CommandFailed.
+    """
+    result = run([SVCPROP, "-f", "-p", "restarter", *fmris], timeout_s=PATIENCE_S)
+    if not result.ok and not result.out:
+        raise CommandFailed(result)
+    properties: dict[str, dict[str, str]] = {}
+    for row in (line.split(None, 2) for line in result.out.splitlines()):
         fmri, _, name = row[0].partition("/:properties/restarter/") if len(row) == 3 else ("", "", "")
         if name in _NOTED:
-            found.setdefault(fmri, {})[_NOTED[name]] = row[2].strip()
-    return {fmri: Restarter(**noted) for fmri, noted in found.items()}
+            properties.setdefault(fmri, {})[_NOTED[name]] = row[2].strip()
+    return {fmri: Restarter(**fields) for fmri, fields in properties.items()}
 
 
 def states(run: Run, *patterns: str) -> dict[str, Seen]:
-    """FMRI -> state of every instance that one of `patterns` names, by one svcs. Raises CommandFailed.
+    """Map each instance that matches one of `patterns` to its state, with one svcs call. Raises CommandFailed.
 
-    A pattern that matches nothing is no error: a host without any group has no instances.
+    A pattern that matches nothing is not an error: a host without any group has no instances.
     """
-    done = run([SVCS, "-H", "-o", "state,nstate,fmri", *patterns], timeout_s=PATIENCE_S)
-    if not done.ok and not (done.rc == 1 and only_unmatched(done.err)):
-        raise CommandFailed(done)
-    return dict(_seen(done.out))
+    result = run([SVCS, "-H", "-o", "state,nstate,fmri", *patterns], timeout_s=PATIENCE_S)
+    if not result.ok and not (result.rc == 1 and only_unmatched(result.err)):
+        raise CommandFailed(result)
+    return dict(_seen(result.out))
 
 
-@lru_cache(2)  # a monitor reads one answer for each of hundreds of resources
+@lru_cache(2)  # a monitor parses the same output for each of hundreds of resources
 def _seen(text: str) -> dict[str, Seen]:
     rows = (line.split() for line in text.splitlines())
     return {row[2]: Seen(row[0].rstrip("*"), row[1]) for row in rows if len(row) == 3}
 
 
 def explanation(run: Run, fmris: Sequence[str]) -> str:
-    """What `svcs -x` prints, or its complaint."""
-    done = run([SVCS, "-x", *fmris], timeout_s=PATIENCE_S)
-    return (done.out or done.err).strip()
+    """Return the output of `svcs -x`, or its error message."""
+    result = run([SVCS, "-x", *fmris], timeout_s=PATIENCE_S)
+    return (result.out or result.err).strip()
 
 
 def only_unmatched(err: str) -> bool:
+    """Return whether the error output of svcs reports nothing but patterns that match no instance."""
     lines = [line for line in err.splitlines() if line.strip()]
     return bool(lines) and all("doesn't match any instances" in line for line in lines)
 
@@ -109,41 +118,48 @@ def enable(run: Run, fmris: Sequence[str]) -> None:
 
 
 def disable(run: Run, fmris: Sequence[str], *, lasting: bool = False) -> None:
-    """Disable until the next boot, or with `lasting` also what was enabled for ever. Raises CommandFailed."""
+    """Disable until the next boot, or permanently with `lasting`. Raises CommandFailed."""
     act(run, "disable", [] if lasting else ["-t"], fmris)
 
 
 def enable_once(run: Run, fmri: str) -> None:
-    """Enable for good what its manifest leaves disabled, once: sundog/begun keeps that. Raises CommandFailed."""
+    """Permanently enable an instance that its manifest leaves disabled, but only the first time.
+
+    The property sundog/begun records that this was done. Raises CommandFailed.
+    """
     if values(run, fmri, "sundog/begun", current=True) == "false":
         act(run, "enable", [], [fmri])
         configure(run, f"select {fmri.rpartition(':')[0]}\nsetprop sundog/begun = boolean: true\n")
 
 
-def act(run: Run, verb: str, options: list[str], fmris: Sequence[str]) -> None:
+def act(run: Run, subcommand: str, options: list[str], fmris: Sequence[str]) -> None:
+    """Run an svcadm subcommand for these instances, if there are any. Raises CommandFailed."""
     if not fmris:
         return
-    done = run([SVCADM, verb, *options, *fmris], timeout_s=PATIENCE_S)
-    if not done.ok:
-        raise CommandFailed(done)
+    result = run([SVCADM, subcommand, *options, *fmris], timeout_s=PATIENCE_S)
+    if not result.ok:
+        raise CommandFailed(result)
 
 
 def values(run: Run, fmri: str, prop: str, *, current: bool = False) -> str:
-    """A property as svcprop prints it, "" if the instance has not got it; `current`: not the running snapshot's."""
-    done = run([SVCPROP, *(["-c"] if current else []), "-p", prop, fmri], timeout_s=PATIENCE_S)
-    if done.ok:
-        return done.out.strip()
-    if "Couldn't find property" in done.err:
+    """Return a property as svcprop prints it, or "" if the instance does not have it.
+
+    With `current`, read the current value instead of the one in the running snapshot.
+    """
+    result = run([SVCPROP, *(["-c"] if current else []), "-p", prop, fmri], timeout_s=PATIENCE_S)
+    if result.ok:
+        return result.out.strip()
+    if "Couldn't find property" in result.err:
         return ""
-    raise CommandFailed(done)
+    raise CommandFailed(result)
 
 
 def each(run: Run, prop: str, pattern: str) -> dict[str, str]:
-    """FMRI -> a property of one value, of the instances that match and have it. Raises CommandFailed."""
-    done = run([SVCPROP, "-f", "-p", prop, pattern], timeout_s=PATIENCE_S)
-    if not done.ok and not done.out and "doesn't match any entities" not in done.err:
-        raise CommandFailed(done)
-    return dict(_valued(done.out))
+    """Map each matching instance that has the single-valued property `prop` to its value. Raises CommandFailed."""
+    result = run([SVCPROP, "-f", "-p", prop, pattern], timeout_s=PATIENCE_S)
+    if not result.ok and not result.out and "doesn't match any entities" not in result.err:
+        raise CommandFailed(result)
+    return dict(_valued(result.out))
 
 
 @lru_cache(2)
@@ -153,12 +169,12 @@ def _valued(text: str) -> dict[str, str]:
 
 
 def quoted(value: str) -> str:
-    """A value in double quotes, as svccfg reads it."""
+    """Return a value in double quotes, escaped for svccfg."""
     return '"' + value.replace("\\", "\\\\").replace('"', '\\"') + '"'
 
 
 def unquoted(value: str) -> str:
-    """Without the backslashes by which svcprop keeps a value from the shell."""
+    """Return a value without the backslashes that svcprop adds to protect it from the shell."""
     import shlex
 
     try:
@@ -168,25 +184,26 @@ def unquoted(value: str) -> str:
 
 
 def enabled(run: Run, fmri: str) -> bool:
-    """Is the instance wanted to run at present? What is temporary, by svcadm -t or a milestone, goes first (smf(7)).
+    """Return whether the instance is enabled now. An instance that does not exist is not enabled.
 
-    One that is not there, or not any more, is not. Raises CommandFailed.
+    A temporary setting, made by `svcadm -t` or a milestone, takes precedence (smf(7)). Raises CommandFailed.
     """
     try:
-        said = values(run, fmri, "general_ovr/enabled", current=True) or values(
+        value = values(run, fmri, "general_ovr/enabled", current=True) or values(
             run, fmri, "general/enabled", current=True
         )
-    except CommandFailed as failed:
-        if "doesn't match any entities" not in failed.done.err:
+    except CommandFailed as error:
+        if "doesn't match any entities" not in error.done.err:
             raise
         return False
-    return said == "true"
+    return value == "true"
 
 
 def milestone(run: Run) -> str:
-    """Where svc.startd takes this host, or has taken it: "all", a milestone, or "none" as it goes down.
+    """Return the milestone that svc.startd is heading for or has reached: "all", a milestone, or "none" at shutdown.
 
-    It is written before the first instance is disabled for it (svc.startd, dgraph_set_runlevel). Raises CommandFailed.
+    svc.startd writes it before it disables the first instance for that milestone (dgraph_set_runlevel). Raises
+    CommandFailed.
     """
     return (
         values(run, RESTARTER, "options_ovr/milestone", current=True)
@@ -196,7 +213,7 @@ def milestone(run: Run) -> str:
 
 
 def configure(run: Run, batch: str) -> str:
-    """Give subcommands to svccfg, which stops at the first that fails; what they print. Raises CommandFailed."""
+    """Run a batch of svccfg subcommands, and return their output. Raises CommandFailed at the first that fails."""
     if not batch:
         return ""
     import tempfile
@@ -205,11 +222,11 @@ def configure(run: Run, batch: str) -> str:
         file.write(batch)
         file.flush()
         os.chmod(file.name, 0o600)
-        done = run([SVCCFG, "-f", file.name], timeout_s=BATCH_PATIENCE_S)
-    if not done.ok:
+        result = run([SVCCFG, "-f", file.name], timeout_s=BATCH_PATIENCE_S)
+    if not result.ok:
         raise CommandFailed(
-            done,
-            "svcs -a | grep sundog shows which instances there are; svcadm restart "
-            "svc:/system/manifest-import brings services that are missing",
+            result,
+            "'svcs -a | grep sundog' lists the instances; 'svcadm restart svc:/system/manifest-import' imports missing "
+            "services",
         )
-    return done.out
+    return result.out

@@ -1,12 +1,12 @@
-"""Starts the commands of a daemon with threads through a helper process that has none (spawner_main.py).
+"""Starts the commands of a multithreaded daemon through a single-threaded helper process (solaris/spawner_main.py).
 
-On illumos fork(2), vfork(2) and posix_spawn(3C) first stop all other threads of the caller, and wait for any that is in
-disk I/O (holdlwps in uts/common/os/lwp.c). One thread on a disk that pauses would stop the whole daemon at its next
-command. So such a daemon calls `enable` before it makes a thread, and does not fork afterwards.
+On illumos, fork(2), vfork(2) and posix_spawn(3C) first stop all other threads of the caller, and wait for any that is
+in disk I/O (holdlwps in uts/common/os/lwp.c). One thread on a stalled disk would stop the whole daemon at its next
+command. So such a daemon calls `enable` before it creates a thread, and does not fork afterwards.
 
-The spawner is in the daemon's process contract and scheduling class. One that a signal has stopped is continued; one
-that still does not answer is killed; one that has died is replaced at the next command. That is the daemon's only
-later fork.
+The spawner is in the daemon's process contract and scheduling class. If a signal has stopped the spawner, it is
+continued. If it still does not respond, it is killed. If it has died, it is replaced at the next command, which is the
+daemon's only later fork.
 """
 
 import contextlib
@@ -26,13 +26,14 @@ from sundog.solaris.log import log
 from sundog.solaris.urgency import for_children
 
 COMMAND = (sys.executable, "-IS", spawner_main.__file__)
-#: Whoever waits for the spawner sends it SIGCONT this often.
+#: A thread that waits for the spawner sends it SIGCONT at this interval.
 CONTINUE_EACH_S = 0.5
-#: It is killed after so many of those waits for one answer. They are counted, as the whole host may have been paused.
+#: The spawner is killed after this many intervals without a reply. Intervals are counted instead of time, because the
+#: whole host may have been paused.
 MOST_WAITS = 40
 #: A command that is still in exec(2) after this long counts as started, so that its timeout applies.
 EXEC_WITHIN_S = 5.0
-#: The exit code of a command whose real one was lost with the spawner.
+#: The exit code that is reported for a command whose real exit code was lost with the spawner.
 LOST = -signal.SIGKILL
 _PAUSE_S = 0.02
 _ATTEMPTS = 3
@@ -43,17 +44,20 @@ class SpawnerGone(Exception):
 
 
 class Spawner:
-    """The daemon's side. Any thread may call it; each command has sockets of its own, so none waits for another."""
+    """The daemon's client for the spawner.
+
+    It is thread-safe: each command has its own sockets, so none blocks another.
+    """
 
     def __init__(self) -> None:
         self.pid = 0
-        self._lock = threading.Lock()  # for `pid` and `_control`
+        self._lock = threading.Lock()  # protects `pid` and `_control`
         self._control: Optional[socket.socket] = None
-        self._statuses: dict[int, Optional[socket.socket]] = {}  # by pid; None: its spawner has died
+        self._statuses: dict[int, Optional[socket.socket]] = {}  # by pid; None if the command's spawner has died
         self._continued_at = 0.0
 
     def ensure_running(self) -> None:
-        """Start the spawner process unless it lives. Raises OSError."""
+        """Start the spawner process unless it is running. Raises OSError."""
         with self._lock:
             if self.pid and os.waitpid(self.pid, os.WNOHANG)[0]:
                 log(f"sundog: the spawner process {self.pid} has died; starting a new one")
@@ -75,11 +79,11 @@ class Spawner:
         user: Optional[process.Account],
         folder: Optional[str],
     ) -> int:
-        """As process.start. Raises OSError."""
+        """Start a command as solaris/process.py does, and return its pid. Raises OSError."""
         scheduler = for_children().get("scheduler")
         command = marshal.dumps(
             {
-                "argv": [os.fsencode(word) for word in argv],
+                "argv": [os.fsencode(arg) for arg in argv],
                 "environment": {os.fsencode(name): os.fsencode(value) for name, value in environment.items()},
                 "policy": scheduler[0] if scheduler else None,
                 "folder": os.fsencode(folder) if folder else None,
@@ -87,8 +91,8 @@ class Spawner:
             }
         )
         kind = spawner_main.SESSION if user else spawner_main.GROUP
-        with open(os.devnull, "rb", buffering=0) as nothing:
-            fds = [nothing.fileno() if fd is None else fd for fd in streams]
+        with open(os.devnull, "rb", buffering=0) as devnull:
+            fds = [devnull.fileno() if fd is None else fd for fd in streams]
             for _ in range(_ATTEMPTS):
                 self.ensure_running()
                 try:
@@ -101,23 +105,23 @@ class Spawner:
         return pid in self._statuses
 
     def wait(self, pid: int, within_s: float) -> Optional[int]:
-        """As process.wait."""
+        """Wait for a command as solaris/process.py does. Return its exit code, or None on timeout."""
         deadline = time.monotonic() + within_s
         while True:
-            left_s = max(deadline - time.monotonic(), 0.0)
-            code = self._exit_code(pid, min(left_s, CONTINUE_EACH_S))
+            remaining_s = max(deadline - time.monotonic(), 0.0)
+            code = self._exit_code(pid, min(remaining_s, CONTINUE_EACH_S))
             if code is not None:
                 del self._statuses[pid]
                 return code
             if time.monotonic() >= self._continued_at + CONTINUE_EACH_S:
                 self._continue()
-            if not left_s:
+            if not remaining_s:
                 return None
 
     def _exit_code(self, pid: int, within_s: float) -> Optional[int]:
         status = self._statuses[pid]
         if status is None:
-            # An orphan may finish its work, but nobody can tell whether it succeeded.
+            # An orphan may finish its work, but its exit code is lost.
             time.sleep(min(within_s, _PAUSE_S))
             return None if _exists(pid) else LOST
         if not _is_readable(status, within_s):
@@ -155,7 +159,7 @@ class Spawner:
                     socket.send_fds(self._control, [kind], fds)
                 return
             except BlockingIOError:
-                self._continue()  # hundreds of requests wait already
+                self._continue()  # hundreds of requests are already queued
                 time.sleep(_PAUSE_S)
             except ConnectionError:
                 raise SpawnerGone from None
@@ -178,7 +182,10 @@ class Spawner:
         self._signal(signal.SIGCONT)
 
     def _give_up(self) -> OSError:
-        """Kill a spawner that does not answer. One that hangs in the kernel is replaced only when it has ended."""
+        """Kill a spawner that does not respond, and return the error to raise.
+
+        A spawner that hangs in the kernel is replaced only after it has exited.
+        """
         self._signal(signal.SIGKILL)
         return OSError(errno.EAGAIN, "the spawner process does not answer")
 
@@ -189,7 +196,7 @@ class Spawner:
 
 
 def enable() -> None:
-    """From now on all commands of this process are started by a spawner. Call it before the first thread is made."""
+    """Start all further commands of this process through a spawner. Call this before the first thread is created."""
     if not hasattr(socket, "send_fds"):
         log(
             "sundog: warning: this Python cannot pass descriptors (socket.sendmsg), so on illumos a disk that pauses "
@@ -201,16 +208,16 @@ def enable() -> None:
             spawner.ensure_running()
 
 
-def _is_readable(line: socket.socket, within_s: float) -> bool:
+def _is_readable(sock: socket.socket, within_s: float) -> bool:
     poll = select.poll()
-    poll.register(line, select.POLLIN)
+    poll.register(sock, select.POLLIN)
     return bool(poll.poll(within_s * 1000))
 
 
-def _receive_number(line: socket.socket) -> Optional[int]:
-    """None if the other end has closed without sending one."""
+def _receive_number(sock: socket.socket) -> Optional[int]:
+    """Receive a number, or return None if the peer closed the socket without sending one."""
     try:
-        raw = line.recv(spawner_main.NUMBER_BYTES)
+        raw = sock.recv(spawner_main.NUMBER_BYTES)
     except ConnectionError:
         return None
     return int.from_bytes(raw, "big", signed=True) if raw else None

@@ -1,4 +1,4 @@
-"""The spawner process: it has no threads, and forks for the daemon that started it (spawner.py).
+"""The spawner process: it has no threads, and forks for the daemon that started it (solaris/spawner.py).
 
 Standard input is a socket to that daemon; the spawner exits when it closes. A request is one byte, GROUP or SESSION,
 with five descriptors: a setup socket, a status socket, and the command's input, output and error output.
@@ -36,11 +36,11 @@ def send_number(fd: int, number: int) -> None:
     try:
         posix.write(fd, number.to_bytes(NUMBER_BYTES, "big", signed=True))
     except OSError:
-        return  # the daemon no longer waits for it
+        return  # the daemon no longer waits for the number
 
 
 def execute(kind: bytes, setup: int, streams: "list[int]") -> None:
-    """In the child: become the command. Raises OSError, and EOFError if the daemon has given the request up."""
+    """Execute the command in the child. Raises OSError, and EOFError if the daemon has abandoned the request."""
     if kind == SESSION:
         posix.setsid()
     else:
@@ -80,7 +80,7 @@ class Server:
             self._poll.register(fd, select.POLLIN)
 
     def serve(self) -> None:
-        """Until the daemon has gone."""
+        """Serve requests until the daemon has exited."""
         while True:
             for fd, _ in self._poll.poll():
                 if fd == self._wakeup:
@@ -92,7 +92,7 @@ class Server:
                     return
 
     def _take_request(self) -> bool:
-        """False if the daemon has closed its socket."""
+        """Handle one request. Return False if the daemon has closed its socket."""
         try:
             kind, ancillary, _, _ = self._control.recvmsg(1, _socket.CMSG_SPACE(_DESCRIPTORS * NUMBER_BYTES))
         except OSError as error:
@@ -115,7 +115,8 @@ class Server:
             self._running[pid] = status
             return True
         try:
-            # Closed now and not by exec(2), which may hang: the daemon learns of the spawner's death from them.
+            # Close these now instead of at exec(2), which may hang. The daemon detects the spawner's death through
+            # them.
             for fd in (status, *self._running.values(), *self._reported):
                 posix.close(fd)
             posix.set_inheritable(setup, False)
@@ -124,7 +125,7 @@ class Server:
             _signal.signal(_signal.SIGPIPE, _signal.SIG_IGN)  # after a slow exec(2) the daemon has closed the socket
             send_number(setup, error.errno or errno.EINVAL)
         except ValueError:
-            send_number(setup, errno.EINVAL)  # a null byte in a word
+            send_number(setup, errno.EINVAL)  # a null byte in an argument
         finally:
             posix._exit(_CANNOT_EXECUTE)
 
@@ -146,7 +147,7 @@ class Server:
 def main() -> int:
     for number in _IGNORED:
         _signal.signal(number, _signal.SIG_IGN)
-    posix.closerange(3, posix.sysconf("SC_OPEN_MAX"))  # what the daemon inherited is not for its commands
+    posix.closerange(3, posix.sysconf("SC_OPEN_MAX"))  # commands must not get the descriptors that the daemon inherited
     Server().serve()
     return 0
 

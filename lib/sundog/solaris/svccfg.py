@@ -1,4 +1,4 @@
-"""Batches of svccfg(8) that create instances, with errors that name the subcommand that failed."""
+"""Runs svccfg(8) batches that create instances, and reports which subcommand failed."""
 
 import re
 from typing import AbstractSet, Sequence
@@ -10,30 +10,36 @@ from sundog.solaris.run import CommandFailed, Run
 MAX_TOKEN_BYTES = 1024
 _TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|[^\s"=()>]+')
 _PLACE = re.compile(r"svccfg(?: \(.*?, line (\d+)\))?: ")
-#: What `list` prints when an instance is selected.
+#: The line that `list` prints when an instance is selected.
 _LIST_OF_INSTANCE = ":properties"
 
 
 class BatchFailed(CommandFailed):
-    """svccfg stopped in a batch. The same fault gives the same text: it names no temporary file and no value."""
+    """A batch of svccfg failed.
+
+    The message names no temporary file and no value, so one fault always gives the same text.
+    """
 
     def __init__(self, failed: CommandFailed, batch: str) -> None:
         super().__init__(failed.done, failed.remedy)
-        said = failed.done.last_line
+        message = failed.done.last_line
         lines = batch.splitlines()
-        place = _PLACE.match(said)
-        number = int(place[1]) if place and place[1] else 0
-        self.said = said[place.end() :] if place else said or None
+        prefix = _PLACE.match(message)
+        line_number = int(prefix[1]) if prefix and prefix[1] else 0
+        self.said = message[prefix.end() :] if prefix else message or None
         if failed.done.timed_out:
             self.what = f"svccfg did not finish within {smf.BATCH_PATIENCE_S:g} s"
-        elif 0 < number <= len(lines):
-            self.what = f"svccfg refused '{_without_value(lines[number - 1])}'"
+        elif 0 < line_number <= len(lines):
+            self.what = f"svccfg refused '{_without_value(lines[line_number - 1])}'"
         else:
             self.what = f"svccfg failed with status {failed.done.rc}"
 
 
 def run_batch(run: Run, batch: str) -> str:
-    """What the subcommands print. Raises SundogError; with nothing done if a token is too long for svccfg."""
+    """Run a batch and return its output.
+
+    Raises SundogError, before anything is run if a token is too long for svccfg.
+    """
     selected = ""
     for line in batch.splitlines():
         selected = line.partition(" ")[2] if line.startswith("select ") else selected
@@ -51,21 +57,21 @@ def run_batch(run: Run, batch: str) -> str:
 
 
 def add_instances(run: Run, fmris: Sequence[str], existing: AbstractSet[str]) -> dict[str, set[str]]:
-    """Add those that do not exist; FMRI -> the names of its own property groups. Raises SundogError.
+    """Add the instances that do not exist. Map each FMRI to the names of its own property groups. Raises SundogError.
 
-    `existing` is what svcs showed, which may lack instances that an interrupted batch has left.
+    `existing` holds the instances that svcs showed. It may omit instances that an interrupted batch has left behind.
     """
     missing = [fmri for fmri in fmris if fmri not in existing]
     services = list(dict.fromkeys(fmri.rpartition(":")[0] for fmri in missing))
     hidden = {f"{service}:{name}" for service in services for name in _instance_names(run, service)}
     adding = [fmri.rpartition(":") for fmri in missing if fmri not in hidden]
-    printed = run_batch(
+    output = run_batch(
         run,
         "".join(f"select {service}\nadd {name}\n" for service, _, name in adding)
         + "".join(f"select {fmri}\nlist\nlistpg\n" for fmri in fmris),
     )
-    sections = printed.split(_LIST_OF_INSTANCE)[1:]
-    if len(sections) != len(fmris):  # this svccfg prints something else between them
+    sections = output.split(_LIST_OF_INSTANCE)[1:]
+    if len(sections) != len(fmris):  # this version of svccfg prints a different separator
         sections = [run_batch(run, f"select {fmri}\nlistpg\n") for fmri in fmris]
     return {fmri: set(_first_words(section)) for fmri, section in zip(fmris, sections)}
 

@@ -1,7 +1,7 @@
-"""Commands that were killed and have not ended: a process that waits in the kernel for a device takes no signal.
+"""Tracks commands that were killed but have not exited, because they are blocked on a device in the kernel.
 
-They were started by this process, so this list is one for the whole of it. Threads share it without a lock: a pid is
-taken out before it is waited for, so no two threads wait for the same one.
+This process started the commands, so there is one list for the whole process. Threads share it without a lock: a pid is
+removed from the list before it is waited for, so no two threads wait for the same pid.
 """
 
 from typing import Sequence
@@ -9,34 +9,34 @@ from typing import Sequence
 from sundog.solaris import process
 
 _killed: dict[int, tuple[str, ...]] = {}
-_left: list[int] = []  # those of them that nobody waits for any more
+_left: list[int] = []  # the killed processes for which no thread waits any more
 
 
 def add(pid: int, argv: Sequence[str]) -> None:
-    """It has been sent SIGKILL; who sent it still waits for its end."""
+    """Record a process that is being sent SIGKILL. The sender still waits for its exit."""
     _killed[pid] = tuple(argv)
 
 
 def leave(pid: int) -> None:
-    """Nobody waits for its end any more: it is looked at when somebody asks."""
+    """Record that the sender no longer waits for the process. The next query checks whether it has exited."""
     _left.append(pid)
 
 
 def discard(pid: int) -> None:
-    """It has ended."""
+    """Forget a process that has exited."""
     _killed.pop(pid, None)
 
 
 def same(argv: Sequence[str]) -> list[int]:
-    """The pids of those that are this command; one that has ended meanwhile is none of them."""
+    """Return the pids of the stuck processes that run exactly this command."""
     _reap()
-    return sorted(pid for pid, words in list(_killed.items()) if words == tuple(argv))
+    return sorted(pid for pid, args in list(_killed.items()) if args == tuple(argv))
 
 
 def about(path: str) -> list[int]:
-    """The pids of those that have this path among their words."""
+    """Return the pids of the stuck processes that have `path` among their arguments."""
     _reap()
-    return sorted(pid for pid, words in list(_killed.items()) if path in words)
+    return sorted(pid for pid, args in list(_killed.items()) if path in args)
 
 
 def _reap() -> None:
@@ -44,7 +44,7 @@ def _reap() -> None:
         try:
             pid = _left.pop(0)
         except IndexError:
-            # Another thread looks at the rest.
+            # Another thread is checking the remaining processes.
             return
         if process.wait(pid, 0) is not None:
             discard(pid)

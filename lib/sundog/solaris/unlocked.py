@@ -1,7 +1,8 @@
-"""posix_spawn(3C) without Python's lock, for a process with threads. Only process.py and spawner.py call it.
+"""Calls posix_spawn(3C) without holding the GIL, for a process with threads.
 
-os.posix_spawn holds the lock until exec(2) is through, which may have to read a disk that pauses. This does not help on
-illumos, where the kernel itself stops the other threads for that long: daemons use a spawner (spawner.py).
+Only solaris/process.py and solaris/spawner.py use this module. os.posix_spawn holds the GIL until exec(2) has finished,
+which may have to read a stalled disk. Releasing the GIL does not help on illumos, where the kernel itself stops the
+other threads for that long, so daemons use a spawner.
 """
 
 import ctypes
@@ -9,7 +10,7 @@ import os
 from typing import Iterable, Mapping, Optional, Sequence
 
 _LIBC = ctypes.CDLL(None)
-_ROOM = 1024  # bytes, more than any of spawn.h's and signal.h's objects has
+_ROOM = 1024  # larger than any object in spawn.h and signal.h
 # spawn.h of illumos, Solaris and glibc
 _SETPGROUP = 0x02
 _SETSIGDEF = 0x04
@@ -25,23 +26,23 @@ def posix_spawn(
     sigdef: Iterable[int],
     scheduler: Optional[tuple[int, os.sched_param]] = None,
 ) -> int:
-    """The pid of `path` in a process group of its own. Raises OSError.
+    """Start `path` in its own process group, and return its pid. Raises OSError.
 
-    `ends`: what are its descriptors 0, 1, 2, …; None: /dev/null, to read.
+    `ends` lists the child's descriptors 0, 1, 2 and so on. None stands for /dev/null, opened for reading.
     """
     actions, attributes, signals = (ctypes.create_string_buffer(_ROOM) for _ in range(3))
     _must(_LIBC.posix_spawn_file_actions_init(actions))
     _must(_LIBC.posix_spawnattr_init(attributes))
     try:
-        for number, end in enumerate(ends):
+        for number, fd in enumerate(ends):
             _must(
                 _LIBC.posix_spawn_file_actions_addopen(actions, number, b"/dev/null", os.O_RDONLY, 0)
-                if end is None
-                else _LIBC.posix_spawn_file_actions_adddup2(actions, end, number)
+                if fd is None
+                else _LIBC.posix_spawn_file_actions_adddup2(actions, fd, number)
             )
         _LIBC.sigemptyset(signals)
-        for one in sigdef:
-            _LIBC.sigaddset(signals, int(one))
+        for signal_number in sigdef:
+            _LIBC.sigaddset(signals, int(signal_number))
         _must(_LIBC.posix_spawnattr_setsigdefault(attributes, signals))
         _must(_LIBC.posix_spawnattr_setpgroup(attributes, 0))
         if scheduler is not None:
@@ -67,10 +68,10 @@ def posix_spawn(
 
 
 def _must(number: int) -> None:
-    """These functions return errno, 0 for success."""
+    """Raise OSError unless `number`, the errno that a spawn function returned, is 0."""
     if number:
         raise OSError(number, os.strerror(number))
 
 
-def _strings(words: Sequence[str]) -> "ctypes.Array[ctypes.c_char_p]":
-    return (ctypes.c_char_p * (len(words) + 1))(*map(os.fsencode, words), None)
+def _strings(strings: Sequence[str]) -> "ctypes.Array[ctypes.c_char_p]":
+    return (ctypes.c_char_p * (len(strings) + 1))(*map(os.fsencode, strings), None)

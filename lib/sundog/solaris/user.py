@@ -1,6 +1,6 @@
-"""Runs a command of an operator's own, as one of the host's users: what it prints and how it ends is not known before.
+"""Runs an operator's command as a user of the host. Nothing is assumed about the command's output or exit status.
 
-Its environment is what SMF gives its methods, not the one in which the host's own commands are run.
+The command gets the environment that SMF gives its methods, not the one in which the host's own commands run.
 """
 
 import os
@@ -10,7 +10,7 @@ from typing import Any, Mapping, Optional, Sequence
 from sundog.solaris import process
 from sundog.solaris.run import Done, run, spawn
 
-#: Who prints so much does not come to the point, and is killed.
+#: A command that prints this much is killed.
 MOST_BYTES = 1_000_000
 PATH = "/usr/sbin:/usr/bin"
 LOGIN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "login.py")
@@ -23,26 +23,30 @@ def start_as(
     environment: Mapping[str, str],
     streams: Optional[process.Streams] = None,
 ) -> int:
-    """As process.start_as, and in the user's project and with the user's privileges, as after a login.
+    """Start a command as `user`, in the user's project and with the user's privileges, as after a login. Return its
+    pid.
 
-    Where the host refuses those, the process says why and exits with status 126.
+    If the host refuses the project or the privileges, the process prints the reason and exits with status 126.
     """
     if not sys.platform.startswith("sunos"):
         return process.start_as(user, folder, argv, environment, streams)
     import pwd
 
     locale = f"LC_CTYPE={environment['LC_CTYPE']}" if "LC_CTYPE" in environment else "-"
-    words = [sys.executable, "-IS", LOGIN, user.pw_name, locale, *argv]
-    return process.start_as(pwd.getpwuid(os.geteuid()), folder, words, environment, streams)
+    login_argv = [sys.executable, "-IS", LOGIN, user.pw_name, locale, *argv]
+    return process.start_as(pwd.getpwuid(os.geteuid()), folder, login_argv, environment, streams)
 
 
 def run_as(user: Any, argv: Sequence[str], *, timeout_s: float) -> Done:
-    """As run(). `user`: an entry of passwd(5), or None for whoever runs this. Of the output the beginning is kept."""
+    """Run a command as `user`, an entry of passwd(5), or as the current user if that is None.
 
-    def start(words: Sequence[str], stdin: Optional[int], out: int, err: int) -> int:
+    Only the beginning of the output is kept.
+    """
+
+    def start(args: Sequence[str], stdin: Optional[int], out: int, err: int) -> int:
         if user is None:
-            return spawn(words, stdin, out, err, {"PATH": PATH})
+            return spawn(args, stdin, out, err, {"PATH": PATH})
         environment = {"PATH": PATH, "HOME": user.pw_dir, "LOGNAME": user.pw_name, "USER": user.pw_name}
-        return start_as(user, "/", words, environment, (None, out, err))
+        return start_as(user, "/", args, environment, (None, out, err))
 
     return run(argv, timeout_s=timeout_s, start=start, most=MOST_BYTES)

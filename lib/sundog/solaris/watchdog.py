@@ -1,4 +1,4 @@
-"""A controller's watchdog as ipmitool(1) reaches it: where the command is, how it is called, what the host lacks."""
+"""Locates ipmitool(1), checks its prerequisites, and builds its command line for the BMC watchdog."""
 
 import os
 import shutil
@@ -8,22 +8,21 @@ from sundog.config.model import Watchdog
 
 #: Pre-timeout interrupts of Set Watchdog Timer (IPMI 2.0, 27.6, byte 2).
 INTERRUPTS = {"none": 0, "nmi": 2, "message": 3}
-#: The drivers of the host's own controller, by the interface that speaks to them: Solaris has the first, illumos on x86
-#: the second.
+#: The driver for the host's own BMC, by ipmitool interface. Solaris has the first, and illumos on x86 the second.
 DRIVERS = {"bmc": "/dev/bmc", "open": "/dev/ipmi0"}
-#: Of a password IPMI 2.0 takes so many bytes (22.30), and ipmitool -f reads no more.
+#: The longest password that IPMI 2.0 accepts (22.30). `ipmitool -f` reads no more than this.
 PASSWORD_BYTES = 20
 #: Solaris 11.4 delivers the first, illumos distributions one of the others.
 _IPMITOOL = ("/usr/sbin/ipmitool", "/usr/bin/ipmitool", "/opt/ooce/bin/ipmitool")
 
 
 def program() -> Optional[str]:
-    """Where ipmitool is on this host."""
+    """Return the path of ipmitool, or None if it is not installed."""
     return next((path for path in _IPMITOOL if shutil.which(path)), None)
 
 
 def unread(path: str) -> str:
-    """Why ipmitool would read another password from this file than it has, as the end of a sentence; "": it does not.
+    """Return why ipmitool would misread the password in this file, as the end of a sentence, or "" if it would not.
 
     Raises OSError.
     """
@@ -39,30 +38,30 @@ def unread(path: str) -> str:
 
 
 def missing(watchdog: Watchdog) -> list[str]:
-    """What this host lacks to reach its controller, as sentences."""
-    lacks = []
+    """Return a message for each prerequisite of the watchdog that is missing on this host."""
+    problems = []
     if program() is None:
-        lacks.append("protection.watchdog: there is no ipmitool on this host; pkg install ipmitool")
+        problems.append("protection.watchdog: there is no ipmitool on this host; pkg install ipmitool")
     path = watchdog.password_file
     if path and not os.path.isfile(path):
-        lacks.append(f"protection.watchdog.password_file: {path} is not there; write the controller's password into it")
+        problems.append(f"protection.watchdog.password_file: {path} does not exist; write the BMC's password into it")
     elif path and os.stat(path).st_mode & 0o077:
-        lacks.append(f"protection.watchdog.password_file: {path} can be read by others; chmod 600 {path}")
+        problems.append(f"protection.watchdog.password_file: {path} can be read by others; chmod 600 {path}")
     elif path and unread(path):
-        lacks.append(f"protection.watchdog.password_file: {path} {unread(path)}")
-    return lacks
+        problems.append(f"protection.watchdog.password_file: {path} {unread(path)}")
+    return problems
 
 
 def own(interface: str) -> str:
-    """The interface of the host's own controller: the one that is asked for, or the one that there is a driver for."""
-    there = [name for name, device in DRIVERS.items() if os.path.exists(device)]
-    return interface if interface in there or not there else there[0]
+    """Return the ipmitool interface for the local BMC: `interface`, unless only the other one has a driver."""
+    available = [name for name, device in DRIVERS.items() if os.path.exists(device)]
+    return interface if interface in available or not available else available[0]
 
 
 def ipmitool(watchdog: Watchdog, node: str) -> list[str]:
-    """How ipmitool(1) is called for this node's controller, without the command.
+    """Return the ipmitool(1) command line for this node's BMC, without the subcommand.
 
-    One try, as failfast tries again by itself.
+    ipmitool makes only one attempt, because failfast retries by itself.
     """
     tool = program() or _IPMITOOL[0]
     if watchdog.interface != "lanplus":

@@ -1,1 +1,1 @@
-"""sundogd --witness: a vote on a third host."""
+"""sundogd --witness: a quorum device that runs on a host outside the cluster."""

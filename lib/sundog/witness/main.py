@@ -1,7 +1,8 @@
-"""`sundogd --witness`: a witness on any Unix host; needs Python's standard library and PyYAML.
+"""The entry point of `sundogd --witness`. It runs on any Unix host, and needs only the standard library and PyYAML.
 
-Exit status: 0 ended on request, or --check found nothing wrong; 1 tried again by whoever runs it; 2 usage; 96 the file
-or a key is wrong, or another witness serves the directory (SMF: maintenance).
+Exit status: 0 if stopped on request, or if --check found no problem; 1 for a failure after which the witness may be
+restarted; 2 for a usage error; 96 if the configuration or a key is invalid, or another witness uses the directory (SMF:
+maintenance).
 """
 
 import argparse
@@ -27,8 +28,8 @@ MISCONFIGURED = 96
 CONFIG = "/etc/sundog/witness.yaml"
 NOT_HERE = "name an address of this host: 'ipadm show-addr' or 'ip address' lists them"
 REMEDIES = {
-    errno.EADDRINUSE: "end what listens there, or choose another port",
-    errno.EACCES: "choose a port from 1024 on",
+    errno.EADDRINUSE: "stop the program that listens there, or choose another port",
+    errno.EACCES: "choose a port of 1024 or higher",
 }
 
 
@@ -37,54 +38,57 @@ def say(text: str) -> None:
 
 
 def parser() -> argparse.ArgumentParser:
-    made = argparse.ArgumentParser(
+    result = argparse.ArgumentParser(
         prog="sundogd --witness",
         formatter_class=argparse.RawDescriptionHelpFormatter,
-        description="Vote for Sundog clusters on a host that runs none of their groups.",
+        description="Run a witness: a quorum device for Sundog clusters, on a host that runs none of their groups.",
         epilog="example:\n  sundogd --witness --config /etc/sundog/witness.yaml --check && sundogd --witness\n\n"
-        "exit status: 0 ended on request, or --check found nothing wrong; 1 failed, and may be started again;\n"
-        "2 wrong usage; 96 the file or a key is wrong, which is said with its place",
+        "exit status: 0 stopped on request, or --check found no problem; 1 failed, and may be restarted;\n"
+        "2 usage error; 96 the file or a key is invalid (the message gives the location)",
     )
-    made.add_argument("--witness", action="store_true", required=True, help="be a witness, not a node's coordinator")
-    made.add_argument("--config", default=CONFIG, metavar="FILE", help=f"default: {CONFIG}")
-    made.add_argument("--check", action="store_true", help="check the file, its address and its keys, and end")
-    made.add_argument("--json", action="store_true", help="with --check: print the outcome as JSON")
-    return made
+    result.add_argument(
+        "--witness", action="store_true", required=True, help="run as a witness instead of a node's coordinator"
+    )
+    result.add_argument("--config", default=CONFIG, metavar="FILE", help=f"default: {CONFIG}")
+    result.add_argument("--check", action="store_true", help="check the file, its address and its keys, then exit")
+    result.add_argument("--json", action="store_true", help="with --check: print the result as JSON")
+    return result
 
 
 async def serve(settings: Settings, path: str) -> int:
+    """Run the witness until SIGTERM or SIGINT, and return the exit status."""
     server = WitnessServer(settings, say)
     error = refused(settings)
     if error is not None:
-        # No ConfigProblem, which ends the attempts: the address may come up later.
+        # A ConfigProblem would stop SMF's retries, but the address may come up later.
         raise SundogError(str(unheard(settings, path, error)))
-    over = asyncio.Event()
+    stopping = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
-        asyncio.get_running_loop().add_signal_handler(number, over.set)
+        asyncio.get_running_loop().add_signal_handler(number, stopping.set)
     await server.open()
     served = server.clusters.values()
     say(
-        f"witness of {', '.join(one.name for one in served)} on {settings.address} port {settings.port}; lives: "
-        + ", ".join(f"{one.name} {one.store.life}" for one in served)
+        f"witness of {', '.join(cluster.name for cluster in served)} on {settings.address} port {settings.port}; "
+        "store IDs: " + ", ".join(f"{cluster.name} {cluster.store.life}" for cluster in served)
     )
-    await over.wait()
+    await stopping.wait()
     await server.close()
     return OK
 
 
 def refused(settings: Settings) -> Optional[OSError]:
-    """What the system says to listening at the address and port of `settings`; None: it can be done."""
-    with socket.socket(socket.AF_INET6 if ":" in settings.address else socket.AF_INET) as trial:
-        trial.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    """Try to bind the address and port of `settings`. Return the error, or None on success."""
+    with socket.socket(socket.AF_INET6 if ":" in settings.address else socket.AF_INET) as sock:
+        sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
-            trial.bind((settings.address, settings.port))
+            sock.bind((settings.address, settings.port))
         except OSError as error:
             return error
     return None
 
 
 def unheard(settings: Settings, path: str, error: OSError) -> Problem:
-    """`refused`, at its place in the file at `path`."""
+    """Return an error of `refused` as a problem at its position in the file `path`."""
     return Problem(
         ERROR,
         path,
@@ -95,42 +99,44 @@ def unheard(settings: Settings, path: str, error: OSError) -> Problem:
 
 
 def check(path: str, as_json: bool) -> int:
-    """Say everything that is wrong with the file, its address and its keys."""
+    """Print all problems with the file, its address and its keys, and return the exit status."""
     import json
 
-    wrong = problems(path)
+    all_problems = problems(path)
     if as_json:
-        sys.stdout.write(json.dumps({"ok": not wrong, "problems": [one.plain() for one in wrong]}) + "\n")
+        sys.stdout.write(
+            json.dumps({"ok": not all_problems, "problems": [problem.plain() for problem in all_problems]}) + "\n"
+        )
     else:
-        sys.stdout.write(("\n".join(map(str, wrong)) or f"{path}: good") + "\n")
-    return MISCONFIGURED if wrong else OK
+        sys.stdout.write(("\n".join(map(str, all_problems)) or f"{path}: good") + "\n")
+    return MISCONFIGURED if all_problems else OK
 
 
 def problems(path: str) -> list[Problem]:
-    """All that is wrong with the file, or else with the address and the keys that it names."""
+    """Return the problems in the file or, if it is valid, those with the address and keys that it names."""
     try:
         settings = load(path)
     except ConfigError as error:
         return list(error.problems)
-    said = refused(settings)
-    # The witness itself may run already.
-    found = [] if said is None or said.errno == errno.EADDRINUSE else [unheard(settings, path, said)]
+    bind_error = refused(settings)
+    # The port may be in use because the witness is already running.
+    result = [] if bind_error is None or bind_error.errno == errno.EADDRINUSE else [unheard(settings, path, bind_error)]
     for cluster, key_file in settings.key_files.items():
         try:
             load_key(key_file)
             must_be_ours(key_file)
         except ConfigProblem as error:
-            found.append(Problem(ERROR, path, settings.places[cluster], error.what, error.remedy))
-    return found
+            result.append(Problem(ERROR, path, settings.places[cluster], error.what, error.remedy))
+    return result
 
 
 def main(arguments: list[str]) -> int:
-    given = parser().parse_args(arguments)
-    if given.check:
-        return printing("sundogd", lambda: check(given.config, given.json))
+    options = parser().parse_args(arguments)
+    if options.check:
+        return printing("sundogd", lambda: check(options.config, options.json))
     raise_limit()
     try:
-        return asyncio.run(serve(load(given.config), given.config))
+        return asyncio.run(serve(load(options.config), options.config))
     except ConfigProblem as error:
         say(str(error))
         return MISCONFIGURED

@@ -1,8 +1,8 @@
-"""The witness: keeps a block of every node for many clusters, and answers each node with all of its cluster's.
+"""The witness server: stores one block per node for each cluster, and replies to a node with all blocks of its cluster.
 
-It decides nothing and knows no node: a name and the cluster's key are enough. What is written is durable before the
-answer leaves. A node has one connection; a newer one ends the older, so that nothing written late on the older one
-counts.
+The witness decides nothing and has no list of nodes: a node needs only a name and the cluster key. A write is durable
+before the reply is sent. Each node has one connection. A newer connection closes the older one, so that a delayed write
+on the older one has no effect.
 """
 
 import asyncio
@@ -23,15 +23,15 @@ from sundog.solaris.lock import OnlyOne
 from sundog.witness.store import MOST_WRITERS, StoreFailed, WitnessStore
 
 _SILENT_FOR_S = 300.0
-#: A folder that could not be opened is tried again.
+#: The interval between attempts to open a cluster's directory after a failure.
 _AGAIN_S = 30.0
-_MOST_REQUEST = 80 * 1024  # a block and what stands around it
+_MOST_REQUEST = 80 * 1024  # a block and its envelope
 
 Say = Callable[[str], None]
 
 
 class Served:
-    """One cluster of this witness."""
+    """One cluster that this witness serves."""
 
     def __init__(self, name: str, key: bytes, store: WitnessStore) -> None:
         self.name = name
@@ -42,8 +42,10 @@ class Served:
 
 
 class WitnessServer:
-    """Serves `settings` until `close`. Raises ConfigProblem when no key can be used and for a directory that another
-    witness serves, StoreFailed, OSError."""
+    """Serves the clusters in `settings` until `close`.
+
+    Raises ConfigProblem if no key is usable or another witness uses the directory, and StoreFailed, OSError.
+    """
 
     def __init__(self, settings: Settings, say: Say) -> None:
         self.settings = settings
@@ -51,12 +53,12 @@ class WitnessServer:
         self.door = Door()
         self.pool = ThreadPoolExecutor(4, thread_name_prefix="store")
         self.clusters: dict[bytes, Served] = {}
-        self.unusable: set[bytes] = set()  # clusters whose files cannot be used: the others are served
+        self.unusable: set[bytes] = set()  # clusters whose files are unusable; the others are still served
         self._open: set["Connection"] = set()
         self._server: Optional[asyncio.AbstractServer] = None
         self._said: dict[tuple[str, str], float] = {}
         self._trying: list["asyncio.Task[None]"] = []
-        self._unopened: dict[str, bytes] = {}  # key of each cluster whose folder could not be opened
+        self._unopened: dict[str, bytes] = {}  # the key of each cluster whose directory could not be opened
         keys = self._keys()
         self._lock = self._alone()
         for name, key in keys.items():
@@ -69,7 +71,7 @@ class WitnessServer:
                 self._refrain(name, str(error))
 
     def _keys(self) -> dict[str, bytes]:
-        """Of each cluster whose key can be used."""
+        """Return the keys of the clusters whose key file is usable."""
         keys: dict[str, bytes] = {}
         for name, file in self.settings.key_files.items():
             try:
@@ -77,28 +79,33 @@ class WitnessServer:
             except ConfigProblem as error:
                 self._refrain(name, f"{error}; then start the witness again")
         if not keys:
-            raise ConfigProblem("no cluster has a key that can be used", "sundogd --witness --check tells why")
+            raise ConfigProblem("no cluster has a key that can be used", "'sundogd --witness --check' shows the reason")
         return keys
 
     def _alone(self) -> OnlyOne:
-        """Two would write the same blocks, each with numbers of its own. No cluster has a name like this file's."""
-        folder = self.settings.directory
+        """Lock the directory, because two witnesses would write the same blocks with independent write numbers.
+
+        No cluster can have the name of the lock file.
+        """
+        directory = self.settings.directory
         try:
-            os.makedirs(folder, 0o700, exist_ok=True)
-            found = os.stat(folder)
-            if found.st_uid not in (0, os.geteuid()) or found.st_mode & 0o022:
+            os.makedirs(directory, 0o700, exist_ok=True)
+            status = os.stat(directory)
+            if status.st_uid not in (0, os.geteuid()) or status.st_mode & 0o022:
                 self.say(
-                    f"warning: other users can replace the votes in {folder}; to prevent that, run "
-                    f"'chown root {folder}; chmod 700 {folder}'"
+                    f"warning: other users can replace the votes in {directory}; to prevent that, run "
+                    f"'chown root {directory}; chmod 700 {directory}'"
                 )
             return OnlyOne(
-                os.path.join(folder, ".witness.lock"),
-                f"another witness serves {folder}",
-                "end it, or give each witness.yaml a directory of its own",
-                os.path.join(folder, ".lock"),
+                os.path.join(directory, ".witness.lock"),
+                f"another witness serves {directory}",
+                "stop it, or give each witness.yaml its own directory",
+                os.path.join(directory, ".lock"),
             )
         except OSError as error:
-            raise StoreFailed(f"{folder}: {error.strerror}", f"ls -ld {folder} tells what it is, and whose") from None
+            raise StoreFailed(
+                f"{directory}: {error.strerror}", f"check its type and owner with 'ls -ld {directory}'"
+            ) from None
 
     def _store(self, name: str) -> WitnessStore:
         return WitnessStore(os.path.join(self.settings.directory, name))
@@ -107,9 +114,9 @@ class WitnessServer:
         self.clusters[cluster_id(name)] = Served(name, key, store)
         self.unusable.discard(cluster_id(name))
 
-    def _refrain(self, name: str, why: str) -> None:
+    def _refrain(self, name: str, reason: str) -> None:
         self.unusable.add(cluster_id(name))
-        self.say(f"cluster {name} is not served: {why}")
+        self.say(f"cluster {name} is not served: {reason}")
 
     async def open(self) -> None:
         self._server = await asyncio.start_server(
@@ -118,22 +125,22 @@ class WitnessServer:
         self._trying = [asyncio.create_task(self._again(name, key)) for name, key in self._unopened.items()]
 
     async def _again(self, name: str, key: bytes) -> None:
-        """A disk that was full, or not mounted yet, may be there later."""
-        said = ""
+        """Keep trying to open a cluster's store. A disk that was full or not mounted may become usable later."""
+        last_error = ""
         while True:
             await asyncio.sleep(_AGAIN_S)
             try:
                 store = await asyncio.get_running_loop().run_in_executor(self.pool, self._store, name)
             except StoreFailed as error:
-                if str(error) != said:
-                    said = str(error)
-                    self._refrain(name, said)
+                if str(error) != last_error:
+                    last_error = str(error)
+                    self._refrain(name, last_error)
             except ConfigProblem as error:
                 self._refrain(name, str(error))
                 return
             else:
                 self._serve(name, key, store)
-                self.say(f"cluster {name} is served: life {store.life}")
+                self.say(f"cluster {name} is served: store ID {store.life}")
                 return
 
     async def close(self) -> None:
@@ -159,24 +166,26 @@ class WitnessServer:
         except (NotProven, SundogError) as error:
             self.refused(connection.peer, str(error))
         except (OSError, asyncio.IncompleteReadError, asyncio.TimeoutError):
-            # It went away, or never said a thing: it may come back.
+            # The client disconnected or sent nothing. It may reconnect.
             pass
         finally:
             self._open.discard(connection)
             connection.end()
 
-    def refused(self, peer: str, why: str) -> None:
-        """Say it once a minute of each peer: a node asks again and again."""
+    def refused(self, peer: str, reason: str) -> None:
+        """Log a refusal at most once a minute for each peer and reason, because a node keeps retrying."""
         now = asyncio.get_running_loop().time()
-        if now - self._said.get((peer, why), float("-inf")) < 60.0:
+        if now - self._said.get((peer, reason), float("-inf")) < 60.0:
             return
         if len(self._said) >= 1000:
             self._said.clear()
-        self._said[peer, why] = now
-        self.say(f"refused {peer}: {why}")
+        self._said[peer, reason] = now
+        self.say(f"refused {peer}: {reason}")
 
 
 class Connection:
+    """The connection of one node: authenticates the node, then serves its requests."""
+
     def __init__(self, server: WitnessServer, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self.server = server
         self.reader = reader
@@ -206,8 +215,8 @@ class Connection:
         self.writer.transport.abort()
 
     async def _prove(self) -> Served:
-        said = await self.reader.readexactly(proof.HELLO.size)
-        version, cluster = proof.heard(said)
+        hello = await self.reader.readexactly(proof.HELLO.size)
+        version, cluster = proof.heard(hello)
         served = self.server.clusters.get(cluster)
         if version != proof.VERSION:
             await self._refuse(
@@ -215,65 +224,65 @@ class Connection:
                 "install the same version of Sundog on both"
             )
         if cluster in self.server.unusable:
-            await self._refuse("this witness cannot use its files of that cluster; its log says what to do")
+            await self._refuse("this witness cannot use its files for that cluster; see the witness's log")
         if served is None:
             await self._refuse(
                 "this witness does not serve that cluster; add it to clusters in witness.yaml, or "
-                "correct the holder's address"
+                "correct the quorum device's address"
             )
         assert served is not None
-        challenged = proof.challenge(served.key, said)
-        self.writer.write(proof.framed(challenged))
-        answered = await self._message(proof.LARGEST_UNPROVEN)
-        if answered[:1] == proof.REFUSAL:
-            raise NotProven(f"cluster {served.name}: it says: {proof.printable(answered[1:])}")
+        challenge = proof.challenge(served.key, hello)
+        self.writer.write(proof.framed(challenge))
+        response = await self._message(proof.LARGEST_UNPROVEN)
+        if response[:1] == proof.REFUSAL:
+            raise NotProven(f"cluster {served.name}: the node reports: {proof.printable(response[1:])}")
         try:
-            self.name = proof.prover(served.key, said, challenged, answered)
+            self.name = proof.prover(served.key, hello, challenge, response)
         except NotProven as error:
             await self._refuse(f"cluster {served.name}: {error}; put the same key file on every node and here")
         if self.name not in served.connections and len(served.connections) >= MOST_WRITERS:
             await self._refuse(f"cluster {served.name} has {MOST_WRITERS} connections here already")
-        self._in, self._out = proof.seals(served.key, said, challenged, self.name)
+        self._in, self._out = proof.seals(served.key, hello, challenge, self.name)
         return served
 
-    async def _refuse(self, why: str) -> None:
-        self.writer.write(proof.refusal(why))
+    async def _refuse(self, reason: str) -> None:
+        self.writer.write(proof.refusal(reason))
         await self.writer.drain()
-        # What the other side still sends must not turn our word into a reset.
+        # Read what the peer still sends. Unread data would cause a TCP reset, and the peer would lose the refusal.
         self.writer.write_eof()
         await self.reader.read(proof.LARGEST_UNPROVEN)
-        raise NotProven(why)
+        raise NotProven(reason)
 
-    async def _message(self, largest: int) -> bytes:
+    async def _message(self, max_bytes: int) -> bytes:
         size = LENGTH.unpack(await self.reader.readexactly(LENGTH.size))[0]
-        if not 0 < size <= largest:
+        if not 0 < size <= max_bytes:
             raise NotProven(f"a message of {size} bytes")
         return await self.reader.readexactly(size)
 
     async def _request(self, served: Served) -> None:
         message = await asyncio.wait_for(self._message(_MOST_REQUEST), _SILENT_FOR_S)
         if message[:1] == proof.REFUSAL:
-            raise NotProven(f"node {self.name} says: {proof.printable(message[1:])}")
-        reached, block = witness_messages.requested(self._in.open(message))
+            raise NotProven(f"node {self.name} reports: {proof.printable(message[1:])}")
+        seen_number, block = witness_messages.requested(self._in.open(message))
         async with served.lock:
             if served.connections.get(self.name) is not self:
                 raise NotProven(f"node {self.name} has a newer connection")
             if block is not None:
                 await asyncio.get_running_loop().run_in_executor(self.server.pool, self._write, served, block)
-            elif reached == witness_messages.CLEAR | served.store.kept().number:
+            elif seen_number == witness_messages.CLEAR | served.store.kept().number:
                 await asyncio.get_running_loop().run_in_executor(self.server.pool, self._clear, served)
                 self.server.say(
                     f"cluster {served.name}: a restore on {self.peer} has cleared its votes; "
-                    f"new life {served.store.life}"
+                    f"new store ID {served.store.life}"
                 )
-            kept = served.store.kept()
-        if kept.number < reached < witness_messages.CLEAR:
+            contents = served.store.kept()
+        if contents.number < seen_number < witness_messages.CLEAR:
             self.server.refused(
                 self.peer,
-                f"cluster {served.name}: node {self.name} has seen write {reached}, these "
-                f"files have {kept.number}: they were lost or put back",
+                f"cluster {served.name}: node {self.name} has seen write {seen_number}, but the witness's files end at "
+                f"write {contents.number}: they were lost or restored from a backup",
             )
-        self.writer.write(proof.framed(self._out.seal(witness_messages.answer(kept))))
+        self.writer.write(proof.framed(self._out.seal(witness_messages.answer(contents))))
         await self.writer.drain()
 
     def _clear(self, served: Served) -> None:

@@ -1,8 +1,9 @@
-"""What a witness keeps of one cluster: a file for each writer, with two places that are written in turn.
+"""The witness's storage for one cluster: one file per writer, with two slots that are written alternately.
 
-Each place has a checksum, and one pwrite and one fdatasync make a write durable: a torn one leaves the one before. The
-folder has a random life, made with it. Every write takes the next number over all writers, so that who saw a later
-number knows that the files were put back. Blocks are bytes here. Blocking.
+Each slot has a checksum. One pwrite and one fdatasync make a write durable, and a torn write leaves the previous slot
+intact. The directory has a random store ID, which is created with it and kept in the file `life`. Writes are numbered
+consecutively across all writers, so a node that has seen a higher number detects that the files were restored from a
+backup. Blocks are opaque bytes here. All calls block.
 """
 
 import hashlib
@@ -25,27 +26,30 @@ _HEAD = struct.Struct(">8sQI32s")  # magic, number, length, SHA-256 of number an
 _NAME = re.compile(r"[A-Za-z][A-Za-z0-9_-]{0,31}")
 
 
-#: What a crash leaves of a life that was being made: it was not in place, so nobody has learnt it.
+#: The temporary file that a crash leaves while the store ID is being created. No node has seen that ID.
 _ABANDONED = re.compile(r"life\.(?:\d+\.)?new")
 
 
 class StoreFailed(SundogError):
-    """The folder could not be read or written, or what should be written does not fit."""
+    """The directory could not be read or written, or a block does not fit."""
 
 
 class WitnessStore:
-    """The folder of one cluster. Raises ConfigProblem for files that are damaged or of another version, StoreFailed."""
+    """The directory of one cluster.
+
+    Raises StoreFailed, and ConfigProblem for files that are damaged or of another version.
+    """
 
     def __init__(self, folder: str) -> None:
         self.folder = folder
         self._blocks: dict[str, bytes] = {}
-        self._sides: dict[str, int] = {}  # the place that is written next
+        self._sides: dict[str, int] = {}  # for each writer, the slot that is written next
         self._files: dict[str, int] = {}
         self._number = 0
         try:
-            fresh = not os.path.isdir(folder)
+            is_new = not os.path.isdir(folder)
             make_folder(folder, 0o700)
-            if fresh:
+            if is_new:
                 sync_directory(os.path.dirname(folder))
             self.life = self._life()
             for entry in sorted(os.listdir(folder)):
@@ -64,79 +68,82 @@ class WitnessStore:
         path = os.path.join(self.folder, "life")
         if not os.path.exists(path):
             if not all(_ABANDONED.fullmatch(entry) for entry in os.listdir(self.folder)):
-                raise self._damaged("there are blocks, but no life")
+                raise self._damaged("there are blocks, but no store ID (file 'life')")
             write_whole(path, os.urandom(LIFE // 2).hex().encode(), 0o600)
         with open(path, encoding="ascii", errors="replace") as file:
-            life = file.read(LIFE + 1)
-        if not re.fullmatch(f"[0-9a-f]{{{LIFE}}}", life):
-            raise self._damaged("its life is not readable")
-        return life
+            store_id = file.read(LIFE + 1)
+        if not re.fullmatch(f"[0-9a-f]{{{LIFE}}}", store_id):
+            raise self._damaged("its store ID (file 'life') is not readable")
+        return store_id
 
     def _load(self, writer: str) -> None:
         file = self._open(writer)
-        places = [_whole(os.pread(file, PLACE, side * PLACE), f"{self.folder}/{writer}.block") for side in (0, 1)]
-        found = [(one[0], one[1], side) for side, one in enumerate(places) if one is not None]
-        if not found:
+        slots = [_whole(os.pread(file, PLACE, slot * PLACE), f"{self.folder}/{writer}.block") for slot in (0, 1)]
+        valid = [(record[0], record[1], slot) for slot, record in enumerate(slots) if record is not None]
+        if not valid:
             if os.fstat(file).st_size > 0:
                 raise self._damaged(f"both copies of {writer}'s block are damaged")
             return
-        number, block, side = max(found)
+        number, block, slot = max(valid)
         self._blocks[writer] = block
-        self._sides[writer] = 1 - side
+        self._sides[writer] = 1 - slot
         self._number = max(self._number, number)
 
-    def _damaged(self, what: str) -> ConfigProblem:
+    def _damaged(self, problem: str) -> ConfigProblem:
         return ConfigProblem(
-            f"{self.folder}: {what}",
-            f"if the other votes of the cluster are a majority, remove "
-            f"{self.folder} and start the witness again: it comes back with a new life",
+            f"{self.folder}: {problem}",
+            f"if the cluster has quorum without this witness, remove {self.folder} and start the witness again: it "
+            "gets a new store ID",
         )
 
     def _open(self, writer: str) -> int:
         if writer not in self._files:
             path = os.path.join(self.folder, f"{writer}.block")
-            fresh = not os.path.exists(path)
+            is_new = not os.path.exists(path)
             self._files[writer] = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
-            if fresh:
+            if is_new:
                 sync_directory(self.folder)
         return self._files[writer]
 
     def write(self, writer: str, block: bytes) -> None:
-        """Durable when it returns. Raises StoreFailed."""
+        """Store a writer's block. The block is durable when the call returns. Raises StoreFailed."""
         if not _NAME.fullmatch(writer):
-            raise StoreFailed("the writer's name is none that a node may have")
+            raise StoreFailed("the writer's name is not a valid node name")
         if len(block) > PLACE - _HEAD.size:
             raise StoreFailed(
-                f"a block of {len(block)} bytes; {PLACE - _HEAD.size} fit",
+                f"a block of {len(block)} bytes is too large; the limit is {PLACE - _HEAD.size}",
                 "make the configuration smaller: fewer groups in one cluster",
             )
         if writer not in self._blocks and len(self._blocks) >= MOST_WRITERS:
             raise StoreFailed(
                 f"{MOST_WRITERS} nodes have blocks here already",
-                f"where some are of nodes that are gone: while the other votes are a majority, remove "
+                "if some belong to removed nodes and the cluster has quorum without this witness, remove "
                 f"{self.folder} and start the witness again",
             )
         number = self._number + 1
-        side = self._sides.get(writer, 0)
+        slot = self._sides.get(writer, 0)
         raw = _HEAD.pack(_MAGIC, number, len(block), _digest(number, block)) + block
         try:
             file = self._open(writer)
-            if os.pwrite(file, raw, side * PLACE) != len(raw):
+            if os.pwrite(file, raw, slot * PLACE) != len(raw):
                 raise StoreFailed(f"{self.folder}: no space left", to_look_at(self.folder))
             os.fdatasync(file)
         except OSError as error:
             raise StoreFailed(f"{self.folder}: {error.strerror}", to_look_at(self.folder)) from None
         self._number = number
         self._blocks[writer] = block
-        self._sides[writer] = 1 - side
+        self._sides[writer] = 1 - slot
 
     def cleared(self) -> "WitnessStore":
-        """An empty store with a new life in place of this one, whose folder is set aside. Raises StoreFailed."""
-        aside = f"{self.folder}.before-restore"  # no cluster has a dot in its name
+        """Rename this store's directory, and return an empty store with a new store ID in its place.
+
+        Raises StoreFailed.
+        """
+        backup = f"{self.folder}.before-restore"  # no cluster has a dot in its name
         self.close()
         try:
-            shutil.rmtree(aside, ignore_errors=True)
-            os.rename(self.folder, aside)
+            shutil.rmtree(backup, ignore_errors=True)
+            os.rename(self.folder, backup)
         except OSError as error:
             raise StoreFailed(f"{self.folder}: {error.strerror}", to_look_at(os.path.dirname(self.folder))) from None
         return WitnessStore(self.folder)
@@ -156,7 +163,10 @@ def _digest(number: int, block: bytes) -> bytes:
 
 
 def _whole(raw: bytes, name: str) -> Optional[tuple[int, bytes]]:
-    """(number, block) of a place, None when it is torn or empty. Raises ConfigProblem for another version's."""
+    """Return the write number and block in a slot, or None if the slot is torn or empty.
+
+    Raises ConfigProblem if another version wrote the slot.
+    """
     if len(raw) < _HEAD.size:
         return None
     magic, number, length, digest = _HEAD.unpack_from(raw)

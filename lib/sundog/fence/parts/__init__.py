@@ -1,1 +1,1 @@
-"""What the types of fence device share."""
+"""Code that the fence device types share."""

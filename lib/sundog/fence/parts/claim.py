@@ -1,8 +1,8 @@
-"""This node's own key on a shared disk, and the reservation by which those without one cannot write.
+"""Registers this node's SCSI-3 key on the shared disks, and reserves them so that a node without a key cannot write.
 
-A key is put there only while nothing that could write runs here: so a node that was paused, and has lost its key
-meanwhile, never gets it back by itself. A disk is reserved only when every node of the cluster has its key there: a
-running one that has not would lose its pools.
+A key is registered only while nothing that could write runs on this node. So a node that was paused, and was fenced
+meanwhile, never gets its key back by itself. A disk is reserved only after every node of the cluster has registered its
+key, because a running node without a key would lose its pools.
 """
 
 import time
@@ -20,74 +20,89 @@ KEYLESS = "keyless"
 
 
 class Claim(NamedTuple):
-    """HELD: our key is there and the disk is reserved. OPEN: our key is there, the disk is not reserved.
-    BARRED: others hold it, and we have no key and may not take one. KEYLESS: nor is it reserved."""
+    """The state of this node's key on one disk.
+
+    * `HELD`: the key is registered, and the disk is reserved.
+    * `OPEN`: the key is registered, but the disk is not reserved.
+    * `BARRED`: the disk is reserved, and this node has no key and may not register one.
+    * `KEYLESS`: this node has no key and may not register one, and the disk is not reserved.
+    """
 
     state: str
     text: str = ""
-    put: bool = False  # our key was put there just now
+    put: bool = False  # True if the key was registered by this call
 
 
 class Claimant(NamedTuple):
-    """Who claims. `members`: the nodes in the cluster, with their keys. `may`: lease, membership, nothing runs.
-    `known`: disks on which this run of the daemon has its key."""
+    """The node that registers its key. `members` maps the nodes of the cluster to their keys."""
 
     cluster: str
     key: int
     members: Mapping[str, int]
-    may: Callable[[], bool]
-    known: frozenset[str] = frozenset()
+    may: Callable[[], bool]  # returns True if the node is a member, has a lease and runs nothing
+    known: frozenset[str] = frozenset()  # the disks on which this run of the daemon has registered its key
 
 
 def claim_all(
-    paths: Sequence[str], by: Claimant, within_s: float, run: Run = run
+    paths: Sequence[str], registrant: Claimant, within_s: float, run: Run = run
 ) -> Mapping[str, Union[Claim, FenceFailed]]:
-    """Path -> what came of it, or what went wrong. Blocks for `within_s` at most."""
-    until = time.monotonic() + within_s
-    return dict(zip(paths, each([Disk(path, run) for path in paths], lambda disk: claim(disk, by, until), until)))
+    """Call `claim` for all disks in parallel, for at most `within_s`. Map each path to its result or its error."""
+    deadline = time.monotonic() + within_s
+    return dict(
+        zip(paths, each([Disk(path, run) for path in paths], lambda disk: claim(disk, registrant, deadline), deadline))
+    )
 
 
-def claim(disk: Disk, by: Claimant, until: float) -> Claim:
-    """Do what is to be done about one disk. Blocks until the instant `until`. Raises FenceFailed, ReservationFailed."""
-    keys = disk.keys(left(until))
-    held = disk.reservation(left(until))
-    refuse_strangers(disk, by.cluster, keys, held)
-    # A key from before may be that of another path, or of another port of this host: it is put there again.
-    put = (by.key not in keys or disk.path not in by.known) and by.may()
-    if put:
-        disk.register(by.key, _lasting(disk, until), left(until))
-        keys = disk.keys(left(until))
-    elif by.key not in keys:
-        return Claim(BARRED if held else KEYLESS, _lost(disk, held))
-    missing = sorted(node for node, one in by.members.items() if one not in keys)
-    if held is None and not missing:
-        held = _reserved(disk, by, until)
-    if held is None:
-        return Claim(OPEN, f"disk {disk.path} is not reserved: it waits for the key of {', '.join(missing)}", put)
-    return Claim(HELD, "", put)
+def claim(disk: Disk, registrant: Claimant, deadline: float) -> Claim:
+    """Register the key on one disk and reserve the disk, as far as that is allowed now.
+
+    Blocks at most until the monotonic time `deadline`. Raises FenceFailed, ReservationFailed.
+    """
+    keys = disk.keys(left(deadline))
+    reservation = disk.reservation(left(deadline))
+    refuse_strangers(disk, registrant.cluster, keys, reservation)
+    # An existing key may belong to another path or another port of this host, so it is registered again.
+    must_register = (registrant.key not in keys or disk.path not in registrant.known) and registrant.may()
+    if must_register:
+        disk.register(registrant.key, _lasting(disk, deadline), left(deadline))
+        keys = disk.keys(left(deadline))
+    elif registrant.key not in keys:
+        return Claim(BARRED if reservation else KEYLESS, _lost(disk, reservation))
+    missing = sorted(node for node, key in registrant.members.items() if key not in keys)
+    if reservation is None and not missing:
+        reservation = _reserved(disk, registrant, deadline)
+    if reservation is None:
+        return Claim(
+            OPEN, f"disk {disk.path} is not reserved: it waits for the key of {', '.join(missing)}", must_register
+        )
+    return Claim(HELD, "", must_register)
 
 
-def _lost(disk: Disk, held: Optional[Reservation]) -> str:
-    how = "which is reserved for others" if held else "which is not reserved either"
-    return f"this node has no key on disk {disk.path}, {how}; it gets one when nothing runs here: sundog group move"
+def _lost(disk: Disk, reservation: Optional[Reservation]) -> str:
+    detail = "which is reserved for others" if reservation else "which is not reserved either"
+    return (
+        f"this node has no key on disk {disk.path}, {detail}; it registers one when no group runs here: sundog "
+        "group move"
+    )
 
 
-def _lasting(disk: Disk, until: float) -> bool:
-    able = disk.abilities(left(until))
-    if not able.registrants_only:
+def _lasting(disk: Disk, deadline: float) -> bool:
+    """Check that the disk supports our reservation type. Return whether it keeps keys after a power loss."""
+    capabilities = disk.abilities(left(deadline))
+    if not capabilities.registrants_only:
         raise FenceFailed(
             f"disk {disk.path} has no reservations of type '{REGISTRANTS_ONLY}'",
             "use another type of fence device for the nodes on this disk",
         )
-    return able.lasting
+    return capabilities.lasting
 
 
-def _reserved(disk: Disk, by: Claimant, until: float) -> Optional[Reservation]:
+def _reserved(disk: Disk, registrant: Claimant, deadline: float) -> Optional[Reservation]:
     try:
-        disk.reserve(by.key, left(until))
+        disk.reserve(registrant.key, left(deadline))
     except Conflict:
-        # Another node was first: what it made is looked at like any other.
+        # Another node was first. Its reservation is checked below like any other.
         pass
-    held = disk.reservation(left(until))
-    refuse_strangers(disk, by.cluster, disk.keys(left(until)), held)
-    return held
+    reservation = disk.reservation(left(deadline))
+    refuse_strangers(disk, registrant.cluster, disk.keys(left(deadline)), reservation)
+    return reservation

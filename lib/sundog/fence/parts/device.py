@@ -1,4 +1,4 @@
-"""What every fence device can be asked, and how it says that it cannot."""
+"""The interface of a fence device, and its errors."""
 
 import os
 from typing import Optional
@@ -14,33 +14,35 @@ UNKNOWN = "unknown"
 
 
 class FenceFailed(SundogError):
-    """A device did not do, or did not say, what it was asked for."""
+    """A fence device failed to carry out a command, or to report its state."""
 
 
 class NoAnswer(FenceFailed):
-    """The device cannot be reached, or did not answer in time."""
+    """The device cannot be reached, or did not respond in time."""
 
 
 class LoginRefused(FenceFailed):
-    """The device does not take the user or the password."""
+    """The device rejects the user or the password."""
 
 
 class OperatorNeeded(FenceFailed):
-    """There is no device here: an operator must confirm."""
+    """Fencing is manual: an operator must confirm that the node is off."""
 
 
 class Device:
-    """One device of one node. Every call blocks for at most `patience_s` seconds and raises FenceFailed, or
-    CommandNotRun where it runs a command.
+    """One fence device of one node.
 
-    One that `bars` does not end the node but keeps it from writing to its disks; OFF means that it is kept so.
+    Every call blocks for at most `timeout_s` seconds. It raises FenceFailed, or CommandNotRun if it runs a command.
+
+    A device with `bars` set leaves the node running and blocks its writes to the disks. OFF then means that they are
+    blocked.
     """
 
     bars = False
-    resumes = False  # OFF may mean suspended: then it goes on where it was when it is switched on
-    found = "says that it was off already"
-    done = "switched it off and says so"
-    unsaid = "ask it by hand: it must say one of them"  # what to do about UNKNOWN
+    resumes = False  # True if OFF may mean suspended, so that the node resumes when it is powered on
+    found = "reports that the node was already off"
+    done = "switched the node off and confirmed it"
+    unsaid = "query the device by hand: it must report on or off"  # the remedy for the state UNKNOWN
 
     def __init__(self, level: FenceLevel, node: str) -> None:
         self.level = level
@@ -48,26 +50,26 @@ class Device:
         self.name = name_of(level)
 
     def ready(self) -> None:
-        """Has this host what it takes to use the device? Asks nothing of it. Raises FenceFailed."""
+        """Check this host's prerequisites for the device, without contacting the device. Raises FenceFailed."""
 
-    def status(self, patience_s: float) -> str:
-        """ON, OFF, or UNKNOWN where the device says something else. Changes nothing."""
+    def status(self, timeout_s: float) -> str:
+        """Return ON, OFF, or UNKNOWN if the device reports another state. Changes nothing."""
         raise NotImplementedError
 
-    def off(self, patience_s: float) -> None:
-        """Ask for the power to be cut at once. That it is off, only `status` tells."""
+    def off(self, timeout_s: float) -> None:
+        """Request an immediate power-off. Only `status` proves that the node is off."""
         raise NotImplementedError
 
-    def on(self, patience_s: float) -> None:
-        """Ask for the power to be switched on."""
+    def on(self, timeout_s: float) -> None:
+        """Request a power-on."""
         raise NotImplementedError
 
     def close(self) -> None:
-        """Nothing more is asked: leave nothing open there. Does not wait."""
+        """Release any session on the device, without waiting. No further calls follow."""
 
 
 def secret(path: str) -> str:
-    """The password in a file. Raises FenceFailed."""
+    """Return the password in a file. Raises FenceFailed."""
     try:
         return password_of(path)
     except ConfigProblem as error:
@@ -75,5 +77,5 @@ def secret(path: str) -> str:
 
 
 def installed(*candidates: str) -> Optional[str]:
-    """The first of some paths that this host can execute."""
+    """Return the first of these paths that is executable on this host, or None."""
     return next((path for path in candidates if os.access(path, os.X_OK)), None)

@@ -1,4 +1,6 @@
-"""Asking shared disks about their keys: all at once, within a time, and failing as a fence device does."""
+"""Runs reservation commands on shared disks in parallel and with a deadline, and reports errors as a fence
+device does.
+"""
 
 import threading
 import time
@@ -13,91 +15,98 @@ from sundog.solaris.sgpersist import REGISTRANTS_ONLY, Disk, DiskSilent, Reserva
 T = TypeVar("T")
 
 
-def refuse_strangers(disk: Disk, cluster: str, keys: frozenset[int], held: Optional[Reservation]) -> None:
-    """Raises FenceFailed when somebody else uses the disk: a key that no node of the cluster has, or a reservation of
-    another type. Where all may write a reservation has no key, 0."""
-    foreign = next((one for one in (*keys, held.key if held else 0) if one and not scsi.is_of(cluster, one)), 0)
+def refuse_strangers(disk: Disk, cluster: str, keys: frozenset[int], reservation: Optional[Reservation]) -> None:
+    """Raise FenceFailed if the disk has a key from outside the cluster, or a reservation of another type.
+
+    An all-registrants reservation has the key 0.
+    """
+    foreign = next(
+        (key for key in (*keys, reservation.key if reservation else 0) if key and not scsi.is_of(cluster, key)), 0
+    )
     if foreign:
-        what = f"key {foreign:#x}, which is no key of this cluster"
-    elif held and held.type != REGISTRANTS_ONLY:
-        what = f"a reservation of another type: {held.type}"
+        problem = f"key {foreign:#x}, which does not belong to this cluster"
+    elif reservation and reservation.type != REGISTRANTS_ONLY:
+        problem = f"a reservation of another type: {reservation.type}"
     else:
         return
     raise FenceFailed(
-        f"disk {disk.path} has {what}",
-        f"if nobody else uses the disk, take all keys off it: sg_persist --out --register-ignore "
+        f"disk {disk.path} has {problem}",
+        f"if no other host uses the disk, remove all its keys: sg_persist --out --register-ignore "
         f"--param-sark=0x1 {disk.path}, then sg_persist --out --clear --param-rk=0x1 {disk.path}",
     )
 
 
-def left(until: float) -> float:
-    """Seconds until an instant of time.monotonic(). Raises NoAnswer when it has passed."""
-    left_s = until - time.monotonic()
-    if left_s <= 0:
+def left(deadline: float) -> float:
+    """Return the seconds until a time of the monotonic clock. Raises NoAnswer if that time has passed."""
+    remaining_s = deadline - time.monotonic()
+    if remaining_s <= 0:
         raise NoAnswer("the disks did not answer in time", "sundog fence test")
-    return left_s
+    return remaining_s
 
 
-def each(disks: Sequence[Disk], call: Callable[[Disk], T], until: float) -> list[Union[T, FenceFailed]]:
-    """What `call` gives for each disk, or what went wrong, for all at once and by the instant `until`.
+def each(disks: Sequence[Disk], call: Callable[[Disk], T], deadline: float) -> list[Union[T, FenceFailed]]:
+    """Run `call` on all disks in parallel, at most until `deadline`. Return each disk's result or error.
 
-    A disk that hangs in the kernel keeps its thread, and nobody else; it is asked again when what was asked has ended.
+    A disk that hangs in the kernel blocks only its own thread. It gets no new command until the previous one has
+    exited.
     """
     outcomes: dict[str, Union[T, FenceFailed]] = {
-        disk.path: NoAnswer(f"disk {disk.path} did not answer in time", "check the path to it on this node: format")
+        disk.path: NoAnswer(
+            f"disk {disk.path} did not answer in time", "check the path to the disk on this node with 'format'"
+        )
         for disk in disks
     }
 
-    def one(disk: Disk) -> None:
+    def call_on_disk(disk: Disk) -> None:
         try:
             _refuse_hanging(disk)
             outcomes[disk.path] = translated(lambda: call(disk))
         except FenceFailed as error:
             outcomes[disk.path] = error
-        except Exception as error:  # noqa: BLE001 (a defect is no silence of the disk)
+        except Exception as error:  # noqa: BLE001  # a defect must not be reported as a disk timeout
             outcomes[disk.path] = _not_asked(disk, error)
 
     threads = []
     for disk in disks:
-        thread = threading.Thread(target=one, args=(disk,), daemon=True, name="scsi")
+        thread = threading.Thread(target=call_on_disk, args=(disk,), daemon=True, name="scsi")
         try:
             thread.start()
             threads.append(thread)
         except RuntimeError as error:
-            lack = NoThread(error)
-            outcomes[disk.path] = FenceFailed(lack.what, lack.remedy, lack.said)
+            no_thread = NoThread(error)
+            outcomes[disk.path] = FenceFailed(no_thread.what, no_thread.remedy, no_thread.said)
     for thread in threads:
-        thread.join(max(0.0, until - time.monotonic()) + 0.1)
+        thread.join(max(0.0, deadline - time.monotonic()) + 0.1)
     return [outcomes[disk.path] for disk in disks]
 
 
 def _refuse_hanging(disk: Disk) -> None:
-    """Each process that waits for a disk stays until the disk answers: one of them is enough. Raises NoAnswer."""
+    """Raise NoAnswer if an earlier command still hangs on the disk. Each further command would hang as well."""
     pids = unended.about(disk.path)
     if pids:
         raise NoAnswer(
-            f"disk {disk.path} does not answer: what it was asked before was killed, and waits for it still",
-            f"check the path to it on this node: format, ps -fp {','.join(map(str, pids))}",
+            f"disk {disk.path} does not answer: an earlier command was killed and is still blocked on it",
+            f"check the path to the disk on this node: format, ps -fp {','.join(map(str, pids))}",
         )
 
 
 def _not_asked(disk: Disk, error: Exception) -> FenceFailed:
     if isinstance(error, SundogError):
-        return FenceFailed(f"disk {disk.path} could not be asked: {error.what}", error.remedy, error.said)
-    return FenceFailed(f"disk {disk.path} could not be asked: {type(error).__name__}: {error}", "sundog fence test")
+        return FenceFailed(f"disk {disk.path} could not be queried: {error.what}", error.remedy, error.said)
+    return FenceFailed(f"disk {disk.path} could not be queried: {type(error).__name__}: {error}", "sundog fence test")
 
 
-def all_of(disks: Sequence[Disk], call: Callable[[Disk], T], until: float) -> list[T]:
-    """As `each`. Raises FenceFailed, which names every disk that failed."""
-    outcomes = each(disks, call, until)
-    errors = [one for one in outcomes if isinstance(one, FenceFailed)]
+def all_of(disks: Sequence[Disk], call: Callable[[Disk], T], deadline: float) -> list[T]:
+    """Like `each`, but return only results. Raises FenceFailed, which names every disk that failed."""
+    outcomes = each(disks, call, deadline)
+    errors = [outcome for outcome in outcomes if isinstance(outcome, FenceFailed)]
     if errors:
-        raise type(errors[0])("; ".join(one.what for one in errors), errors[0].remedy, errors[0].said)
-    return [one for one in outcomes if not isinstance(one, FenceFailed)]
+        raise type(errors[0])("; ".join(outcome.what for outcome in errors), errors[0].remedy, errors[0].said)
+    return [outcome for outcome in outcomes if not isinstance(outcome, FenceFailed)]
 
 
 def translated(call: Callable[[], T]) -> T:
-    """What goes wrong with a disk is what goes wrong with the device."""
+    """Return the result of `call`, and convert a disk's errors into those of a fence device."""
     try:
         return call()
     except DiskSilent as error:

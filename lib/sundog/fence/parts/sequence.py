@@ -1,4 +1,4 @@
-"""Power is believed to be off, or on again, only when the device reads so. Blocks; durations are seconds."""
+"""Powers a node off or on, and verifies the result by reading the device. Calls block, and durations are in seconds."""
 
 import contextlib
 import time
@@ -9,14 +9,17 @@ from sundog.errors import SundogError
 from sundog.fence.parts.device import OFF, ON, UNKNOWN, Device, FenceFailed, NoAnswer
 from sundog.kinds import FENCES
 
-#: Pause between two readings: a BMC has no event for it.
+#: The interval between two status readings. A BMC sends no event when the power changes.
 _AGAIN_S = 0.2
-#: Pause before "on" is asked for again.
+#: The interval between two power-on requests.
 _ON_AGAIN_S = 1.0
 
 
 class Off(NamedTuple):
-    """A node that is off, or `barred` from its disks. `acted`: by this call. `said` is for the journal."""
+    """The proof that a node is off, or `barred` from its disks, with a message for the journal.
+
+    `acted` is True if this call fenced the node.
+    """
 
     acted: bool
     said: str
@@ -24,17 +27,19 @@ class Off(NamedTuple):
 
 
 def device_of(level: FenceLevel, node: str, me: str = "") -> Device:
-    """The device of a level of `node`, used by node `me`."""
+    """Create the device of one fence level of `node`, for use by the node `me`."""
     device: Device = FENCES.module(level.type).device(level, node, me)
     return device
 
 
 def reading(device: Device) -> str:
-    """ON or OFF. Raises FenceFailed, CommandNotRun: also where the device says neither, as no power-off by it would
-    ever be believed."""
+    """Return ON or OFF. Raises FenceFailed, CommandNotRun.
+
+    A device that reports neither state fails too, because a power-off through it could never be verified.
+    """
     state = device.status(device.level.timeout_s)
     if state == UNKNOWN:
-        raise FenceFailed(f"{device.name} does not say whether {device.node} is on or off", device.unsaid)
+        raise FenceFailed(f"{device.name} does not report whether {device.node} is on or off", device.unsaid)
     return state
 
 
@@ -45,79 +50,83 @@ def switch_off(
     wanted: Callable[[], bool] = lambda: True,
     doubted: bool = False,
 ) -> Off:
-    """Have the node off, within the level's timeout (twice that where it `resumes`). Raises FenceFailed, CommandNotRun.
+    """Power the node off within the level's timeout, or twice that if the device `resumes`.
 
-    A node that is off already is left alone, unless it may only be suspended: that one is switched on first, which does
-    no harm as long as nobody else has its groups. A device that cannot be read is not asked: it would not be believed.
-    A reading that fails after that is made again: a BMC may lose one while it acts, and this host may be full.
-    `doubted`: the device has said "off" of the node while that was heard, so it proves nothing that it says so now.
+    A node that is already off is left alone, unless it may only be suspended. Such a node is powered on first, which is
+    harmless as long as no other node runs its groups. If the device cannot be read, no power-off is requested, because
+    it could not be verified. A reading that fails after the request is repeated: a BMC may drop one while it acts, and
+    this host may be short of resources.
+
+    `doubted` means that the device has reported "off" while the node was sending heartbeats, so an initial "off" proves
+    nothing. Raises FenceFailed, CommandNotRun.
     """
-    until = clock() + device.level.timeout_s
+    deadline = clock() + device.level.timeout_s
     was_off = device.status(device.level.timeout_s) == OFF
     if was_off and doubted:
         raise FenceFailed(
-            f"{device.name} says 'off' of {device.node}, as it did when {device.node} was heard",
-            f"is it {device.node}'s device? sundog fence test {device.node}",
+            f"{device.name} reports {device.node} as 'off', but also did so while {device.node} was sending heartbeats",
+            f"check that the device belongs to {device.node}: sundog fence test {device.node}",
         )
     if was_off and not device.resumes:
         return Off(False, f"{device.name} {device.found}", device.bars)
     if not wanted():
-        # A device may take its whole time to be read: the node may have booted meanwhile.
-        raise FenceFailed("it is not needed any more", "")
+        # Reading a device may take its whole timeout, and the node may have booted meanwhile.
+        raise FenceFailed("fencing is no longer needed", "")
     if was_off:
-        _switch_on(device, until, clock, sleep)
-        until = clock() + device.level.timeout_s  # a cloud may need all of it for each
-    trouble: Optional[SundogError] = None
+        _switch_on(device, deadline, clock, sleep)
+        deadline = clock() + device.level.timeout_s  # a cloud may need the whole timeout for each step
+    last_error: Optional[SundogError] = None
     try:
-        device.off(_left(device, until, clock, trouble))
+        device.off(_left(device, deadline, clock, last_error))
     except NoAnswer as error:
-        trouble = error  # what was lost may be the answer, not the order
+        last_error = error  # the request may have arrived, and only the reply been lost
     while True:
         try:
-            state = device.status(_left(device, until, clock, trouble))
+            state = device.status(_left(device, deadline, clock, last_error))
         except SundogError as error:
             state = UNKNOWN
-            trouble = error
+            last_error = error
         if state == OFF:
             return Off(not was_off, f"{device.name} {device.done}", device.bars)
-        _left(device, until, clock, trouble)
+        _left(device, deadline, clock, last_error)
         sleep(_AGAIN_S)
 
 
 def switch_on(
     device: Device, clock: Callable[[], float] = time.monotonic, sleep: Callable[[float], None] = time.sleep
 ) -> None:
-    """Have the node on, within the level's timeout. Raises FenceFailed, CommandNotRun.
+    """Power the node on within the level's timeout. Raises FenceFailed, CommandNotRun.
 
-    A BMC may refuse it for some seconds after it has cut the power, or take it and do nothing.
+    For some seconds after a power-off, a BMC may refuse the request, or accept it and do nothing.
     """
     _switch_on(device, clock() + device.level.timeout_s, clock, sleep)
 
 
-def _switch_on(device: Device, until: float, clock: Callable[[], float], sleep: Callable[[float], None]) -> None:
-    trouble: Optional[SundogError] = None
+def _switch_on(device: Device, deadline: float, clock: Callable[[], float], sleep: Callable[[float], None]) -> None:
+    last_error: Optional[SundogError] = None
     while True:
         try:
-            device.on(_left(device, until, clock, trouble, ON))
-            trouble = None
+            device.on(_left(device, deadline, clock, last_error, ON))
+            last_error = None
         except SundogError as error:
-            trouble = error
-        # Also after a refusal: some refuse it because the power is on by now.
+            last_error = error
+        # Read the state even after a refusal: some devices refuse because the power is already on.
         with contextlib.suppress(SundogError):
-            if device.status(_left(device, until, clock, trouble, ON)) == ON:
+            if device.status(_left(device, deadline, clock, last_error, ON)) == ON:
                 return
-        _left(device, until, clock, trouble, ON)
+        _left(device, deadline, clock, last_error, ON)
         sleep(_ON_AGAIN_S)
 
 
 def _left(
-    device: Device, until: float, clock: Callable[[], float], trouble: Optional[SundogError], wanted: str = OFF
+    device: Device, deadline: float, clock: Callable[[], float], last_error: Optional[SundogError], wanted: str = OFF
 ) -> float:
-    left_s = until - clock()
-    if left_s > 0:
-        return left_s
-    if trouble is not None:
-        raise trouble
+    """Return the seconds until the deadline. After the deadline, raise the last error or NoAnswer."""
+    remaining_s = deadline - clock()
+    if remaining_s > 0:
+        return remaining_s
+    if last_error is not None:
+        raise last_error
     raise NoAnswer(
         f"{device.name} does not read back '{wanted}' within {device.level.timeout_s:g} s",
         f"sundog fence test {device.node}",

@@ -1,1 +1,1 @@
-"""The host's data links, addresses and neighbours."""
+"""The host's datalinks, IP addresses and address conflicts."""

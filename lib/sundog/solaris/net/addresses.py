@@ -1,10 +1,10 @@
-"""IP addresses as numbers, without the import time of the module ipaddress."""
+"""Compares IP addresses as numbers, which avoids the import time of the ipaddress module."""
 
 import socket
 
 
 def numeric(address: str) -> tuple[int, int]:
-    """Family and value of an address; (0, 0) for what is neither IPv4 nor IPv6, as an address yet to be got."""
+    """Return the family and value of an address, or (0, 0) if it is not IPv4 or IPv6, as when none is assigned yet."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     try:
         return family, int.from_bytes(socket.inet_pton(family, address), "big")
@@ -12,5 +12,5 @@ def numeric(address: str) -> tuple[int, int]:
         return 0, 0
 
 
-def same(one: str, other: str) -> bool:
-    return bool(one) and numeric(one) == numeric(other)
+def same(address: str, other: str) -> bool:
+    return bool(address) and numeric(address) == numeric(other)

@@ -1,4 +1,4 @@
-"""Data links through dladm(8): physical ones, VNICs, aggregations, etherstubs."""
+"""Manages datalinks through dladm(8): physical links, VNICs, aggregations and etherstubs."""
 
 from sundog.solaris.columns import fields
 from sundog.solaris.run import CommandFailed, Run
@@ -8,24 +8,24 @@ LOOK_S = 30.0
 
 
 def links(run: Run) -> set[str]:
-    """Their names. Raises CommandFailed."""
+    """Return the names of all datalinks. Raises CommandFailed."""
     return _names(run, "show-link")
 
 
 def vnics(run: Run) -> set[str]:
-    """The names of the VNICs among them. Raises CommandFailed."""
+    """Return the names of all VNICs. Raises CommandFailed."""
     return _names(run, "show-vnic")
 
 
 def delete_vnic(run: Run, name: str) -> None:
-    """Also from the persistent configuration. dladm refuses one that is in use. Raises CommandFailed."""
-    done = run([DLADM, "delete-vnic", name], timeout_s=LOOK_S)
-    if not done.ok:
-        raise CommandFailed(done)
+    """Delete a VNIC, also from the persistent configuration. Raises CommandFailed, also if the VNIC is in use."""
+    result = run([DLADM, "delete-vnic", name], timeout_s=LOOK_S)
+    if not result.ok:
+        raise CommandFailed(result)
 
 
 def _names(run: Run, subcommand: str) -> set[str]:
-    done = run([DLADM, subcommand, "-p", "-o", "link"], timeout_s=LOOK_S)
-    if not done.ok:
-        raise CommandFailed(done)
-    return {fields(line)[0] for line in done.out.splitlines() if line}
+    result = run([DLADM, subcommand, "-p", "-o", "link"], timeout_s=LOOK_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    return {fields(line)[0] for line in result.out.splitlines() if line}

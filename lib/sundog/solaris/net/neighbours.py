@@ -1,6 +1,7 @@
-"""Does another machine answer for an address that this host has? IP itself asks only before it takes an address.
+"""Detects other machines that use an IP address of this host. The IP stack checks only before it takes an address.
 
-One probe on the interface (RFC 5227, 2.1.1; RFC 4862, 5.4), which changes no table, sent by libdlpi(3LIB).
+One probe is sent on the interface through libdlpi(3LIB) (RFC 5227, 2.1.1; RFC 4862, 5.4). The probe changes no
+neighbour table.
 """
 
 import contextlib
@@ -26,19 +27,19 @@ ADVERTISEMENT = 136
 BROADCAST = b"\xff" * 6
 ALL_NODES = b"\x33\x33\0\0\0\1"
 PATIENCE_S = 0.1
-#: Where the answers are kept, by address.
+#: The directory in which probe results are cached, one file for each address.
 ASKED = "/var/run/sundog/addresses"
 ASK_EACH_S = 20.0
-#: Each answer is a conflict to IP, which gives an address up after 3 within 30 s of one another (ip_nce_conflict). It
-#: looks for one itself as often as this (_arp_defend_interval).
+#: The IP stack counts each reply as a conflict, and gives an address up after 3 conflicts within 30 s of one another
+#: (ip_nce_conflict). Its own checks use this interval (_arp_defend_interval).
 AFTER_ANSWER_S = 300.0
 
-#: The sender's address on the link, and what it sent.
+#: The sender's link-layer address, and the payload.
 Heard = tuple[bytes, bytes]
 
 
 class Dlpi:
-    """dlpi_open(3DLPI) and its like. They answer with 10000 when all is well."""
+    """A datalink that is opened with dlpi_open(3DLPI). The library's functions return 10000 on success."""
 
     # DLPI_SUCCESS, DL_CURR_PHYS_ADDR, DLPI_PHYSADDR_MAX
     FINE = 10000
@@ -56,18 +57,22 @@ class Dlpi:
             self.must(library.dlpi_bind(self.handle, ctypes.c_uint(kind), None))
             if kind == IPV6:
                 self.must(library.dlpi_enabmulti(self.handle, ALL_NODES, ctypes.c_size_t(len(ALL_NODES))))
-            own, length = ctypes.create_string_buffer(self.MOST), ctypes.c_size_t(self.MOST)
-            self.must(library.dlpi_get_physaddr(self.handle, ctypes.c_uint(self.CURRENT), own, ctypes.byref(length)))
+            address_buffer, length = ctypes.create_string_buffer(self.MOST), ctypes.c_size_t(self.MOST)
+            self.must(
+                library.dlpi_get_physaddr(
+                    self.handle, ctypes.c_uint(self.CURRENT), address_buffer, ctypes.byref(length)
+                )
+            )
         except OSError:
             self.close()
             raise
-        self.mac = own.raw[: length.value]
+        self.mac = address_buffer.raw[: length.value]
 
     def must(self, result: int) -> None:
         if result == self.SYSTEM_ERROR:
             raise OSError(ctypes.get_errno(), f"libdlpi: {os.strerror(ctypes.get_errno())}")
         if result != self.FINE:
-            raise OSError(f"libdlpi says {result}")
+            raise OSError(f"libdlpi returned error {result}")
 
     def send(self, to: bytes, message: bytes) -> None:
         self.must(
@@ -86,7 +91,7 @@ class Dlpi:
         )
         if result == self.TIMED_OUT or result == self.SYSTEM_ERROR and ctypes.get_errno() == errno.EINTR:
             return None
-        self.must(result)  # a link that cannot be read is no proof that nobody answers
+        self.must(result)  # a read error does not prove that there is no reply
         return sender.raw[: length.value], message.raw[: size.value]
 
     def close(self) -> None:
@@ -94,23 +99,29 @@ class Dlpi:
 
 
 def wire(interface: str, kind: int) -> Any:
-    """Raises OSError."""
+    """Open a datalink for the EtherType `kind`. Raises OSError."""
     return Dlpi(interface, kind, ctypes.CDLL("libdlpi.so.1", use_errno=True))
 
 
 def answering(run: Run, interface: str, address: str, most: int = 2, source: str = "") -> list[str]:
-    """As `rivals`, on any IP interface: that of an IPMP group is no link, so a member asks. Raises SundogError too."""
-    link, *beside = ipadm.members(run).get(interface) or [interface]
-    return rivals(link, address, connect=wire, most=most, source=source, beside=beside)
+    """Call `rivals` for any IP interface. Raises OSError, SundogError.
+
+    The interface of an IPMP group is not a datalink, so the probe is sent on one of the group's members.
+    """
+    link, *other_links = ipadm.members(run).get(interface) or [interface]
+    return rivals(link, address, connect=wire, most=most, source=source, beside=other_links)
 
 
 def macs(links: Sequence[str], connect: Callable[[str, int], Any]) -> list[bytes]:
-    """Of this host's links. One that cannot be opened does not answer either."""
-    found = []
+    """Return the MAC addresses of these local datalinks.
+
+    A datalink that cannot be opened cannot reply, and is skipped.
+    """
+    addresses = []
     for link in links:
-        with contextlib.suppress(OSError), contextlib.closing(connect(link, ARP)) as line:
-            found.append(line.mac)
-    return found
+        with contextlib.suppress(OSError), contextlib.closing(connect(link, ARP)) as datalink:
+            addresses.append(datalink.mac)
+    return addresses
 
 
 def rivals(
@@ -121,46 +132,52 @@ def rivals(
     source: str = "",
     beside: Sequence[str] = (),
 ) -> list[str]:
-    """The MAC addresses of up to `most` other machines that answer for it, as arp(8) writes them. Raises OSError.
+    """Return the MAC addresses of up to `most` other machines that use `address`, formatted as by arp(8).
 
-    `beside`: this host's other links in that network.
-    `source`: an address of this host there. Who has not got the asked one itself must name it: a question from nobody
-    is a claim, for which a host that is just taking the address gives it up (ip_arp.c, arp_process_packet).
+    `beside` lists this host's other datalinks in the same network.
+
+    `source` is an address of this host in that network. It is required if this host does not own `address`: a probe
+    without a source counts as a claim, and makes a host that is just taking the address give it up (ip_arp.c,
+    arp_process_packet). Raises OSError.
     """
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     raw = socket.inet_pton(family, address)
-    own = socket.inet_pton(family, source) if source else bytes(len(raw))
+    raw_source = socket.inet_pton(family, source) if source else bytes(len(raw))
     kind = ARP if len(raw) == 4 else IPV6
-    ours = macs(beside, connect)
-    line = connect(interface, kind)
+    local_macs = macs(beside, connect)
+    datalink = connect(interface, kind)
     try:
-        if len(line.mac) != 6:
+        if len(datalink.mac) != 6:
             return []
         if kind == ARP:
-            line.send(BROADCAST, struct.pack("!HHBBH6s4s6x4s", 1, 0x0800, 6, 4, REQUEST, line.mac, own, raw))
+            datalink.send(
+                BROADCAST, struct.pack("!HHBBH6s4s6x4s", 1, 0x0800, 6, 4, REQUEST, datalink.mac, raw_source, raw)
+            )
         else:
-            line.send(b"\x33\x33\xff" + raw[13:], solicitation(raw, own, line.mac))
-        found: list[str] = []
-        until = time.monotonic() + PATIENCE_S
-        while len(found) < most and (left_s := until - time.monotonic()) > 0:
-            heard = line.receive(left_s)
-            if heard is not None and heard[0] not in (line.mac, *ours) and claims(heard[1], raw):
-                mac = ":".join(f"{byte:x}" for byte in heard[0])
-                found += [mac] if mac not in found else []
-        return found
+            datalink.send(b"\x33\x33\xff" + raw[13:], solicitation(raw, raw_source, datalink.mac))
+        responders: list[str] = []
+        deadline = time.monotonic() + PATIENCE_S
+        while len(responders) < most and (remaining_s := deadline - time.monotonic()) > 0:
+            packet = datalink.receive(remaining_s)
+            if packet is not None and packet[0] not in (datalink.mac, *local_macs) and claims(packet[1], raw):
+                mac = ":".join(f"{byte:x}" for byte in packet[0])
+                responders += [mac] if mac not in responders else []
+        return responders
     finally:
-        line.close()
+        datalink.close()
 
 
 def claims(message: bytes, raw: bytes) -> bool:
-    """Does its sender say that it has the address?"""
+    """Return whether the sender of `message` claims the address `raw`."""
     if len(raw) == 4:
         return message[14:18] == raw
     return message[6:7] == bytes([ICMPV6]) and message[40:41] == bytes([ADVERTISEMENT]) and message[48:64] == raw
 
 
 def solicitation(raw: bytes, source: bytes = bytes(16), mac: bytes = b"") -> bytes:
-    """The question of duplicate address detection, or with a source that of who wants to send (RFC 4861, 4.3)."""
+    """Build a neighbour solicitation (RFC 4861, 4.3): for duplicate address detection, or address resolution if there
+    is a `source`.
+    """
     to = socket.inet_pton(socket.AF_INET6, "ff02::1:ff00:0")[:13] + raw[13:]
     body = struct.pack("!BBHI16s", SOLICITATION, 0, 0, 0, raw) + (b"\1\1" + mac if any(source) else b"")
     total = sum(struct.unpack(f"!{20 + len(body) // 2}H", source + to + struct.pack("!II", len(body), ICMPV6) + body))
@@ -177,22 +194,25 @@ def solicitation(raw: bytes, source: bytes = bytes(16), mac: bytes = b"") -> byt
 def watched(
     interface: str, address: str, ask: Callable[[str, str], str], each_s: float = ASK_EACH_S, mark: str = ""
 ) -> str:
-    """As `ask` has found out last; it is not asked at each call. "" where it cannot be. `mark` tells asks apart."""
+    """Return the result of the probe `ask`, from the cache while that is recent, or "" if the probe fails.
+
+    `mark` is a prefix that separates the cache files of different kinds of probe.
+    """
     path = f"{ASKED}/{mark}{address.replace(':', '.')}"
     try:
         age_s = time.time() - os.stat(path).st_mtime
         with open(path, encoding="ascii") as file:
-            last = file.read()
+            cached = file.read()
     except OSError:
         age_s = each_s
-        last = ""
-    if 0 <= age_s < (AFTER_ANSWER_S if last else each_s):
-        return last
+        cached = ""
+    if 0 <= age_s < (AFTER_ANSWER_S if cached else each_s):
+        return cached
     try:
-        found = ask(interface, address)
+        result = ask(interface, address)
         make_folder(ASKED, 0o700)
         with open(path, "w", encoding="ascii") as file:
-            file.write(found)
+            file.write(result)
     except (OSError, SundogError):
         return ""
-    return found
+    return result

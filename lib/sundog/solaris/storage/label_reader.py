@@ -1,9 +1,9 @@
 """Prints the ZFS labels of devices, one line of JSON each: python -m sundog.solaris.storage.label_reader PATH...
 
-A PATH that is a folder stands for all devices in it. This is a process of its own, because a read from a disk that
-hangs cannot be interrupted. It opens devices read-only.
+A PATH that is a directory stands for all devices in it. This is a separate process, because a read from a hung disk
+cannot be interrupted. It opens devices read-only.
 
-Solaris 11.4 has no `zpool status -g`, and `zpool import` shows no GUID of a device that is present. The label format
+Solaris 11.4 has no `zpool status -g`, and `zpool import` shows no GUID for a device that is present. The label format
 is the same on both systems (sys/vdev_impl.h, sys/uberblock_impl.h, and the XDR encoding in nvpair.c).
 """
 
@@ -35,45 +35,48 @@ _SLICE = re.compile(r"[sp]\d+$")
 Pairs = dict[str, Any]
 
 
-def unpack_string(data: bytes, at: int) -> tuple[str, int]:
-    """The string, and the offset behind it."""
-    (length,) = struct.unpack_from(">I", data, at)
-    return data[at + 4 : at + 4 + length].decode("utf-8", "replace"), at + 4 + (length + 3) // 4 * 4
+def unpack_string(data: bytes, offset: int) -> tuple[str, int]:
+    """Decode a string. Return it and the offset that follows it."""
+    (length,) = struct.unpack_from(">I", data, offset)
+    return data[offset + 4 : offset + 4 + length].decode("utf-8", "replace"), offset + 4 + (length + 3) // 4 * 4
 
 
-def unpack_pairs(data: bytes, at: int) -> tuple[Pairs, int]:
-    """A name-value list, and the offset behind it. Pairs of other types are skipped. Raises struct.error."""
+def unpack_pairs(data: bytes, offset: int) -> tuple[Pairs, int]:
+    """Decode a name-value list, skipping pairs of unknown types. Return it and the offset that follows it.
+
+    Raises struct.error.
+    """
     pairs: Pairs = {}
-    at += 8  # version and flags
+    offset += 8  # version and flags
     while True:
-        (size,) = struct.unpack_from(">I", data, at)
+        (size,) = struct.unpack_from(">I", data, offset)
         if size == 0:
-            return pairs, at + 8
-        name, type_at = unpack_string(data, at + 8)
+            return pairs, offset + 8
+        name, type_at = unpack_string(data, offset + 8)
         kind, count = struct.unpack_from(">II", data, type_at)
         value_at = type_at + 8
-        at = at + size
+        offset = offset + size
         if kind == UINT64:
             (pairs[name],) = struct.unpack_from(">Q", data, value_at)
         elif kind == STRING:
             pairs[name] = unpack_string(data, value_at)[0]
         elif kind == NVLIST:
-            pairs[name], at = unpack_pairs(data, value_at)
+            pairs[name], offset = unpack_pairs(data, value_at)
         elif kind == NVLIST_ARRAY:
             pairs[name] = []
-            at = value_at
+            offset = value_at
             for _ in range(count):
-                item, at = unpack_pairs(data, at)
+                item, offset = unpack_pairs(data, offset)
                 pairs[name].append(item)
 
 
 def tree_of(vdev: Pairs) -> list[Any]:
-    """[GUID, children, parity]"""
+    """Return a vdev as [GUID, children, parity]."""
     return [vdev["guid"], [tree_of(child) for child in vdev.get("children", ())], vdev.get("nparity", 0)]
 
 
 def config_of(label: bytes) -> Optional[Pairs]:
-    """None unless it is the label of a data or log device of a pool that can be imported."""
+    """Return the configuration in a label, or None unless it is from a data or log device of an importable pool."""
     if len(label) < LABEL_SIZE or label[CONFIG_AT] != XDR:
         return None
     try:
@@ -93,20 +96,22 @@ def config_of(label: bytes) -> Optional[Pairs]:
 
 
 def uberblocks_of(label: bytes) -> Iterator[tuple[int, int, int]]:
-    """Transaction group, checksum of the root pointer, and time. Each has the byte order of its writer."""
-    for at in range(UBERBLOCKS_AT, LABEL_SIZE, UBERBLOCK_STEP):
+    """Yield the transaction group, root pointer checksum and time of each uberblock, in whichever byte order it was
+    written.
+    """
+    for offset in range(UBERBLOCKS_AT, LABEL_SIZE, UBERBLOCK_STEP):
         for order in "<>":
-            magic, _, txg, _, written_at = struct.unpack_from(f"{order}5Q", label, at)
+            magic, _, txg, _, written_at = struct.unpack_from(f"{order}5Q", label, offset)
             if magic == UBERBLOCK_MAGIC:
-                yield txg, crc32(label[at : at + UBERBLOCK_STEP][_ROOT_POINTER]), written_at
+                yield txg, crc32(label[offset : offset + UBERBLOCK_STEP][_ROOT_POINTER]), written_at
 
 
 def read_device(path: str) -> Optional[Pairs]:
-    """What the two labels at the start of the device say; None if it has none, or cannot be read."""
+    """Return the contents of the two labels at the start of a device, or None if it has none or cannot be read."""
     try:
         descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK)
         try:
-            labels = [os.pread(descriptor, LABEL_SIZE, at) for at in (0, LABEL_SIZE)]
+            labels = [os.pread(descriptor, LABEL_SIZE, offset) for offset in (0, LABEL_SIZE)]
         finally:
             os.close(descriptor)
     except OSError:
@@ -114,17 +119,17 @@ def read_device(path: str) -> Optional[Pairs]:
     valid = [(config, label) for config, label in zip(map(config_of, labels), labels) if config is not None]
     if not valid:
         return None
-    uberblocks = {one for _, label in valid for one in uberblocks_of(label)}
+    uberblocks = {uberblock for _, label in valid for uberblock in uberblocks_of(label)}
     return {
         **max((config for config, _ in valid), key=lambda config: config["txg"]),
         "path": path,
-        "uberblocks": sorted(one[:2] for one in uberblocks),
+        "uberblocks": sorted(uberblock[:2] for uberblock in uberblocks),
         "written_at": max(uberblocks, default=(0, 0, 0))[2],
     }
 
 
 def by_disk(paths: Sequence[str]) -> list[list[str]]:
-    """The devices, with the slices of one disk together: a disk that hangs then holds up one thread only."""
+    """Group the devices by disk, so that a hung disk blocks only one thread."""
     disks: dict[str, list[str]] = {}
     for path in paths:
         for device in [f"{path}/{name}" for name in sorted(os.listdir(path))] if os.path.isdir(path) else [path]:
@@ -143,9 +148,9 @@ def main(paths: Sequence[str]) -> None:
                 devices = next(waiting, None)
             if devices is None:
                 return
-            for found in filter(None, map(read_device, devices)):
+            for label in filter(None, map(read_device, devices)):
                 with lock:
-                    sys.stdout.write(json.dumps(found) + "\n")
+                    sys.stdout.write(json.dumps(label) + "\n")
                     sys.stdout.flush()
 
     threads = [threading.Thread(target=work) for _ in range(min(THREADS, len(disks)))]

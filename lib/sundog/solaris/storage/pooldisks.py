@@ -1,7 +1,7 @@
-"""Where this host has seen the disks of each pool, so that an import need not read all the disks that there are.
+"""Caches on which disks this host has seen each pool, so that an import need not scan all disks.
 
-A folder of symbolic links for each pool, by its GUID, since `zpool import -d` takes nothing but a folder on illumos
-(zpool_find_import_impl). What is missing there is found by the search of all disks.
+Each pool has a directory of symbolic links, named by its GUID, because `zpool import -d` accepts only a directory on
+illumos (zpool_find_import_impl). If a disk is missing there, the import falls back to a scan of all disks.
 """
 
 import contextlib
@@ -18,20 +18,20 @@ DISKS = "/dev/dsk"
 RAW = "/dev/rdsk"
 LOOK_S = 60.0
 MOUNTS_EACH_S = 600.0
-#: A folder that nobody has found right for so long is not searched. Another host may have replaced disks since, and of
-#: a mirror it may name none but one that was left behind, with old data.
+#: A directory that has not been verified for this long is not used. Another host may have replaced disks since then, so
+#: the only link left for a mirror may lead to a removed disk with old data.
 FRESH_S = 1800.0
 _SLICE = re.compile(r"[sp]\d+$")
 
 
 def folder(guid: str) -> str:
-    """The links to a pool's disks; "" if this host has not seen it whole lately."""
+    """Return the directory of links to a pool's disks, or "" if this host has not recently seen the complete pool."""
     path = f"{FOLDER}/{guid}"
     return path if guid and _names(path) and _age_s(path) < FRESH_S else ""
 
 
 def note(pool: Importable) -> None:
-    """Keep where its disks are. Nothing is lost if that fails."""
+    """Record the disks of a healthy pool. Errors are ignored, because this is only a cache."""
     if not pool.guid or not pool.disks or pool.others or pool.state != "ONLINE":
         return
     with contextlib.suppress(OSError):
@@ -39,7 +39,7 @@ def note(pool: Importable) -> None:
 
 
 def link(guid: str, disks: Iterable[str]) -> str:
-    """Make the pool's folder hold just these devices, and return it. Raises OSError."""
+    """Make the pool's directory hold links to exactly these devices, and return its path. Raises OSError."""
     path = f"{FOLDER}/{guid}"
     wanted = set(disks)
     known = set(_names(path))
@@ -54,12 +54,15 @@ def link(guid: str, disks: Iterable[str]) -> str:
 
 
 def linked(path: str) -> list[str]:
-    """The devices in a pool's folder."""
+    """Return the names of the devices in a pool's directory."""
     return _names(path)
 
 
 def raw_paths(disk: str) -> list[str]:
-    """Where the labels of a device may be that zpool calls so. A whole disk has them in slice 1 if it can boot."""
+    """Return the paths that may hold the labels of the device that zpool calls `disk`.
+
+    A bootable whole disk has its labels in slice 1.
+    """
     if disk.startswith("/") and not disk.startswith((f"{FOLDER}/", f"{DISKS}/")):
         return [disk]
     name = disk.rpartition("/")[2]
@@ -67,55 +70,58 @@ def raw_paths(disk: str) -> list[str]:
 
 
 def _slice(disk: str) -> str:
-    """Of a disk that it has as a whole zpool leaves out the slice."""
+    """Return the device name with its slice, which zpool omits for a whole disk."""
     return disk if _SLICE.search(disk) else f"{disk}s0"
 
 
 def raw(pool: str) -> Sequence[str]:
-    """The disks on which an imported pool was when ZFS answered last, for reading them past ZFS."""
+    """Return the raw devices of an imported pool as ZFS last reported them, for reads that bypass ZFS."""
     return [f"{RAW}/{name}" for name in _lines(f"{FOLDER}/{pool}.disks")]
 
 
 def forget(pool: str) -> None:
-    """It is imported anew: on which disks it was before says nothing."""
+    """Forget the raw devices of a pool, because the record does not apply to a new import."""
     with contextlib.suppress(OSError):
         os.unlink(f"{FOLDER}/{pool}.disks")
 
 
 def imported(guid: str) -> None:
-    """It has been imported by the links, so ZFS calls its disks by them until `note_imported` has been."""
+    """Record that a pool was imported through the links.
+
+    ZFS names its disks by the links until `note_imported` runs.
+    """
     with contextlib.suppress(OSError), open(f"{FOLDER}/{guid}.imported", "w", encoding="ascii"):
         pass
 
 
 def note_imported(run: Run, pool: str, guid: str) -> None:
-    """Keep where the disks of an imported pool are, and have ZFS call them as an operator does: c0t5d0.
+    """Record the disks of an imported pool, and make ZFS use their usual names, such as c0t5d0.
 
-    `zpool status` looks up the name of a disk anew when there is none of its device id at its old one (libzfs_pool.c,
-    zpool_vdev_name). The kernel keeps the disks open meanwhile.
+    `zpool status` looks up a disk's name again if the old path does not lead to its device ID (libzfs_pool.c,
+    zpool_vdev_name), so the links are moved away during that command. The kernel keeps the disks open meanwhile.
     """
-    mark = f"{FOLDER}/{guid}.imported"
+    marker = f"{FOLDER}/{guid}.imported"
     path = f"{FOLDER}/{guid}"
-    renames = os.path.exists(mark)
-    if renames:
+    uses_link_names = os.path.exists(marker)
+    if uses_link_names:
         _rename(path, f"{path}.aside")
     try:
-        done = run([ZPOOL, "status", pool], timeout_s=LOOK_S)
+        result = run([ZPOOL, "status", pool], timeout_s=LOOK_S)
     finally:
-        if renames:
+        if uses_link_names:
             _rename(f"{path}.aside", path)
-    if not done.ok:
+    if not result.ok:
         return
     with contextlib.suppress(OSError):
-        if renames:
-            os.unlink(mark)
-        _write(f"{FOLDER}/{pool}.disks", map(_slice, serving(done.out)))
-    for one in listing(done.out)[:1]:
-        note(one._replace(guid=guid))
+        if uses_link_names:
+            os.unlink(marker)
+        _write(f"{FOLDER}/{pool}.disks", map(_slice, serving(result.out)))
+    for listed in listing(result.out)[:1]:
+        note(listed._replace(guid=guid))
 
 
 def mounts(guid: str) -> Sequence[str]:
-    """Where the pool was mounted on this host; only the uppermost of places below one another."""
+    """Return the recorded mount points of a pool on this host. Of nested mount points, only the topmost is listed."""
     return _lines(f"{FOLDER}/{guid}.mounts")
 
 
@@ -123,19 +129,20 @@ def mounts_are_old(guid: str) -> bool:
     return _age_s(f"{FOLDER}/{guid}.mounts") > MOUNTS_EACH_S
 
 
-def note_mounts(guid: str, places: Iterable[str]) -> None:
-    upper: list[str] = []
-    for place in sorted(places):
-        if not any(is_below(place, one) for one in upper):
-            upper.append(place)
+def note_mounts(guid: str, mountpoints: Iterable[str]) -> None:
+    """Record the topmost mount points of a pool."""
+    topmost: list[str] = []
+    for mountpoint in sorted(mountpoints):
+        if not any(is_below(mountpoint, parent) for parent in topmost):
+            topmost.append(mountpoint)
     if guid:
         with contextlib.suppress(OSError):
-            _write(f"{FOLDER}/{guid}.mounts", upper)
+            _write(f"{FOLDER}/{guid}.mounts", topmost)
 
 
-def is_below(place: str, other: str) -> bool:
-    """Is one place within the other, or the same?"""
-    return f"{place}/".startswith(f"{other.rstrip('/')}/")
+def is_below(path: str, parent: str) -> bool:
+    """Return whether the path `path` is `parent` or lies below it."""
+    return f"{path}/".startswith(f"{parent.rstrip('/')}/")
 
 
 def _names(path: str) -> list[str]:
@@ -146,7 +153,7 @@ def _names(path: str) -> list[str]:
 
 
 def _age_s(path: str) -> float:
-    """Without end where it is not there, or is of a clock that was wrong."""
+    """Return the age of a file, or infinity if it is missing or its time lies in the future."""
     try:
         age_s = time.time() - os.stat(path).st_mtime
     except OSError:
@@ -168,6 +175,6 @@ def _write(path: str, lines: Iterable[str]) -> None:
         file.write("".join(f"{line}\n" for line in lines))
 
 
-def _rename(path: str, other: str) -> None:
+def _rename(path: str, new_path: str) -> None:
     with contextlib.suppress(OSError):
-        os.rename(path, other)
+        os.rename(path, new_path)

@@ -1,4 +1,4 @@
-"""The devices of imported pools, as `zpool status` shows them."""
+"""Parses the device states of imported pools from `zpool status`."""
 
 import re
 from typing import NamedTuple, Sequence
@@ -24,36 +24,36 @@ class DeviceRow(NamedTuple):
 
 class PoolStatus(NamedTuple):
     devices: tuple[DeviceRow, ...]
-    is_redundant: bool  # it has a mirror, a raidz, a spare in use or a replacement under way
+    is_redundant: bool  # True with a mirror, a raidz, a spare in use or a replacement in progress
     is_suspended: bool
     scan: str  # the first line about the last scrub or resilver
 
     @property
     def needs_resilver(self) -> bool:
-        """A device may lack data without being marked: the mark appears only once something was copied to it."""
+        """Whether a device may be missing data. A device is marked as resilvering only once data was copied to it."""
         return self.scan.startswith("resilver in progress") or _FAILED_RESILVER.match(self.scan) is not None
 
 
 def of_pools(run: Run, pools: Sequence[str], timeout_s: float) -> dict[str, PoolStatus]:
-    """By name, without those that are not imported. Raises CommandFailed."""
+    """Return the status of these pools by name, omitting those that are not imported. Raises CommandFailed."""
     return _ask(run, pools, timeout_s)
 
 
 def of_unhealthy_pools(run: Run, timeout_s: float) -> dict[str, PoolStatus]:
-    """This opens no disk of a healthy pool. Raises CommandFailed."""
+    """Return the status of the unhealthy pools, without opening any disk of a healthy pool. Raises CommandFailed."""
     return _ask(run, ["-x"], timeout_s)
 
 
-def _ask(run: Run, words: Sequence[str], timeout_s: float) -> dict[str, PoolStatus]:
-    done = run([ZPOOL, "status", *words], timeout_s=timeout_s)
-    if done.timed_out or not (done.ok or _NO_POOL.search(done.said)):
-        raise CommandFailed(done)
-    blocks = re.split(r"^ *pool: ", done.out, flags=re.MULTILINE)[1:]
+def _ask(run: Run, args: Sequence[str], timeout_s: float) -> dict[str, PoolStatus]:
+    result = run([ZPOOL, "status", *args], timeout_s=timeout_s)
+    if result.timed_out or not (result.ok or _NO_POOL.search(result.said)):
+        raise CommandFailed(result)
+    blocks = re.split(r"^ *pool: ", result.out, flags=re.MULTILINE)[1:]
     return {block.partition("\n")[0].strip(): parse(block) for block in blocks}
 
 
 def parse(block: str) -> PoolStatus:
-    """The status of one pool. A device is a row below the pool's own that has no deeper row after it."""
+    """Parse the status of one pool. A device is a row below the pool's row that is not followed by a deeper row."""
     rows = _rows(block)
     depths = [depth for depth, _ in rows]
     devices = tuple(row for (depth, row), after in zip(rows, [*depths[1:], 0]) if after <= depth)
@@ -63,14 +63,14 @@ def parse(block: str) -> PoolStatus:
 
 
 def _rows(block: str) -> list[tuple[int, DeviceRow]]:
-    """Each vdev with its indentation. Spares that are not in use have no error counts, so they do not match."""
+    """Return each vdev with its indentation. Unused spares have no error counts, so they do not match."""
     rows = []
     is_cache = False
     for line in block.partition("config:")[2].expandtabs().splitlines():
-        found = _ROW.fullmatch(line)
+        match = _ROW.fullmatch(line)
         if len(line.split()) == 1:
             is_cache = line.strip() == "cache"
-        elif found is not None and not is_cache:
-            indent, name, state, write_errors, note = found.groups()
+        elif match is not None and not is_cache:
+            indent, name, state, write_errors, note = match.groups()
             rows.append((len(indent), DeviceRow(name, state, write_errors, _RESILVERING.search(note) is not None)))
     return rows[1:]

@@ -1,4 +1,4 @@
-"""What this host shares: sharetab(5) tells, share(8) and unshare(8) change it."""
+"""Reads this host's NFS and SMB shares from sharetab(5), and changes them with share(8) and unshare(8)."""
 
 from typing import NamedTuple
 
@@ -14,15 +14,15 @@ _NESTED = ("path is a subpath of share", "path is parent of a share")
 
 
 class ShareUnchanged(SundogError):
-    """share(8) or unshare(8) has reported success, and the table says otherwise."""
+    """share(8) or unshare(8) reported success, but sharetab does not show the change."""
 
 
 class NestedShare(CommandFailed):
-    """The folder is above or below another share of its file system."""
+    """The directory is above or below another share of the same file system."""
 
 
 class Share(NamedTuple):
-    """A row of the table; `name`: what SMB clients call it, "" where the table does not tell."""
+    """A row of sharetab. `name` is the share name for SMB clients, or "" if the table does not have it."""
 
     place: str
     name: str
@@ -31,7 +31,7 @@ class Share(NamedTuple):
 
 
 def shares() -> list[Share]:
-    """Nothing, where there is no table yet."""
+    """Return all shares, or an empty list if sharetab does not exist yet."""
     try:
         with open(TABLE, encoding="utf-8", errors="replace") as file:
             rows = [line.rstrip("\n").split("\t") for line in file]
@@ -41,61 +41,64 @@ def shares() -> list[Share]:
 
 
 def _name(column: str) -> str:
-    """illumos lists an SMB share as "-@smb": with its group, and without its name (libsharecore.c, sa_fillshare)."""
+    """Return the share name. illumos lists an SMB share as "-@smb", with its group but no name (libsharecore.c,
+    sa_fillshare).
+    """
     name = column.partition("@")[0]
     return "" if name == "-" else name
 
 
-def is_listed(kind: str, place: str) -> bool:
-    return any((one.kind, one.place) == (kind, place) for one in shares())
+def is_listed(protocol: str, path: str) -> bool:
+    return any((entry.kind, entry.place) == (protocol, path) for entry in shares())
 
 
-def share(run: Run, kind: str, place: str, name: str = "", options: str = "", persistent: bool = False) -> None:
-    """Share a folder, and verify that in the table. Raises ShareUnchanged, CommandFailed.
+def share(run: Run, protocol: str, path: str, name: str = "", options: str = "", persistent: bool = False) -> None:
+    """Share a directory, and verify the result in sharetab. Raises ShareUnchanged, CommandFailed.
 
-    share(8) ends with status 0 and does nothing where its group of sharemgr(8) is disabled (sa_legacy_share).
+    share(8) does nothing and exits with status 0 if its sharemgr(8) group is disabled (sa_legacy_share).
     """
-    done = run(
+    result = run(
         [
             SHARE,
             "-F",
-            kind,
+            protocol,
             *(["-p"] if persistent else []),
             *(["-o", options] if options else []),
-            place,
+            path,
             *([name] if name else []),
         ],
         timeout_s=SHARE_S,
     )
-    if not done.ok:
-        nested = any(words in done.said for words in _NESTED)
+    if not result.ok:
+        nested = any(message in result.said for message in _NESTED)
         raise (
             NestedShare(
-                done,
-                f"NFS refuses a folder above or below another share of the same file system: 'cat {TABLE}' lists them",
+                result,
+                f"NFS refuses a directory above or below another share of the same file system: 'cat {TABLE}' "
+                "lists them",
             )
             if nested
-            else CommandFailed(done)
+            else CommandFailed(result)
         )
-    if not is_listed(kind, place):
+    if not is_listed(protocol, path):
         raise ShareUnchanged(
-            f"{place} is not shared by {kind.upper()}, although share(8) has reported success",
-            "see whether its group is disabled: sharemgr list -v; svcs -x",
-            done.last_line or None,
+            f"{path} is not shared by {protocol.upper()}, although share(8) has reported success",
+            "check whether its share group is disabled: sharemgr list -v; svcs -x",
+            result.last_line or None,
         )
 
 
-def unshare(run: Run, kind: str, place: str, persistent: bool = False) -> None:
-    """By its place: of a name illumos says that it fails, and does it (sa_legacy_unshare).
+def unshare(run: Run, protocol: str, path: str, persistent: bool = False) -> None:
+    """Unshare a directory by its path. Raises ShareUnchanged, CommandFailed.
 
-    Raises ShareUnchanged, CommandFailed.
+    Given a share name instead, illumos removes the share but reports a failure (sa_legacy_unshare).
     """
-    done = run([UNSHARE, "-F", kind, *(["-p"] if persistent else []), place], timeout_s=SHARE_S)
-    if not done.ok:
-        raise CommandFailed(done)
-    if is_listed(kind, place):
+    result = run([UNSHARE, "-F", protocol, *(["-p"] if persistent else []), path], timeout_s=SHARE_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    if is_listed(protocol, path):
         raise ShareUnchanged(
-            f"{place} is still shared by {kind.upper()}, although unshare(8) has reported success",
-            f"grep {place} {TABLE}; sharemgr show -v",
-            done.last_line or None,
+            f"{path} is still shared by {protocol.upper()}, although unshare(8) has reported success",
+            f"grep {path} {TABLE}; sharemgr show -v",
+            result.last_line or None,
         )

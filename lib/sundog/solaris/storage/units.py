@@ -1,6 +1,7 @@
-"""COMSTAR, the host's SCSI target: logical units, who sees them, and iSCSI targets (stmfadm(8), itadm(8)).
+"""Manages COMSTAR, the host's SCSI target: logical units, host and target groups, and iSCSI targets.
 
-A volume of a pool that is a logical unit keeps the pool from being exported. Texts: stmfadm.c and itadm.c of illumos.
+A pool cannot be exported while one of its volumes is a logical unit. The commands are stmfadm(8) and itadm(8), and the
+parsed messages come from stmfadm.c and itadm.c of illumos.
 """
 
 import os
@@ -13,79 +14,82 @@ VOLUMES = ("/dev/zvol/rdsk/", "/dev/zvol/dsk/")
 LOOK_S = 30.0
 CHANGE_S = 60.0
 BUSY = "resource busy"
-#: Refusals that pass: another command is at work, or a target needs more than the 9 s that stmfadm waits.
+#: Transient errors: another command is running, or a target needs more than the 9 s that stmfadm waits.
 PASSING = (BUSY, "Configuration changed during processing", "Waiting for completion timed out")
 
 
 def of(run: Run, pool: str) -> dict[str, str]:
-    """As `served`, of one pool; none where the host has no COMSTAR."""
+    """Like `served`, for the volumes of one pool. The result is empty if the host has no COMSTAR."""
     if not os.path.exists(STMFADM):
         return {}
-    done = run([STMFADM, "list-lu", "-v"], timeout_s=LOOK_S)
-    return {volume: unit for volume, unit in _volumes(done).items() if volume.partition("/")[0] == pool}
+    result = run([STMFADM, "list-lu", "-v"], timeout_s=LOOK_S)
+    return {volume: unit for volume, unit in _volumes(result).items() if volume.partition("/")[0] == pool}
 
 
 def served(run: Run, online: bool = False) -> dict[str, str]:
-    """Volume -> the GUID of the logical unit that it is; `online`: only those that answer. Raises CommandFailed."""
-    done = run([STMFADM, "list-lu", "-v"], timeout_s=LOOK_S)
-    if not done.ok:
-        raise CommandFailed(done, "svcadm enable svc:/system/stmf:default")
-    if BUSY in done.err:  # its status is that of the last unit, and a busy one is listed without its file
-        raise CommandFailed(done._replace(rc=1))
-    return _volumes(done, online)
+    """Map each volume to the GUID of its logical unit; with `online`, only units that are online.
+
+    Raises CommandFailed.
+    """
+    result = run([STMFADM, "list-lu", "-v"], timeout_s=LOOK_S)
+    if not result.ok:
+        raise CommandFailed(result, "svcadm enable svc:/system/stmf:default")
+    if BUSY in result.err:  # the exit status covers only the last unit, and a busy unit is listed without its file
+        raise CommandFailed(result._replace(rc=1))
+    return _volumes(result, online)
 
 
-def _volumes(done: Done, online: bool = False) -> dict[str, str]:
-    found = {}
+def _volumes(result: Done, online: bool = False) -> dict[str, str]:
+    unit_by_volume = {}
     unit = ""
     state = ""
-    for line in done.out.splitlines() if done.ok else ():
+    for line in result.out.splitlines() if result.ok else ():
         key, _, value = (part.strip() for part in line.partition(":"))
         if key == "LU Name":
             unit = value
         elif key == "Operational Status":
             state = value
-        volume = next((value[len(folder) :] for folder in VOLUMES if value.startswith(folder)), "")
+        volume = next((value[len(directory) :] for directory in VOLUMES if value.startswith(directory)), "")
         if key == "Data File" and volume and (state == "Online" or not online):
-            found[volume] = unit
-    return found
+            unit_by_volume[volume] = unit
+    return unit_by_volume
 
 
 def targets(run: Run) -> dict[str, str]:
-    """Target -> "Online", "Offline" or on the way there. Raises CommandFailed."""
-    done = run([STMFADM, "list-target", "-v"], timeout_s=LOOK_S)
-    if not done.ok:
-        raise CommandFailed(done, "svcadm enable svc:/system/stmf:default")
-    found = {}
+    """Map each target to its state: "Online", "Offline" or a transitional state. Raises CommandFailed."""
+    result = run([STMFADM, "list-target", "-v"], timeout_s=LOOK_S)
+    if not result.ok:
+        raise CommandFailed(result, "svcadm enable svc:/system/stmf:default")
+    states = {}
     target = ""
-    for line in done.out.splitlines():
+    for line in result.out.splitlines():
         key, _, value = (part.strip() for part in line.partition(":"))
         if key == "Target":
             target = value
         elif key == "Operational Status":
-            found[target] = value
-    return found
+            states[target] = value
+    return states
 
 
 def groups(run: Run, kind: str) -> dict[str, str]:
-    """Initiator (`kind` "hg") or target ("tg") -> the one group that it is in. Raises CommandFailed."""
-    done = run([STMFADM, f"list-{kind}", "-v"], timeout_s=LOOK_S)
-    if not done.ok:
-        raise CommandFailed(done)
-    found = {}
+    """Map each initiator (`kind` "hg") or target ("tg") to its one group. Raises CommandFailed."""
+    result = run([STMFADM, f"list-{kind}", "-v"], timeout_s=LOOK_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    group_by_member = {}
     group = ""
-    for line in done.out.splitlines():
+    for line in result.out.splitlines():
         key, _, value = (part.strip() for part in line.partition(":"))
         if key in ("Host Group", "Target Group"):
             group = value
         elif key == "Member":
-            found[value] = group
-    return found
+            group_by_member[value] = group
+    return group_by_member
 
 
 def change(run: Run, *argv: str, fine: str = "") -> Done:
-    """Carry it out; `fine`: a refusal in these words is none. Raises CommandFailed."""
-    done = run(argv, timeout_s=CHANGE_S)
-    if not done.ok and not (fine and fine in done.said):
-        raise CommandFailed(done)
-    return done
+    """Run a command that changes the configuration. Raises CommandFailed, unless the error message contains `fine`."""
+    result = run(argv, timeout_s=CHANGE_S)
+    if not result.ok and not (fine and fine in result.said):
+        raise CommandFailed(result)
+    return result

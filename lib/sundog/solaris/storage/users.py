@@ -1,4 +1,4 @@
-"""Who uses file systems, through fuser(8), and what they are, through ps(1)."""
+"""Finds the processes that use a file system with fuser(8), and their command names with ps(1)."""
 
 import re
 from typing import NamedTuple, Sequence
@@ -9,7 +9,7 @@ from sundog.solaris.run import Run
 FUSER = "/usr/sbin/fuser"
 PS = "/usr/bin/ps"
 LOOK_S = 20.0
-#: Of a process its letters and its user, as in "co(ann)": fuser.c, report_process.
+#: The usage letters and the user of a process, as in "co(ann)" (fuser.c, report_process).
 _WHO = re.compile(r"([a-z]*)\(([^)]*)\)")
 _HOW = {
     "c": "sits in",
@@ -27,34 +27,38 @@ class User(NamedTuple):
     how: str
 
 
-def users(run: Run, places: Sequence[str]) -> list[User]:
-    """The processes that use any of these mounted file systems, each with the first of its places."""
-    if not places:
+def users(run: Run, mountpoints: Sequence[str]) -> list[User]:
+    """Return the processes that use any of these mounted file systems, each with the first mount point that it uses."""
+    if not mountpoints:
         return []
-    done = run([FUSER, "-cu", *places], timeout_s=LOOK_S)
-    pids = [int(word) for word in done.out.split() if word.isdigit()]
-    told = [
-        (place, letters, login)
-        for line in done.err.splitlines()
-        for place, _, rest in [line.partition(": ")]
+    result = run([FUSER, "-cu", *mountpoints], timeout_s=LOOK_S)
+    pids = [int(word) for word in result.out.split() if word.isdigit()]
+    entries = [
+        (mountpoint, letters, login)
+        for line in result.err.splitlines()
+        for mountpoint, _, rest in [line.partition(": ")]
         for letters, login in _WHO.findall(rest)
     ]
-    if len(told) != len(pids):  # one of them has a user without a name
-        told = [(places[0], "", "")] * len(pids)
-    found: dict[int, User] = {}
-    for pid, (place, letters, login) in zip(pids, told):
-        found.setdefault(pid, User(pid, login, place, next((_HOW[one] for one in _HOW if one in letters), "uses")))
-    return list(found.values())
+    if len(entries) != len(pids):  # a process belongs to a user without a name
+        entries = [(mountpoints[0], "", "")] * len(pids)
+    processes: dict[int, User] = {}
+    for pid, (mountpoint, letters, login) in zip(pids, entries):
+        processes.setdefault(
+            pid, User(pid, login, mountpoint, next((_HOW[letter] for letter in _HOW if letter in letters), "uses"))
+        )
+    return list(processes.values())
 
 
 def names(run: Run, pids: Sequence[int]) -> dict[int, str]:
-    """What runs as each of them: "sh". Those that have ended, or that ps does not tell, are left out."""
+    """Map each pid to its command name, such as "sh". Processes that have exited, or that ps does not list, are
+    omitted.
+    """
     if not pids:
         return {}
     try:
-        done = run([PS, "-o", "pid=", "-o", "comm=", "-p", ",".join(map(str, pids))], timeout_s=LOOK_S)
+        result = run([PS, "-o", "pid=", "-o", "comm=", "-p", ",".join(map(str, pids))], timeout_s=LOOK_S)
     except SundogError:
         return {}
-    rows = (line.split(None, 1) for line in done.out.splitlines())
-    # A login shell is called -sh.
+    rows = (line.split(None, 1) for line in result.out.splitlines())
+    # A login shell is named -sh.
     return {int(row[0]): row[1].strip().rpartition("/")[2].lstrip("-") for row in rows if len(row) == 2}

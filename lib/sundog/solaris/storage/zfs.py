@@ -1,4 +1,4 @@
-"""ZFS file systems through zfs(8)."""
+"""Manages ZFS file systems through zfs(8)."""
 
 from typing import NamedTuple, Sequence
 
@@ -11,24 +11,25 @@ LOOK_S = 60.0
 MOUNT_S = 300.0
 SHARED = "name,mounted,zoned,mountpoint,sharenfs,sharesmb"
 SPACE_S = 5.0
-#: What an import leaves out without a word, and an explicit mount refuses (zfs_main.c, share_mount_one).
+#: An import silently skips a file system in these states, and an explicit mount fails with these messages (zfs_main.c,
+#: share_mount_one).
 LEFT_OUT = ("encryption key not loaded", "partially-completed state")
 
 
 class LeftOut(SundogError):
-    """It cannot be mounted yet: its key is not loaded, or not all of it has been received."""
+    """A file system cannot be mounted yet, because its key is not loaded or it is not completely received."""
 
 
 class FileSystem(NamedTuple):
     name: str
     mountpoint: str
     mounted: bool
-    wanted: bool  # import mounts it: canmount=on, a mount point of ZFS's own, and in no zone
+    wanted: bool  # True if an import mounts it: canmount=on, a mount point that ZFS manages, and not zoned
     noauto: bool = False  # canmount=noauto
 
 
 class WantedShare(NamedTuple):
-    """A share that the property sharenfs or sharesmb of a mounted file system asks for."""
+    """A share that the property sharenfs or sharesmb of a mounted file system configures."""
 
     name: str
     place: str
@@ -36,39 +37,39 @@ class WantedShare(NamedTuple):
 
 
 def file_systems(run: Run, pool: str) -> list[FileSystem]:
-    """The file systems of an imported pool, parents first. Raises CommandFailed."""
-    done = run(
+    """Return the file systems of an imported pool, parents first. Raises CommandFailed."""
+    result = run(
         [ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", "name,mounted,canmount,zoned,mountpoint", pool],
         timeout_s=LOOK_S,
     )
-    if not done.ok:
-        raise CommandFailed(done)
-    found = []
-    for line in done.out.splitlines():
+    if not result.ok:
+        raise CommandFailed(result)
+    systems = []
+    for line in result.out.splitlines():
         name, mounted, canmount, zoned, mountpoint = (line.split("\t") + [""] * 5)[:5]
-        wanted = canmount == "on" and zoned != "on" and mountpoint.startswith("/")
-        found.append(FileSystem(name, mountpoint, mounted == "yes", wanted, canmount == "noauto"))
-    return found
+        is_auto_mounted = canmount == "on" and zoned != "on" and mountpoint.startswith("/")
+        systems.append(FileSystem(name, mountpoint, mounted == "yes", is_auto_mounted, canmount == "noauto"))
+    return systems
 
 
 def unmounted(run: Run, systems: Sequence[FileSystem]) -> list[FileSystem]:
-    """Those of `systems`, a list from `file_systems`, that an import would mount and that are not mounted.
+    """Return the file systems that an import would mount but that are not mounted. `systems` comes from `file_systems`.
 
-    An import skips a file system that has canmount=noauto, is locked, or is not completely received, and with it all
+    An import skips a file system that has canmount=noauto, is locked, or is not completely received, together with all
     its descendants (libzfs_mount.c, zfs_iter_cb). Raises CommandFailed.
     """
-    skipped = [one.name for one in systems[1:] if one.noauto and not one.mounted]
-    return mountable(run, [one for one in systems if not _is_within(one.name, skipped)])
+    skipped = [system.name for system in systems[1:] if system.noauto and not system.mounted]
+    return mountable(run, [system for system in systems if not _is_within(system.name, skipped)])
 
 
 def mountable(run: Run, systems: Sequence[FileSystem]) -> list[FileSystem]:
-    """As `unmounted`, but also the descendants of a file system with canmount=noauto. Raises CommandFailed."""
-    missing = [one for one in systems if one.wanted and not one.mounted]
+    """Like `unmounted`, but include the descendants of a file system with canmount=noauto. Raises CommandFailed."""
+    missing = [system for system in systems if system.wanted and not system.mounted]
     if not missing:
         return []
     top = systems[0].name
     skipped = [*_having(run, top, "keystatus", "unavailable"), *_having(run, top, "inconsistent", "1")]
-    return [one for one in missing if not _is_within(one.name, skipped)]
+    return [system for system in missing if not _is_within(system.name, skipped)]
 
 
 def _is_within(name: str, trees: Sequence[str]) -> bool:
@@ -76,59 +77,64 @@ def _is_within(name: str, trees: Sequence[str]) -> bool:
 
 
 def _having(run: Run, top: str, prop: str, value: str) -> list[str]:
-    """The datasets from `top` down whose property has this value; none where this ZFS has no such property."""
-    done = run([ZFS, "get", "-H", "-r", "-o", "name,value", prop, top], timeout_s=LOOK_S)
-    if not done.ok and "invalid property" not in done.said:
-        raise CommandFailed(done)
-    rows = (line.partition("\t") for line in done.out.splitlines())
-    return [name for name, _, found in rows if found == value]
+    """Return the datasets from `top` down whose property has this value, or none if this ZFS does not know the
+    property.
+    """
+    result = run([ZFS, "get", "-H", "-r", "-o", "name,value", prop, top], timeout_s=LOOK_S)
+    if not result.ok and "invalid property" not in result.said:
+        raise CommandFailed(result)
+    rows = (line.partition("\t") for line in result.out.splitlines())
+    return [name for name, _, actual in rows if actual == value]
 
 
 def filled(run: Run) -> dict[str, int]:
-    """Pool -> how full it is for who writes, in percent: ZFS keeps some of it back. Raises CommandFailed."""
-    done = run([ZFS, "get", "-H", "-p", "-d", "0", "-o", "name,property,value", "used,available"], timeout_s=SPACE_S)
-    if not done.ok:
-        raise CommandFailed(done)
+    """Map each pool to its used space, in percent of the space that ZFS lets users write. Raises CommandFailed."""
+    result = run([ZFS, "get", "-H", "-p", "-d", "0", "-o", "name,property,value", "used,available"], timeout_s=SPACE_S)
+    if not result.ok:
+        raise CommandFailed(result)
     space: dict[str, dict[str, int]] = {}
-    for line in done.out.splitlines():
+    for line in result.out.splitlines():
         name, prop, value = (line.split("\t") + [""] * 3)[:3]
         if value.isdigit():
             space.setdefault(name, {})[prop] = int(value)
     return {
-        name: 100 * one["used"] // max(1, one["used"] + one["available"])
-        for name, one in space.items()
-        if len(one) == 2
+        name: 100 * sizes["used"] // max(1, sizes["used"] + sizes["available"])
+        for name, sizes in space.items()
+        if len(sizes) == 2
     }
 
 
 def dataset(run: Run, path: str) -> str:
-    """The name of the file system that holds `path`; "" where it is not of ZFS. Raises CommandFailed."""
-    found = run([ZFS, "list", "-H", "-o", "name", path], timeout_s=LOOK_S)
-    if not found.ok and "not a ZFS" not in found.said:
-        raise CommandFailed(found)
-    return found.out.strip() if found.ok else ""
+    """Return the name of the file system that holds `path`, or "" if that is not ZFS. Raises CommandFailed."""
+    result = run([ZFS, "list", "-H", "-o", "name", path], timeout_s=LOOK_S)
+    if not result.ok and "not a ZFS" not in result.said:
+        raise CommandFailed(result)
+    return result.out.strip() if result.ok else ""
 
 
 def exists(run: Run, name: str) -> bool:
-    """Has this host a file system of that name? Raises CommandFailed."""
-    done = run([ZFS, "list", "-H", "-o", "name", name], timeout_s=LOOK_S)
-    if not done.ok and "does not exist" not in done.said:
-        raise CommandFailed(done)
-    return done.ok
+    """Return whether this host has a file system of that name. Raises CommandFailed."""
+    result = run([ZFS, "list", "-H", "-o", "name", name], timeout_s=LOOK_S)
+    if not result.ok and "does not exist" not in result.said:
+        raise CommandFailed(result)
+    return result.ok
 
 
 def created(run: Run, path: str) -> str:
-    """When the file system that holds `path` was made, in seconds since 1970; "" where it is not of ZFS.
+    """Return the creation time of the file system that holds `path`, in seconds since 1970, or "" if that is not ZFS.
 
-    No clone has the same: a boot environment (beadm(8)) is one. Raises CommandFailed.
+    A clone, such as a boot environment (beadm(8)), has a different creation time. Raises CommandFailed.
     """
     name = dataset(run, path)
-    made = run([ZFS, "get", "-H", "-p", "-o", "value", "creation", name], timeout_s=LOOK_S) if name else None
-    return made.out.strip() if made is not None and made.ok else ""
+    result = run([ZFS, "get", "-H", "-p", "-o", "value", "creation", name], timeout_s=LOOK_S) if name else None
+    return result.out.strip() if result is not None and result.ok else ""
 
 
 class Key(NamedTuple):
-    """Of a file system or volume. `status`: available | unavailable; `place`: prompt, a URL, none if another has it."""
+    """The encryption key of a file system or volume.
+
+    `status` is "available" or "unavailable". The location is "prompt", a URL, or "none" if the key is inherited.
+    """
 
     name: str
     status: str
@@ -136,74 +142,81 @@ class Key(NamedTuple):
 
 
 def keys(run: Run, pool: str) -> list[Key]:
-    """Of a pool that has something encrypted (zpool.encrypts). Raises CommandFailed."""
-    done = run(
+    """Return the keys of a pool that uses encryption (see `encrypts` in solaris/storage/zpool.py).
+
+    Raises CommandFailed.
+    """
+    result = run(
         [ZFS, "list", "-H", "-r", "-t", "filesystem,volume", "-o", "name,keystatus,keylocation", pool], timeout_s=LOOK_S
     )
-    if not done.ok:
-        raise CommandFailed(done)
-    return [Key(*(line.split("\t") + [""] * 3)[:3]) for line in done.out.splitlines()]
+    if not result.ok:
+        raise CommandFailed(result)
+    return [Key(*(line.split("\t") + [""] * 3)[:3]) for line in result.out.splitlines()]
 
 
 def load_key(run: Run, key: Key) -> None:
-    """Raises CommandFailed."""
-    done = run([ZFS, "load-key", key.name], timeout_s=LOOK_S)
-    if not done.ok and "already loaded" not in done.said:
-        raise CommandFailed(done, f"this host needs the key of {key.name}, too: {key.place}")
+    """Load an encryption key, unless it is already loaded. Raises CommandFailed."""
+    result = run([ZFS, "load-key", key.name], timeout_s=LOOK_S)
+    if not result.ok and "already loaded" not in result.said:
+        raise CommandFailed(result, f"this host needs the key of {key.name}, too: {key.place}")
 
 
 def mount(run: Run, name: str) -> None:
-    """Mount one file system. Raises LeftOut, CommandFailed."""
-    done = run([ZFS, "mount", name], timeout_s=MOUNT_S)
-    if not done.ok and any(words in done.said for words in LEFT_OUT):
-        raise LeftOut(done.last_line, f"zfs get all {name} tells its key's place, or from where the rest of it comes")
-    if not done.ok and "already mounted" not in done.said:
-        raise CommandFailed(done, f"'zfs get mountpoint,canmount {name}'; the directory must be empty")
+    """Mount one file system. Raises `LeftOut`, CommandFailed."""
+    result = run([ZFS, "mount", name], timeout_s=MOUNT_S)
+    if not result.ok and any(message in result.said for message in LEFT_OUT):
+        raise LeftOut(
+            result.last_line, f"'zfs get all {name}' shows the key location, or the token to resume the receive"
+        )
+    if not result.ok and "already mounted" not in result.said:
+        raise CommandFailed(result, f"'zfs get mountpoint,canmount {name}'; the directory must be empty")
 
 
 def wanted_shares(run: Run, top: str) -> list[WantedShare]:
-    """Of a file system and its descendants. Raises CommandFailed."""
-    done = run([ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", SHARED, top], timeout_s=LOOK_S)
-    if not done.ok:
-        raise CommandFailed(done)
-    found = []
-    for line in done.out.splitlines():
-        name, mounted, zoned, place, *values = (line.split("\t") + [""] * 6)[:6]
-        if mounted == "yes" and zoned != "on" and place.startswith("/"):
-            found += [
-                WantedShare(name, place, kind)
-                for kind, value in zip(("nfs", "smb"), values)
+    """Return the shares that are configured for a file system and its descendants. Raises CommandFailed."""
+    result = run([ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", SHARED, top], timeout_s=LOOK_S)
+    if not result.ok:
+        raise CommandFailed(result)
+    configured = []
+    for line in result.out.splitlines():
+        name, mounted, zoned, mountpoint, *values = (line.split("\t") + [""] * 6)[:6]
+        if mounted == "yes" and zoned != "on" and mountpoint.startswith("/"):
+            configured += [
+                WantedShare(name, mountpoint, protocol)
+                for protocol, value in zip(("nfs", "smb"), values)
                 if value not in ("", "-", "off")
             ]
-    return found
+    return configured
 
 
 def unshared(wanted: Sequence[WantedShare]) -> list[WantedShare]:
-    """Those that sharetab(5) does not have."""
-    there = {(one.place, one.kind) for one in shares.shares()} if wanted else set()
-    return [one for one in wanted if (one.place, one.kind) not in there]
+    """Return the shares in `wanted` that are missing from sharetab(5)."""
+    active = {(entry.place, entry.kind) for entry in shares.shares()} if wanted else set()
+    return [entry for entry in wanted if (entry.place, entry.kind) not in active]
 
 
 def share_missing(run: Run, wanted: Sequence[WantedShare]) -> list[str]:
-    """Share those that are not shared: an export that fails has unshared all first (zpool_disable_datasets).
+    """Create the shares in `wanted` that are missing. A failed export has unshared everything (zpool_disable_datasets).
 
-    Returns an error text for each that is still not shared. The table decides: `zfs share` ends with status 0 when the
-    SMB server does not come online (libshare_smb.c, smb_enable_share).
+    Returns an error message for each share that is still missing. The result is read from sharetab, because `zfs share`
+    exits with status 0 if the SMB server does not come online (libshare_smb.c, smb_enable_share).
     """
-    said = {
+    errors = {
         name: run([ZFS, "share", name], timeout_s=MOUNT_S).last_line
-        for name in dict.fromkeys(one.name for one in unshared(wanted))
+        for name in dict.fromkeys(entry.name for entry in unshared(wanted))
     }
-    return [said.get(one.name) or f"{one.name} is not shared by {one.kind.upper()}" for one in unshared(wanted)]
+    return [
+        errors.get(entry.name) or f"{entry.name} is not shared by {entry.kind.upper()}" for entry in unshared(wanted)
+    ]
 
 
 def share(run: Run, pool: str) -> list[str]:
-    """As `share_missing`, for all that the properties ask for. Raises CommandFailed."""
+    """Call `share_missing` for all shares that are configured in a pool. Raises CommandFailed."""
     return share_missing(run, wanted_shares(run, pool))
 
 
 def unmount(run: Run, name: str) -> None:
-    """Raises CommandFailed."""
-    done = run([ZFS, "unmount", name], timeout_s=MOUNT_S)
-    if not done.ok and "not currently mounted" not in done.said:
-        raise CommandFailed(done)
+    """Unmount a file system if it is mounted. Raises CommandFailed."""
+    result = run([ZFS, "unmount", name], timeout_s=MOUNT_S)
+    if not result.ok and "not currently mounted" not in result.said:
+        raise CommandFailed(result)

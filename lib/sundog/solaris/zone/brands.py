@@ -1,7 +1,8 @@
-"""What each brand of zone asks for when it moves between hosts, in one table.
+"""The table of what each zone brand requires when a zone moves between hosts.
 
-Sources: omniosorg/pkg5, src/brand; illumos-gate, zoneadmd.c and lib/brand; Oracle's manuals of 11.4, as its own cluster
-attaches zones (Updating Solaris Branded Failover Zones). docs/reference/resources.md tells what of it was tried where.
+Sources: omniosorg/pkg5, src/brand; illumos-gate, zoneadmd.c and lib/brand; and Oracle's manuals for 11.4, which show
+how Solaris Cluster attaches zones (Updating Solaris Branded Failover Zones). docs/reference/resources.md states which
+brands were tested where.
 """
 
 from typing import NamedTuple
@@ -10,29 +11,31 @@ Words = tuple[str, ...]
 
 _PLAIN: Words = ()
 _UPDATED: Words = ("-u",)
-#: Else each host would go on with a clone of its own, and with old data when the zone comes back to it.
+#: Without this, each host would continue with its own clone, and with old data when the zone returns to that host.
 _LAST: Words = ("-x", "attach-last-booted-zbe")
 _SAME: Words = (*_LAST, "-x", "deny-zbe-clone")
 _NO_SMF = (
-    "whether its services run is not seen from the host",
-    "give the group a monitor that asks them, as one of type tcp",
+    "the state of its services is not visible from the host",
+    "add a monitor that checks them to the group, such as one of type tcp",
 )
 
 
 class Brand(NamedTuple):
-    attach: tuple[Words, ...] = (_PLAIN, _UPDATED)  # options, one after the other until the brand takes them
-    force: Words = ()  # instead, after a crash: the last owner cannot write any more
-    stale: str = ""  # below its root: removed before an attach, as a detach does
-    let_go: Words = ("-F", "configured")  # `zoneadm mark` of a zone that is not detached
-    roots: bool = False  # a file system for each boot environment (zoneroot.py)
-    files: bool = True  # it is installed at its zonepath
-    packaged: bool = False  # its packages must be the host's, or older ones
+    """How the zones of one brand are attached, stopped and checked."""
+
+    attach: tuple[Words, ...] = (_PLAIN, _UPDATED)  # sets of options, tried in order until one succeeds
+    force: Words = ()  # used instead after a crash, when the last owner can no longer write
+    stale: str = ""  # a path below the zone's root that is removed before an attach, as a detach does
+    let_go: Words = ("-F", "configured")  # arguments of `zoneadm mark` for a zone that is not detached
+    roots: bool = False  # one root file system for each boot environment (solaris/zone/zoneroot.py)
+    files: bool = True  # the zone is installed at its zonepath
+    packaged: bool = False  # the zone's packages must not be newer than the host's
     refreshes: bool = False  # each attach fetches the catalogs of the host's publishers
-    stop_s: float = 120.0  # to shut down; the host's own limit is 100 s
-    machine: str = ""  # the process that a halt would wait for, for half an hour
-    smf: bool = True  # its services are seen from the global zone
-    ipadm: bool = True  # it tells of its addresses by zlogin ZONE ipadm
-    cannot: tuple[tuple[str, str], ...] = ()  # what `sundog check` says, and what to do
+    stop_s: float = 120.0  # time allowed for a shutdown; the host's own limit is 100 s
+    machine: str = ""  # the process for which a halt would wait half an hour
+    smf: bool = True  # the zone's services are visible from the global zone
+    ipadm: bool = True  # `zlogin ZONE ipadm` reports the zone's addresses
+    cannot: tuple[tuple[str, str], ...] = ()  # warnings of `sundog check`, each with its remedy
 
 
 BRANDS: dict[str, Brand] = {
@@ -56,7 +59,7 @@ BRANDS: dict[str, Brand] = {
     "bhyve": Brand((_PLAIN,), stop_s=420.0, machine="bhyve", smf=False, ipadm=False, cannot=(_NO_SMF,)),
     "kvm": Brand((_PLAIN,), stop_s=180.0, smf=False, ipadm=False, cannot=(_NO_SMF,)),
 }
-#: Of a brand that is not in the table: as all were treated at first.
+#: The settings for a brand that is not in the table.
 OTHER = Brand(roots=True, refreshes=True)
 
 
