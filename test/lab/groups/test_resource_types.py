@@ -199,7 +199,7 @@ def test_an_older_pool_of_the_same_name_is_never_taken_for_the_groups(site: Site
     )
     try:
         assert site.method("n2", words) == 96
-        assert "several pools tank" in site.sh("n2", "tail -1 /var/tmp/asked")
+        assert "several pools named tank" in site.sh("n2", "tail -1 /var/tmp/asked")
         assert site.sh("n2", look % ours) == "[]"
         site.sh("n2", f"""echo '{{"pool tank": "{ours}"}}' > {known}""")
         assert site.method("n2", words) == 0
@@ -223,7 +223,7 @@ def test_a_start_mounts_what_is_not_mounted_and_a_busy_pool_is_not_exported_and_
     assert site.sh("n2", "zfs get -H -o value mounted tank/a") == "yes"
     pid = site.sh("n2", "cd /tank; sleep 1000 > /dev/null 2>&1 & echo $!")
     assert site.method("n2", f"zpool stop {words}") == 1
-    assert "a file system of it is in use" in site.sh("n2", "tail -1 /var/tmp/asked")
+    assert "one of its file systems is in use" in site.sh("n2", "tail -1 /var/tmp/asked")
     assert site.method("n2", "zpool probe pool=tank") == 0
     site.sh("n2", f"kill {pid}")
     assert site.method("n2", f"zpool stop {words}") == 0

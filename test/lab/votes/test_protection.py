@@ -173,7 +173,7 @@ def test_a_second_failfast_is_refused_and_the_group_and_its_host_live_on(quick: 
     for arguments, status, said in (
         ("--help", 0, "usage: sundog-failfast"),
         ("--version", 2, "takes no arguments"),
-        ("", 1, "another sundog-failfast runs on this host"),
+        ("", 1, "another sundog-failfast is already running on this host"),
     ):
         text = quick.sh("n1", f"/usr/lib/sundog/sundog-failfast {arguments} 2>&1; echo status $?")
         assert said in text and text.endswith(f"status {status}\n"), text

@@ -133,7 +133,7 @@ def test_a_dead_owner_loses_its_keys_on_every_disk_before_its_pool_is_taken_and_
     write_fsynced(site.lab, "n1", "/tank/order", "paid")
     site.configure(fence=each(method="preempt-abort"))
     site.lab.kill("n1")
-    site.until("it is said why", lambda: "does not know preempt-abort" in why(site), PATIENCE_S)
+    site.until("it is said why", lambda: "does not support preempt-abort" in why(site), PATIENCE_S)
     assert all(KEYS["n1"] in keys(site, disk) for disk in DISKS)
     other_disk(site, "fail")
     site.configure(fence=each())
@@ -145,7 +145,7 @@ def test_a_dead_owner_loses_its_keys_on_every_disk_before_its_pool_is_taken_and_
     other_disk(site, "ok")
     site.until("the group is online elsewhere", lambda: elsewhere(site), PATIENCE_S)
     assert all(keys(site, disk) == {KEYS["n2"], KEYS["n3"]} and reserved(site, disk) for disk in DISKS)
-    assert ["took its key off every disk" in text for text in site.said("FENCED")] == [True]
+    assert ["removed the node's key from every disk" in text for text in site.said("FENCED")] == [True]
     assert "n1 is kept from its disks" in why(site)
     assert site.sh(str(site.owner("n2")), "cat /tank/order") == "paid"
     site.lab.boot("n1")
@@ -187,7 +187,7 @@ def test_where_the_disks_fail_the_next_level_is_tried(site: Kept) -> None:
     site.lab.freeze("n1")
     site.until("the group is online elsewhere", lambda: elsewhere(site), PATIENCE_S)
     assert site.lab.init_pids().get("n1") != site.inits["n1"]
-    assert f"/dev/rdsk/{OTHER}" in site.said("FENCE-LEVEL")[0] and "says so" in site.said("FENCED")[0]
+    assert f"/dev/rdsk/{OTHER}" in site.said("FENCE-LEVEL")[0] and "confirmed it" in site.said("FENCED")[0]
     other_disk(site, "ok")
     site.until("n1 is on again", lambda: site.was_reset("n1"), PATIENCE_S)
 

@@ -116,7 +116,7 @@ def test_a_node_that_came_back_while_its_device_was_read_is_not_switched_off() -
         world.needed = False
         world.go.set()
         done = await world.done.get()
-        assert not done.ok and "it is not needed any more" in done.reason and not world.power
+        assert not done.ok and "fencing is no longer needed" in done.reason and not world.power
         fencer.close()
 
     run(scenario)
@@ -145,7 +145,7 @@ def test_a_device_that_does_not_tell_on_from_off_fails_its_test() -> None:
         world.power["n1"] = UNKNOWN
         fencer = world.fencer()
         board, operator = (await fencer.test())["n1"]
-        assert board["state"] == UNKNOWN and "does not say whether n1 is on or off; " in board["error"]
+        assert board["state"] == UNKNOWN and "does not report whether n1 is on or off; " in board["error"]
         assert (operator["state"], operator["error"]) == ("operator", "")
         assert [line.split()[0] for line in world.journal] == ["FENCE-UNREACHABLE"]
         world.power["n1"] = OFF

@@ -197,7 +197,7 @@ def test_a_second_one_says_so_and_leaves_the_first_its_socket_and_its_deadline(p
     first = programs.start()
     assert programs.ask(b"arm 1 %.6f" % (now() + 3600)) == b"ok 1"
     status, out, err = programs.ends()
-    assert (status, out) == (1, "") and "another sundog-failfast runs on this host" in err and FMRI in err
+    assert (status, out) == (1, "") and "another sundog-failfast is already running on this host" in err and FMRI in err
     assert programs.ask(b"state 2").startswith(b"ok 2 pid=%d " % first.pid)
     assert programs.ask(b"disarm 3") == b"ok 3"
 
@@ -210,14 +210,14 @@ def test_one_that_was_killed_stops_no_other_from_holding_its_deadline_again(prog
         process.kill()
         process.wait()
         if number:
-            assert "holding again a deadline in 3" in process.communicate()[1]
+            assert "restored a deadline that expires in 3" in process.communicate()[1]
 
 
 @pytest.mark.parametrize("arguments", [("--help",), ("-h",), ("--verbose", "--help")])
 def test_help_touches_nothing(programs, arguments):
     status, out, err = programs.ends(*arguments)
     assert (status, err) == (0, "") and not programs.run.exists()
-    assert all(word in out for word in ("usage: sundog-failfast", "resets the host", "examples:", "exit status:"))
+    assert all(word in out for word in ("usage: sundog-failfast", "Resets this host", "examples:", "exit status:"))
 
 
 @pytest.mark.parametrize("arguments", [("--version",), ("start",), ("",), ("-x", "y")])

@@ -97,7 +97,7 @@ def test_what_ipmitool_says_becomes_an_error_with_what_to_do(ipmi: Any, err: str
         (
             "RAKP 2 message indicates an error : unauthorized name\nError: Unable to establish IPMI v2 / RMCP+ "
             "session\n",
-            r"does not take user sundog .* \(it said: RAKP 2 message indicates an error : unauthorized name",
+            r"rejects user sundog .* \(it said: RAKP 2 message indicates an error : unauthorized name",
         ),
     ],
 )
@@ -199,7 +199,7 @@ def test_an_agent_whose_off_proves_nothing_is_not_asked(
     tool = Tool(2, "Status: OFF\n")
     device = agent_with(tmp_path, monkeypatch, tool, agent)
     for call in (device.ready, lambda: switch_off(device), lambda: reading(device)):
-        with pytest.raises(FenceFailed, match="put a device that cuts the power in its place"):
+        with pytest.raises(FenceFailed, match="replace it with a fence device that cuts the power"):
             call()
     assert not tool.asked
 
@@ -220,8 +220,8 @@ def test_a_redfish_service_that_is_not_there_is_no_answer(password: str) -> None
     [
         (401, b"", LoginRefused, "user sundog"),
         (409, b'{"error": "off"}', FenceFailed, "status 409"),
-        (200, b"<html>", FenceFailed, "no JSON object"),
-        (200, b"[1]", FenceFailed, "no JSON object"),
+        (200, b"<html>", FenceFailed, "not a JSON object"),
+        (200, b"[1]", FenceFailed, "not a JSON object"),
     ],
 )
 def test_what_redfish_answers_becomes_an_error(password: str, status: int, text: bytes, kind: type, word: str) -> None:
@@ -251,7 +251,7 @@ def test_a_host_is_off_only_when_redfish_says_just_that(
     monkeypatch.setattr(device, "_get", lambda path, until: said)
     assert device.status(5) == state
     if state == UNKNOWN:
-        with pytest.raises(FenceFailed, match="redfish 10.9.0.1 does not say whether n1 is on or off; .*'system'"):
+        with pytest.raises(FenceFailed, match="redfish 10.9.0.1 does not report whether n1 is on or off; .*'system'"):
             reading(device)
     else:
         assert reading(device) == state

@@ -220,7 +220,7 @@ def test_a_certificate_that_a_ca_issued_is_known_by_itself_or_by_its_ca(
 
 
 def test_another_certificate_is_no_silence(device: Any, certificates: Path) -> None:
-    with pytest.raises(FenceFailed, match="shows another certificate than those in .*other.pem .*openssl s_client"):
+    with pytest.raises(FenceFailed, match="presents a certificate that does not match .*other.pem .*openssl s_client"):
         device(certificates / "other.pem").status(5)
 
 
@@ -241,7 +241,7 @@ def test_a_session_is_used_where_basic_authentication_is_off_and_is_ended(device
     assert len(service.sessions) == 1
     board.close()
     assert service.ended.wait(5) and not service.sessions
-    with pytest.raises(LoginRefused, match="does not take user sundog"):
+    with pytest.raises(LoginRefused, match="rejects user sundog"):
         device(secret="wrong").status(5)
 
 

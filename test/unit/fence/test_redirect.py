@@ -83,7 +83,7 @@ def test_a_redirect_to_another_path_is_followed(controller: Controller, device: 
 @pytest.mark.parametrize("to", ["https://10.9.0.2{}/", "//10.9.0.2{}/", "//[{}"])
 def test_a_redirect_to_another_host_is_not(controller: Controller, device: RedfishDevice, to: str) -> None:
     controller.to = to
-    with pytest.raises(FenceFailed, match="redfish 127.0.0.1 sends GET /redfish/v1/Systems to another host"):
+    with pytest.raises(FenceFailed, match="redfish 127.0.0.1 redirects GET /redfish/v1/Systems to another host"):
         device.status(5)
     assert len(controller.asked) == 1
 

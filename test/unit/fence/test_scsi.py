@@ -99,7 +99,7 @@ def test_what_a_real_disk_says_is_understood() -> None:
     ("name", "rc", "kind", "word"),
     [
         ("conflict", 24, sgpersist.Conflict, "reservation conflict"),
-        ("unsupported", 5, NotSupported, "does not know"),
+        ("unsupported", 5, NotSupported, "does not support"),
         ("no-device", 52, sgpersist.DiskSilent, "cannot be opened"),
     ],
 )
@@ -148,7 +148,10 @@ def test_a_host_without_the_tool_says_what_to_install(array: Array, monkeypatch:
 
 def test_a_fenced_node_writes_to_no_disk_and_the_others_go_on(array: Array) -> None:
     off = switch_off(device(array))
-    assert (off.acted, off.barred) == (True, True) and off.said == "scsi c0t3d0, c0t4d0 took its key off every disk"
+    assert (off.acted, off.barred) == (
+        True,
+        True,
+    ) and off.said == "scsi c0t3d0, c0t4d0 removed the node's key from every disk"
     assert not array.may_write("n1", A) and not array.may_write("n1", B)
     assert array.may_write("n2", A) and array.may_write("n3", B)
     assert array.held == {A: "n2", B: "n2"}
@@ -159,7 +162,7 @@ def test_a_fenced_node_writes_to_no_disk_and_the_others_go_on(array: Array) -> N
 
 def test_a_disk_that_knows_no_abort_fails_unless_it_is_said(array: Array) -> None:
     array.knows_abort = False
-    with pytest.raises(FenceFailed, match="does not know preempt-abort"):
+    with pytest.raises(FenceFailed, match="does not support preempt-abort"):
         switch_off(device(array))
     assert array.may_write("n1", A)
     assert switch_off(device(array, method=PREEMPT)).acted
@@ -187,11 +190,11 @@ def test_a_key_that_is_gone_proves_nothing_where_the_disk_is_not_reserved(array:
 
 def test_reservations_of_another_type_and_strange_keys_are_told(array: Array) -> None:
     array.types[A] = "1"
-    with pytest.raises(FenceFailed, match="of another type: Write Exclusive; if nobody else uses the disk"):
+    with pytest.raises(FenceFailed, match="of another type: Write Exclusive; if no other host uses the disk"):
         device(array).status(5)
     array.types[A] = "5"
     array.disks[A]["stranger"] = 0xABC123
-    with pytest.raises(FenceFailed, match="key 0xabc123, which is no key of this cluster"):
+    with pytest.raises(FenceFailed, match="key 0xabc123, which does not belong to this cluster"):
         device(array).status(5)
 
 
@@ -271,7 +274,7 @@ def test_keys_outlast_the_disks_power_where_it_can_keep_them() -> None:
 def test_a_disk_that_another_cluster_uses_is_left_alone(array: Array) -> None:
     array.disks[A] = {"x": key("bank", "n1")}
     found = claimed(array, "n2")
-    assert isinstance(found[A], FenceFailed) and "no key of this cluster" in str(found[A])
+    assert isinstance(found[A], FenceFailed) and "does not belong to this cluster" in str(found[A])
     assert found[B].state == HELD
     assert array.disks[A] == {"x": key("bank", "n1")}
 
@@ -354,7 +357,7 @@ def test_what_goes_wrong_here_is_not_called_the_disks_silence() -> None:
         raise CommandNotRun("sg_persist cannot be run: Too many open files", "pfiles 1")
 
     by = Claimant("shop", key("shop", "n1"), {}, lambda: True)
-    for run, said in ((broken, "not be asked: OSError.*Too many open files"), (full, "cannot be run.*; pfiles 1")):
+    for run, said in ((broken, "not be queried: OSError.*Too many open files"), (full, "cannot be run.*; pfiles 1")):
         found = claim_all((A,), by, 5.0, run)[A]
         assert isinstance(found, FenceFailed) and not isinstance(found, NoAnswer)
         assert re.search(said, str(found))

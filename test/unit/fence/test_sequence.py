@@ -54,7 +54,7 @@ def test_a_node_that_is_off_is_left_alone() -> None:
 def test_a_device_that_said_off_of_a_node_that_was_heard_proves_nothing_by_it() -> None:
     """An agent reads an outlet that its PDU has not got as "off" (fence_apc_snmp)."""
     board = Board([OFF])
-    with pytest.raises(FenceFailed, match="says 'off' of n1, as it did when n1 was heard; is it n1's device"):
+    with pytest.raises(FenceFailed, match="n1 as 'off', but also did so while n1 was sending heartbeats; check that"):
         switch_off(board, doubted=True)
     assert board.offs == 0
     assert switch_off(Board([ON, OFF]), doubted=True).acted

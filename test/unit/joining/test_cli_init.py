@@ -146,7 +146,7 @@ def test_a_host_that_is_in_a_cluster_or_was_is_refused(
     Path(places.var).mkdir()
     (Path(places.var) / "ledger").write_text("votes")
     assert begin(tmp_path, "--name", "shop") == 1
-    assert "was in a cluster, and has its votes still" in said(capsys)[1] and not Path(places.etc).exists()
+    assert "was in a cluster, and still has its ledger" in said(capsys)[1] and not Path(places.etc).exists()
     (Path(places.var) / "ledger").unlink()
     assert begin(tmp_path, "--name", "shop") == 0
     before = Path(places.file).read_text(), Path(places.key).read_text()

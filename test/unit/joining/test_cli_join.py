@@ -125,7 +125,7 @@ def test_a_host_that_is_in_a_cluster_is_refused_before_anybody_is_asked(
     )
     said = capsys.readouterr()[1]
     assert "this host is in cluster shop already" in said
-    assert "left that cluster for good: svcadm disable sundog " in said
+    assert "left that cluster permanently: svcadm disable sundog " in said
 
 
 def test_what_is_no_code_is_said_at_once_and_asked_for_again(
@@ -159,7 +159,7 @@ def test_who_is_in_no_cluster_invites_nobody(
 ) -> None:
     monkeypatch.setattr(invite, "PLACES", hosts[1])
     assert run(["--control", str(tmp_path / "control"), "invite"]) == 1
-    assert "'sundog init' makes one" in capsys.readouterr()[1]
+    assert "'sundog init' creates a cluster" in capsys.readouterr()[1]
 
 
 def test_nobody_comes(

@@ -169,7 +169,7 @@ def test_what_the_cluster_refuses_leaves_nothing_on_the_host(
 
 def test_a_wrong_code_is_refused_and_the_right_one_counts_on(site: Site) -> None:
     for _ in range(5):
-        with pytest.raises(NotLetIn, match="the code is not the one that is shown there now"):
+        with pytest.raises(NotLetIn, match="the code does not match the current invitation"):
             site.join(typed=code.make())
     assert site.left == [] and site.told == ["127.0.0.1 has tried a wrong code"] * 5
     site.join()
@@ -179,7 +179,7 @@ def test_who_has_not_got_the_code_is_told_nothing_and_gives_nothing(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(door.proof, "holds", lambda given, key, role, *seen: role == proof.GUEST)
-    with pytest.raises(NotLetIn, match="somebody is in between"):
+    with pytest.raises(NotLetIn, match="the connection is being intercepted"):
         site.join(typed=code.make())
     assert site.left == []
 
@@ -189,7 +189,7 @@ def test_who_has_not_got_the_code_is_told_nothing_and_gives_nothing(
     [
         ({}, 400.0, r"clock of n2 is 7 min ahead of this cluster's; .*ntp"),
         ({}, -7300.0, r"clock of n2 is 2 h behind"),
-        ({"name": "n1"}, 0.0, r"there is a node n1 in cluster shop, at 10.0.0.1, 192.168.7.1; give this host a name"),
+        ({"name": "n1"}, 0.0, r"there is a node n1 in cluster shop, at 10.0.0.1, 192.168.7.1; give this host a unique"),
         ({"name": "N1"}, 0.0, r"there is a node n1 in cluster shop"),
         ({"name": "n.2"}, 0.0, r"'n.2' is not a name"),
         ({"hostid": "1"}, 0.0, r"n2 has the hostid of n1, 00000001: .*another hostid"),
@@ -261,7 +261,7 @@ def test_one_code_lets_one_host_in(site: Site) -> None:
         return True
 
     assert list(site.join(agrees=agrees).nodes) == ["n1", "n2"]
-    assert refused == ["another host is joining by this code; 'sundog invite' shows one for each"]
+    assert refused == ["another host is joining with this code; run 'sundog invite' once for each host"]
 
 
 def test_several_hosts_join_together_and_get_the_same_configuration(site: Site, tmp_path: Path) -> None:
@@ -272,10 +272,10 @@ def test_several_hosts_join_together_and_get_the_same_configuration(site: Site, 
     first: list[Any] = []
     n2 = threading.Thread(target=lambda: first.append(site.join()))
     n2.start()
-    wait_for(lambda: "n2 is here, and waits for 1 more" in told)
+    wait_for(lambda: "n2 has connected, and waits for 1 more" in told)
     with pytest.raises(NotJoined):
         site.join(replace(N2, name="n4", hostid="4", addresses=("10.0.0.4",)), agrees=lambda offer: False)
-    assert not first and site.left == ["key"], "who thinks better of it sends nobody away"
+    assert not first and site.left == ["key"], "a host that cancels does not dismiss the others"
     (tmp_path / "n3").mkdir()
     n3 = site._replace(guest=Places(str(tmp_path / "n3")))
     with pytest.raises(NotJoined, match="address 10.0.0.2 of n3 is taken: it is that of node n2"):
@@ -295,10 +295,10 @@ def test_who_waits_for_others_and_goes_away_can_come_again(site: Site, monkeypat
     line.say(joins=True)
     assert line.hear(5) == {"waits": 1}
     line.close()
-    wait_for(lambda: any("has not joined" in text for text in site.told))
+    wait_for(lambda: any("did not join" in text for text in site.told))
     waiting = threading.Thread(target=lambda: pytest.raises(NotJoined, site.join))
     waiting.start()
-    wait_for(lambda: site.told.count("n2 is here, and waits for 1 more") == 2)
+    wait_for(lambda: site.told.count("n2 has connected, and waits for 1 more") == 2)
     site.reception.give_up(5)
     waiting.join(5)
     assert not waiting.is_alive() and site.left == []
@@ -314,7 +314,9 @@ def wait_for(claim: Callable[[], bool]) -> None:
 def test_a_key_of_another_cluster_is_never_written_over(site: Site) -> None:
     Path(site.guest.key).write_text("another\n")
     before = (site.etc / "cluster.yaml").read_text()
-    with pytest.raises(SundogError, match="this host has a key of another cluster: .*; if that is over, put it aside"):
+    with pytest.raises(
+        SundogError, match="this host has a key of another cluster: .*; if that cluster is no longer used"
+    ):
         site.join()
     assert Path(site.guest.key).read_text() == "another\n" and site.left == ["key"]
     assert (site.etc / "cluster.yaml").read_text() == before
@@ -331,7 +333,7 @@ def test_a_host_whose_line_broke_at_the_end_joins_again(site: Site, monkeypatch:
         return said
 
     monkeypatch.setattr(site.home, "apply", cut)
-    with pytest.raises(LineLost, match="join again: that is no hindrance"):
+    with pytest.raises(LineLost, match="join again; an existing entry does not prevent that"):
         site.join()
     assert site.left == [] and "n2" in (site.etc / "cluster.yaml").read_text()
     broken.append(None)
@@ -342,7 +344,7 @@ def test_a_host_whose_line_broke_at_the_end_joins_again(site: Site, monkeypatch:
 def test_while_the_cluster_does_not_run_the_third_host_has_to_wait(site: Site) -> None:
     file = site.etc / "cluster.yaml"
     file.write_text(file.read_text().replace("links:", "  n3: {addresses: [10.0.0.3, 192.168.7.3]}\nlinks:"))
-    with pytest.raises(NotJoined, match="no coordinator runs .* n3 would not hear of n2; start it there"):
+    with pytest.raises(NotJoined, match="no coordinator runs .* n3 would not learn of n2; start the coordinator there"):
         site.join()
 
 

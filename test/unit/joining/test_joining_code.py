@@ -38,7 +38,7 @@ def test_two_codes_differ() -> None:
     [
         ("", "a code has 6 words, not 0"),
         ("about above absent absorb accord", "not 5"),
-        ("about above absent qwertz accord acid", "word 4 is none"),
+        ("about above absent qwertz accord acid", "word 4 is not a valid"),
     ],
 )
 def test_what_is_no_code_is_refused_without_repeating_it(typed: str, told: str) -> None:
@@ -56,5 +56,5 @@ def test_two_words_that_have_changed_places_are_told_before_anything_is_sent() -
         try:
             read(" ".join(words))
         except BadCode as error:
-            refused += "changed places" in str(error)
+            refused += "swapped" in str(error)
     assert refused > 90

@@ -122,7 +122,7 @@ def test_of_two_pools_of_the_name_none_is_chosen_until_one_is_known() -> None:
         "",
         "cannot import 'tank': more than one matching pool\nimport by numeric ID instead\n",
     )
-    with pytest.raises(command.PoolForeign, match="several pools tank"):
+    with pytest.raises(command.PoolForeign, match="several pools named tank"):
         zpool.start(here, POOL, PERMIT._replace(known={}))
 
 

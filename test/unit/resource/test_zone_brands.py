@@ -331,7 +331,7 @@ def test_what_is_on_the_groups_pool_is_not_the_hosts_own(path: Path) -> None:
     ("text", "said"),
     [
         ("set brand=solaris-kz", "zonecfg -z NAME export"),
-        ("set brand=lx", "whether its services run"),
+        ("set brand=lx", "the state of its services"),
         (
             "set brand=bhyve; add net; set physical=vm0; set global-nic=net0; end",
             "a different MAC address on each host",

@@ -191,7 +191,7 @@ def test_a_process_without_descriptors_says_so_and_loses_none() -> None:
     for spare in (0, 3):
         resource.setrlimit(resource.RLIMIT_NOFILE, (free + spare, hard))
         try:
-            with pytest.raises(CommandNotRun, match="/bin/true cannot be run: Too many open files; pfiles"):
+            with pytest.raises(CommandNotRun, match="/bin/true cannot be run: Too many open files; 'pfiles"):
                 run(["/bin/true"], timeout_s=10)
         finally:
             resource.setrlimit(resource.RLIMIT_NOFILE, (soft, hard))

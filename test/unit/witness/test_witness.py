@@ -140,7 +140,7 @@ def test_older_files_put_back_are_noticed_by_who_has_seen_later_ones(site: Site,
     site.start()
     with pytest.raises(HolderRefused, match="gone back.*remove the folder of shop"):
         persistent(one, block("n1", 5))
-    assert any("lost or put back" in line for line in site.said)
+    assert any("lost or restored from a backup" in line for line in site.said)
 
 
 def test_another_key_is_refused_on_both_sides(site: Site) -> None:
@@ -277,7 +277,7 @@ def test_damaged_files_of_one_cluster_leave_the_others_served(site: Site) -> Non
     site.serve("bank", bytes(32))
     site.start()
     assert site.node("n1", "bank", bytes(32)).exchange(block("n1", 7)) == (block("n1", 7),)
-    with pytest.raises(HolderRefused, match="cannot use its files of that cluster"):
+    with pytest.raises(HolderRefused, match="cannot use its files for that cluster"):
         site.node("n1").exchange(block("n1", 2))
     assert any("cluster shop is not served: " in line and "remove" in line for line in site.said)
 
@@ -291,11 +291,11 @@ def test_a_folder_that_cannot_be_opened_leaves_the_others_served_and_is_tried_ag
     (site.store / "bank").write_text("in the way")
     site.start()
     assert site.node("n1").exchange(block("n1", 1)) == (block("n1", 1),)
-    with pytest.raises(HolderRefused, match="cannot use its files of that cluster"):
+    with pytest.raises(HolderRefused, match="cannot use its files for that cluster"):
         site.node("n1", "bank", bytes(32)).exchange(block("n1", 7))
     assert f"{site.store}/bank: " in until_said(site, "cluster bank is not served: ")
     (site.store / "bank").unlink()
-    until_said(site, "cluster bank is served: life ")
+    until_said(site, "cluster bank is served: store ID ")
     assert site.node("n1", "bank", bytes(32)).exchange(block("n1", 7)) == (block("n1", 7),)
 
 
@@ -305,7 +305,7 @@ def test_a_key_that_cannot_be_used_leaves_the_other_clusters_served(site: Site) 
     (site.folder / "shop.key").chmod(0o644)
     site.start()
     assert site.node("n1", "bank", bytes(32)).exchange(block("n1", 7)) == (block("n1", 7),)
-    with pytest.raises(HolderRefused, match="cannot use its files of that cluster"):
+    with pytest.raises(HolderRefused, match="cannot use its files for that cluster"):
         site.node("n1").exchange(block("n1", 2))
     said = until_said(site, "cluster shop is not served: ")
     assert f"chmod 600 {site.folder}/shop.key" in said and said.endswith("then start the witness again")
@@ -334,7 +334,9 @@ def test_two_witnesses_do_not_serve_one_directory(site: Site) -> None:
     second = [sys.executable, "-m", "sundog.daemon.start", "--witness", "--config", str(file)]
     refused = subprocess.run(second, stderr=subprocess.PIPE, text=True, timeout=30, check=False)
     assert refused.returncode == 96
-    assert f"another witness serves {site.store}; end it, or give each witness.yaml a directory" in refused.stderr
+    assert (
+        f"another witness serves {site.store}; stop it, or give each witness.yaml its own directory" in refused.stderr
+    )
     assert site.node("n1").exchange(block("n1", 1)) == (block("n1", 1),)
     site.stop()
     with subprocess.Popen(second, stderr=subprocess.PIPE, text=True) as process:
@@ -355,9 +357,12 @@ def test_a_directory_that_is_none_is_tried_again_by_whoever_runs_the_witness(tmp
         timeout=30,
         check=False,
     )
-    assert done.returncode == 1 and f"{site.store}: File exists; ls -ld {site.store}" in done.stderr
+    assert (
+        done.returncode == 1
+        and f"{site.store}: File exists; check its type and owner with 'ls -ld {site.store}" in done.stderr
+    )
 
 
 def test_the_help_says_what_the_exit_statuses_mean() -> None:
     text = parser().format_help()
-    assert "exit status: 0 " in text and "96 the file or a key is wrong" in text and "--check" in text
+    assert "exit status: 0 " in text and "96 the file or a key is invalid" in text and "--check" in text

@@ -46,7 +46,7 @@ def test_damaged_files_do_not_vote(tmp_path: Path) -> None:
     with pytest.raises(ConfigProblem, match="n1's block are damaged; .*remove .*shop"):
         WitnessStore(str(tmp_path / "shop"))
     (tmp_path / "shop" / "life").unlink()
-    with pytest.raises(ConfigProblem, match="blocks, but no life"):
+    with pytest.raises(ConfigProblem, match="blocks, but no store ID"):
         WitnessStore(str(tmp_path / "shop"))
 
 
@@ -59,7 +59,7 @@ def test_a_life_that_was_never_finished_is_no_damage(tmp_path: Path, left: str) 
     assert len(life) == LIFE and WitnessStore(str(folder)).life == life
     (folder / "life").unlink()
     (folder / "n1.block").touch()
-    with pytest.raises(ConfigProblem, match="blocks, but no life"):
+    with pytest.raises(ConfigProblem, match="blocks, but no store ID"):
         WitnessStore(str(folder))
 
 

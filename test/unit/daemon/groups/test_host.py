@@ -89,7 +89,7 @@ def test_a_command_that_does_not_end_has_not_stopped(servers: Sequence[int], mon
     monkeypatch.setattr(os, "kill", lambda pid, number: None)  # it hangs in the kernel
     host, cluster = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
     host.host = scripted.host(ctstat=(0, scripted.contract(71, APP, servers[0]), ""))[0]
-    with pytest.raises(SundogError, match=f"process {servers[0]} does not end"):
+    with pytest.raises(SundogError, match=f"process {servers[0]} does not exit"):
         host.stop_directly(cluster.groups["web"], "server")
 
 

@@ -277,7 +277,7 @@ def test_what_a_host_lacks_for_its_watchdog_is_said(tmp_path, monkeypatch):
     monkeypatch.setattr(watchdog_module, "_IPMITOOL", ("/nowhere/ipmitool",))
     assert [one.split(";")[1] for one in missing(watchdog)] == [
         " pkg install ipmitool",
-        " write the controller's password into it",
+        " write the BMC's password into it",
     ]
     monkeypatch.setattr(watchdog_module, "_IPMITOOL", ("/bin/sh",))
     password.write_text("secret")

@@ -249,7 +249,7 @@ def test_half_a_mirror_that_is_away_stops_no_start_but_a_strangers_key_does() ->
         world.array.disks[B] = {"x": 0xABC}
         world.running = {"db"}
         one.follow()
-        with pytest.raises(NotPermitted, match="0xabc, which is no key of this cluster"):
+        with pytest.raises(NotPermitted, match="0xabc, which does not belong to this cluster"):
             await ready(one, "db")
         assert "0xabc" in "".join(one.obstacles()), "the node's health report has it"
 
