@@ -1,4 +1,4 @@
-"""Failfast: holds the last deadline it acknowledged, over its own restart, and never lets a passed one be moved."""
+"""Failfast enforces the last acknowledged deadline, also across its own restart, and never extends an expired one."""
 
 import ctypes
 import errno
@@ -119,7 +119,7 @@ LIBRARY = str(Path(server.__file__).parents[2])
 
 
 class Programs:
-    """The real program, with uadmin and the paths under a directory of the test."""
+    """Runs the real program, with a fake uadmin and with its paths in a test directory."""
 
     def __init__(self, folder: Path) -> None:
         self.run = folder / "run"
@@ -152,7 +152,7 @@ class Programs:
         return self.started[-1]
 
     def ends(self, *arguments: str) -> "tuple[int, str, str]":
-        """Exit status, output and errors of one that ends by itself."""
+        """Run the program until it exits. Return its exit status, output and error output."""
         process = self.start(*arguments)
         out, err = process.communicate(timeout=20)
         return process.returncode, out, err
@@ -189,7 +189,7 @@ def test_the_process_resets_the_host_when_its_deadline_passes_and_not_before(pro
     assert programs.ask(b"arm 2 %.6f" % at) == b"ok 2"
     process.wait(20)
     assert now() >= at
-    # Before that it has seen to it that a panic writes nothing.
+    # Before that, failfast has disabled flushing on panic.
     assert programs.called.read_text().splitlines()[:2] == ["5 7", wanted]
 
 
@@ -249,7 +249,7 @@ def test_a_refusal_of_the_system_call_is_told_with_its_reason(monkeypatch):
 
 
 def test_it_is_made_of_the_standard_library_and_a_few_files(tmp_path):
-    """-S leaves only the standard library beside our own."""
+    """With -S, only the standard library and Sundog's own modules can be imported."""
     code = (
         "import sys\nimport sundog.failfast.main\n"
         "print(*sorted(name for name in sys.modules if name.split('.')[0] == 'sundog'))"
@@ -269,7 +269,7 @@ def test_it_is_made_of_the_standard_library_and_a_few_files(tmp_path):
 
 
 class Host:
-    """uadmin(2) of a host on which a device is being attached: A_REBOOT hangs, only A_DUMP ends it."""
+    """A fake uadmin(2) of a host that is attaching a device: A_REBOOT hangs, and only A_DUMP works."""
 
     def __init__(self, monkeypatch) -> None:
         self.calls = []
@@ -335,7 +335,7 @@ os.kill(watchdog._pid, 9)
 
 
 def test_what_it_starts_is_in_process_groups_of_their_own():
-    """SMF ends the whole process group when one of it dumps core or is killed."""
+    """SMF kills the whole process group if one member dumps core or is killed."""
     told = subprocess.run(
         [sys.executable, "-c", GROUPS],
         env={**os.environ, "PYTHONPATH": LIBRARY},

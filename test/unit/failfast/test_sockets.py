@@ -1,4 +1,4 @@
-"""The sockets of failfast and the coordinator are out of users' reach, also while one is of an earlier release."""
+"""Users cannot reach the sockets of failfast and the coordinator, also while one of them runs an earlier release."""
 
 import asyncio
 import os

@@ -1,4 +1,4 @@
-"""Failfast and a controller's watchdog: strokes never delay a deadline."""
+"""Failfast drives the BMC watchdog, and keepalives never delay a deadline."""
 
 import os
 import subprocess
@@ -16,7 +16,7 @@ __all__ = ["kept"]  # fixtures
 
 
 class Controller:
-    """A stand-in for ipmitool that writes down how it was called, one line a call, and fails while `down` exists."""
+    """A fake ipmitool that logs one line per call, and fails while the file `down` exists."""
 
     def __init__(self, folder: Path) -> None:
         self.calls = folder / "calls"
@@ -26,7 +26,7 @@ class Controller:
         self.program.chmod(0o755)
 
     def run(self, watchdog: Watchdog, at: float, held: bool) -> "list[str]":
-        """What is called from this instant on until nothing more is due."""
+        """Step the watchdog at the time `at` until nothing more is due, and return the calls."""
         before = len(self.lines())
         watchdog.step(at, held)
         until = time.monotonic() + 10
@@ -132,7 +132,7 @@ def test_a_host_is_reset_in_time_while_the_controller_keeps_ipmitool_waiting(tmp
     serve(sock, keeper, lambda how: late_s.append(now() - at), once=True)
     os.kill(keeper.watchdog._pid, 9)
     os.waitpid(keeper.watchdog._pid, 0)
-    # It was late by what was left of 100 ms: 70 ms here. A busy machine gets some leeway.
+    # A regression would delay the reset by the rest of a 100 ms poll, here 70 ms. A busy machine gets some leeway.
     assert 0 <= late_s[0] < 0.05
     sock.close()
 

@@ -1,6 +1,6 @@
-"""A disk's persistent reservations in memory, as sg_persist(8) shows them: for tests of single functions.
+"""An in-memory model of disks with persistent reservations, which answers like sg_persist(8).
 
-Rules of SPC-4, 5.13, for registrations by one path for each host. `test/data/sg_persist` has what the real one prints.
+It follows SPC-4, 5.13, with one path for each host. `test/data/sg_persist` has output of the real command.
 """
 
 from typing import Any, Optional, Sequence
@@ -15,14 +15,14 @@ NO_DEVICE = 56
 
 
 class Array:
-    """`disks`: path -> host -> key; `held`: path -> who holds it, by type."""
+    """`disks` maps path -> host -> key. `held` maps each path to the owner and type of its reservation."""
 
     def __init__(self, *paths: str) -> None:
         self.disks: dict[str, dict[str, int]] = {path: {} for path in paths}
         self.held: dict[str, Any] = {}
         self.types: dict[str, str] = {}
         self.silent: list[str] = []  # disks that cannot be opened
-        self.attentions = 0  # how often a unit attention comes first
+        self.attentions = 0  # the number of unit attentions that precede the next result
         self.knows_abort = True
         self.lasting = False
         self.asked: list[Sequence[str]] = []
@@ -52,13 +52,12 @@ class Array:
         keys = list(self.disks[path].values())
         if "--read-keys" in options:
             lines = "".join(f"    {key:#x}\n" for key in keys)
-            head = (
-                "there are NO registered reservation keys"
-                if not keys
-                else "1 registered reservation key follows:"
-                if len(keys) == 1
-                else f"{len(keys)} registered reservation keys follow:"
-            )
+            if not keys:
+                head = "there are NO registered reservation keys"
+            elif len(keys) == 1:
+                head = "1 registered reservation key follows:"
+            else:
+                head = f"{len(keys)} registered reservation keys follow:"
             return 0, f"  PR generation=0x1, {head}\n{lines}", ""
         if "--report-capabilities" in options:
             return (

@@ -1,4 +1,4 @@
-"""Fence devices in memory, and what a Fencer with them has been asked, has said and has done."""
+"""Fake fence devices, and a record of the calls, journal entries and results of a Fencer that uses them."""
 
 import asyncio
 import threading
@@ -12,9 +12,11 @@ from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, NoAnswer
 
 
 class Board(Device):
-    """`power` is shared by the devices of a node; a device in `dead` does not answer, one in `hung` waits for `go`,
-    one in `broken` fails as nobody foresaw, one in `stuck` when the power is to be switched on; one in `slow` refuses
-    that so many times."""
+    """A fake device. The devices of a node share `power`.
+
+    A device in `dead` does not respond, one in `hung` waits for `go`, and one in `broken` raises an unexpected error. A
+    device in `stuck` fails at power-on, and one in `slow` refuses power-on the given number of times.
+    """
 
     power: dict[str, str] = {}
 

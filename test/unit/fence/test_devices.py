@@ -1,4 +1,4 @@
-"""Fence devices by what real tools print."""
+"""Fence devices interpret the output of the real tools."""
 
 from pathlib import Path
 from typing import Any, Callable, Optional, Sequence
@@ -30,7 +30,7 @@ from sundog.solaris.run import Done
 
 
 class Tool:
-    """Answers every call alike, and remembers what it was asked."""
+    """Returns the same result for every call, and records the calls."""
 
     def __init__(self, rc: int, out: str = "", err: str = "", timed_out: bool = False) -> None:
         self.answer = (rc, out, err)
@@ -144,7 +144,7 @@ def test_an_agent_is_told_by_its_standard_input(password: str, tmp_path: Path, m
     assert AgentDevice(level, "n1", Tool(0)).status(5) == ON
     with pytest.raises(FenceFailed, match="status 1"):
         AgentDevice(level, "n1", Tool(1, "", "Failed: no route")).status(5)
-    # Status 2 says "off" of a status only: of an action it is a failure.
+    # Exit status 2 means "off" only for the action status. For other actions it is a failure.
     with pytest.raises(FenceFailed):
         AgentDevice(level, "n1", Tool(2)).off(5)
 
@@ -195,7 +195,7 @@ def test_an_agent_is_told_its_secrets_and_the_time_that_it_has(
 def test_an_agent_whose_off_proves_nothing_is_not_asked(
     agent: Agent, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """An earlier version took it, and the cluster has it still."""
+    """An earlier version accepted the agent, so it may still be in a cluster's configuration."""
     tool = Tool(2, "Status: OFF\n")
     device = agent_with(tmp_path, monkeypatch, tool, agent)
     for call in (device.ready, lambda: switch_off(device), lambda: reading(device)):

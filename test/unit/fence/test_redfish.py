@@ -1,4 +1,4 @@
-"""Redfish services as they are: old TLS, certificates that a CA issued, no Basic authentication, their own words."""
+"""Quirks of real Redfish services: old TLS, CA-issued certificates, no Basic authentication, vendor error messages."""
 
 import base64
 import http.server
@@ -23,8 +23,11 @@ RESETS = ["On", "ForceOff", "GracefulShutdown"]
 
 
 class Service(http.server.ThreadingHTTPServer):
-    """One system. `basic`: does it take Basic authentication? `sessions`: path -> token. `refuses`: a status and what
-    it says with it, to all who have logged in. `resets`: what its Reset can do, None: it does not say."""
+    """A service with one system.
+
+    `basic` is True if it accepts Basic authentication. `sessions` maps paths to tokens. `refuses` is a status and body
+    for all authenticated requests. `resets` lists the reset types, or is None if the service does not list them.
+    """
 
     daemon_threads = True
 
@@ -45,7 +48,7 @@ class Service(http.server.ThreadingHTTPServer):
             super().finish_request(secure, client_address)
 
     def handle_error(self, request: Any, client_address: Any) -> None:
-        """A client that does not trust it."""
+        """Ignore clients that do not trust the certificate."""
 
     def system(self) -> dict[str, Any]:
         action: dict[str, Any] = {"target": SYSTEM + "/Reset"}
@@ -113,7 +116,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.wfile.write(text)
 
     def log_message(self, format: str, *args: Any) -> None:
-        """Not on the terminal."""
+        """Suppress the request log."""
 
 
 def openssl(*words: object) -> None:
@@ -122,7 +125,7 @@ def openssl(*words: object) -> None:
 
 @pytest.fixture(scope="module")
 def certificates(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A CA; a controller's short, old certificate that it issued, valid for a day in the year 2000; somebody else's."""
+    """Create a CA, a BMC certificate from it (short key, valid for one day in 2000), and an unrelated certificate."""
     folder = tmp_path_factory.mktemp("certificates")
     for name in ("ca", "other"):
         openssl(
@@ -215,7 +218,7 @@ def device(service: Service, tmp_path: Path) -> Callable[..., RedfishDevice]:
 def test_a_certificate_that_a_ca_issued_is_known_by_itself_or_by_its_ca(
     device: Any, certificates: Path, trusted: str
 ) -> None:
-    """Whatever its date: many a controller's has expired, or its clock has stopped."""
+    """Dates are ignored, because many BMCs have an expired certificate or a stopped clock."""
     assert device(trusted if trusted == "unchecked" else certificates / trusted).status(5) == ON
 
 

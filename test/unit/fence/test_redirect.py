@@ -1,4 +1,4 @@
-"""Redfish services that answer a path without a slash at its end by sending the client to the one with it."""
+"""Redfish services that redirect a path without a trailing slash to the path with one."""
 
 import http.client
 import http.server
@@ -16,7 +16,7 @@ from sundog.fence.redfish import RedfishDevice
 
 
 class Controller(http.server.ThreadingHTTPServer):
-    """`to`: where it sends who asks without the slash, {} for the path asked for."""
+    """`to` is the redirect target for a path without a trailing slash; {} stands for the requested path."""
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
@@ -43,12 +43,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
     do_POST = do_GET
 
     def log_message(self, format: str, *args: Any) -> None:
-        """Not on the terminal."""
+        """Suppress the request log."""
 
 
 @pytest.fixture
 def controller(monkeypatch: pytest.MonkeyPatch) -> Iterator[Controller]:
-    """Without TLS."""
+    """Serve Redfish without TLS."""
     monkeypatch.setattr(
         http.client,
         "HTTPSConnection",

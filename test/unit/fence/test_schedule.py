@@ -1,4 +1,4 @@
-"""When devices are tested and how long a level waits for its turn, under a clock that skips what nothing happens in."""
+"""The schedule of device tests and the delays of fence levels, on a clock that skips idle time."""
 
 import asyncio
 import selectors
@@ -19,7 +19,7 @@ SOON, LATE = FIRST_TEST_S
 
 
 class Skip(selectors.SelectSelector):
-    """Does not wait: the clock is put to where the wait would have ended."""
+    """Advances the clock to the end of the timeout instead of waiting."""
 
     now = 0.0
 
@@ -39,13 +39,13 @@ class SkippingLoop(asyncio.SelectorEventLoop):
 
 @pytest.fixture(autouse=True)
 def at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A device answers in no time: while a thread worked the clock would skip its deadline."""
+    """Make devices respond immediately. While a thread worked, the clock would skip past its deadline."""
 
     def answered(loop: asyncio.AbstractEventLoop, call: Callable[[], Any]) -> "asyncio.Future[Any]":
         answer = loop.create_future()
         try:
             answer.set_result(call())
-        except Exception as error:  # noqa: BLE001 (handed on, as from a thread)
+        except Exception as error:  # noqa: BLE001  # passed on, as from a thread
             answer.set_exception(error)
         return answer
 
@@ -134,7 +134,7 @@ def test_a_delay_is_waited_for_before_its_level_is_asked() -> None:
         world = World(n1=(level("10.0.0.1", delay_s=30.0), level("10.0.0.2", delay_s=5.0)))
         world.dead = ["10.0.0.1"]
         fencer = world.fencer()
-        fencer.close()  # no tests, which would ask as well
+        fencer.close()  # stop the periodic tests, which would call the device too
         fencer.fence(Fence("n1", "b", "x"))
         assert (await world.done.get()).ok
         asked = dict(zip(world.asked[:2], world.asked_at))

@@ -1,4 +1,4 @@
-"""Persistent reservations: what sg_persist says, what a fence by them proves, and who gets a key when."""
+"""SCSI-3 persistent reservations: parsing sg_persist, the proof of fencing, and key registration."""
 
 import os
 import re
@@ -34,7 +34,7 @@ def tool(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def array() -> Array:
-    """Two disks with the keys of n1, n2 and n3; n1 was first to reserve them."""
+    """Return two disks with the keys of n1, n2 and n3, reserved by n1."""
     made = Array(A, B)
     for node in ("n1", "n2", "n3"):
         made.disks[A][node] = made.disks[B][node] = key("shop", node)
@@ -54,7 +54,7 @@ def claimed(
     return dict(claim_all((A, B), by, 5.0, array.run_on(me)))
 
 
-# ---- keys and words
+# ---- keys and sg_persist output
 
 
 def test_a_key_names_cluster_and_node_and_stays() -> None:
@@ -78,7 +78,7 @@ def test_all_slices_of_a_disk_have_one_reservation(path: str, disk: str) -> None
 
 
 def said(name: str, rc: int = 0) -> Any:
-    """A real capture as the answer to whatever is asked."""
+    """Answer every command with captured output of a real disk."""
     text = (CAPTURES / name).read_text()
     return lambda argv, timeout_s: Done(tuple(argv), rc, "" if rc else text, text if rc else "", False, timeout_s)
 
@@ -111,7 +111,7 @@ def test_what_a_real_disk_refuses_becomes_an_error_with_what_to_do(name: str, rc
 
 
 def test_a_reservation_conflict_is_one_on_illumos_too() -> None:
-    """Its driver says EACCES, and sg_persist 50 more; the same status is also that of a disk that may not be opened."""
+    """The driver returns EACCES, and sg_persist adds 50. A disk that may not be opened gives the same status."""
     text = "Persistent reservation out: pass-through os error: Permission denied\nPR out (Reserve): Permission denied\n"
     with pytest.raises(sgpersist.Conflict):
         Disk(A, lambda argv, timeout_s: Done(tuple(argv), 63, "", text, False, 0.1)).reserve(1, 5)
@@ -219,7 +219,7 @@ def test_a_level_of_type_scsi_has_this_device() -> None:
     assert isinstance(device_of(FenceLevel("scsi", Scsi((A,), "shop")), "n1", "n2"), ScsiDevice)
 
 
-# ---- claiming
+# ---- key registration
 
 
 def test_the_last_of_the_nodes_reserves_the_disks() -> None:
@@ -287,7 +287,7 @@ def test_one_disk_that_is_away_says_so_and_the_others_are_claimed() -> None:
 
 
 def test_a_tool_that_cannot_be_run_fails_and_is_no_silent_disk(array: Array, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A disk that does not answer keeps nobody from starting; one that was not asked does."""
+    """A disk that does not respond does not block a start, but a disk that was never queried does."""
 
     def run(argv: Any, **_: Any) -> Any:
         raise CommandNotRun("sg_persist cannot be run: Resource temporarily unavailable", "swap -s")
@@ -310,7 +310,7 @@ def test_a_tool_that_cannot_be_run_fails_and_is_no_silent_disk(array: Array, mon
 
 
 def wait_until_it_hangs(disk: str, begun: Path, count: int) -> None:
-    """On a loaded machine the command may start, and be killed, after the claim has given up."""
+    """On a loaded machine the command may start, and be killed, after the registration has timed out."""
     end = time.monotonic() + 60
     while not (unended.about(disk) and len(begun.read_text().split()) >= count):
         assert time.monotonic() < end
@@ -318,7 +318,7 @@ def wait_until_it_hangs(disk: str, begun: Path, count: int) -> None:
 
 
 def end_what_asks(disk: str, pid: str) -> None:
-    """Nobody is left waiting for the disk, whichever test asks it next."""
+    """Leave no process blocked on the disk for the next test."""
     os.kill(int(pid), signal.SIGKILL)
     end = time.monotonic() + 10
     while unended.about(disk):

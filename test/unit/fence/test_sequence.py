@@ -1,4 +1,4 @@
-"""Power is believed to be off, or on, only when the device reads so."""
+"""A power change counts only once the device reports the new state."""
 
 from pathlib import Path
 from typing import Any, Optional, Sequence
@@ -22,7 +22,7 @@ from unit.fence.test_devices import Tool, agent_with
 
 
 class Board(Device):
-    """A node whose power goes off some readings after it was told to."""
+    """A node whose power goes off some readings after the request."""
 
     def __init__(self, states: list[Any], timeout_s: float = 20.0) -> None:
         super().__init__(FenceLevel("manual", Manual(), timeout_s), "n1")
@@ -52,7 +52,7 @@ def test_a_node_that_is_off_is_left_alone() -> None:
 
 
 def test_a_device_that_said_off_of_a_node_that_was_heard_proves_nothing_by_it() -> None:
-    """An agent reads an outlet that its PDU has not got as "off" (fence_apc_snmp)."""
+    """An agent reports "off" for an outlet that its PDU does not have (fence_apc_snmp)."""
     board = Board([OFF])
     with pytest.raises(FenceFailed, match="n1 as 'off', but also did so while n1 was sending heartbeats; check that"):
         switch_off(board, doubted=True)
@@ -61,7 +61,7 @@ def test_a_device_that_said_off_of_a_node_that_was_heard_proves_nothing_by_it() 
 
 
 class Machine(Tool):
-    """A virtual machine, by an agent that knows on and off only."""
+    """A virtual machine behind an agent that knows only on and off."""
 
     def __init__(self, state: str, wakes: bool = True) -> None:
         super().__init__(0)
@@ -113,7 +113,7 @@ def test_an_order_whose_answer_was_lost_may_have_been_carried_out() -> None:
 
 
 class Cloud(Board):
-    """It needs most of the time for each of its doings."""
+    """A device that needs most of the timeout for each action."""
 
     resumes = True
 
@@ -158,7 +158,7 @@ def test_a_device_that_cannot_be_read_is_not_asked() -> None:
 
 
 class Sulking(Board):
-    """A node that is off, whose board refuses, or takes and forgets, the first orders to switch it on."""
+    """A node that is off, and whose BMC refuses or ignores the first power-on requests."""
 
     def __init__(self, answers: list[Any]) -> None:
         super().__init__([OFF], 5.0)

@@ -1,4 +1,4 @@
-"""`sundog init`: what it finds becomes a configuration that can be used as it is, and nothing is written over."""
+"""`sundog init` turns what it detects into a usable configuration, and overwrites nothing."""
 
 import json
 import stat
@@ -60,16 +60,11 @@ def test_a_cluster_begins_with_a_key_and_a_file_that_check_takes(
 def test_what_it_offers_as_comments_can_be_used_as_well(tmp_path: Path) -> None:
     text = Draft("shop", "n1", tuple(SEATS), controller="10.9.0.1").text()
     file = tmp_path / "cluster.yaml"
-    file.write_text(
-        "\n".join(
-            line
-            if line.startswith(("# ", "cluster")) and not line.startswith("#  ")
-            else line.replace("#", "", 1)
-            if line.startswith("#")
-            else line
-            for line in text.splitlines()[2:]
-        )
-    )
+    lines = []
+    for line in text.splitlines()[2:]:
+        is_prose = line.startswith("# ") and not line.startswith("#  ")
+        lines.append(line if is_prose else line.removeprefix("#"))
+    file.write_text("\n".join(lines))
     cluster = examine_file(str(file), parameters()).cluster
     assert cluster is not None, file.read_text()
     assert list(cluster.groups) == ["web"] and list(cluster.holders) == ["disk1"]

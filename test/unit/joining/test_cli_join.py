@@ -1,4 +1,4 @@
-"""`sundog invite` and `sundog join` as they are typed."""
+"""The commands `sundog invite` and `sundog join`."""
 
 import json
 import threading
@@ -24,7 +24,7 @@ links: {{lo: {{type: lan, network: 127.0.0.0/24}}}}
 
 @pytest.fixture
 def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Places, Places]]:
-    """n1, in a cluster, and n2, in none; the thread that a command runs in tells which of them it is on."""
+    """Set up n1, which is in a cluster, and n2, which is not. The thread that runs a command determines its host."""
     first, second = (Places(str(tmp_path / name), str(tmp_path / "var")) for name in ("n1", "n2"))
     Path(first.etc).mkdir()
     Path(first.file).write_text(TEXT.format(key=first.key))
@@ -55,7 +55,7 @@ def test_a_host_joins_by_what_the_other_shows(
     code = tmp_path / "code"
 
     def type_it(reception: Any, lasts_s: float) -> None:
-        """What happens while the first host waits."""
+        """Join while the inviting host waits."""
         shown.append(json.loads(capsys.readouterr()[0]))
         code.write_text(shown[0]["code"].upper().replace(" ", "\r\n"))
         words = [
@@ -77,7 +77,7 @@ def test_a_host_joins_by_what_the_other_shows(
 
     monkeypatch.setattr(invite, "wait", type_it)
     monkeypatch.setattr(invite.Door, "open", on_any_port(invite.Door.open))
-    # Both hosts are this one: the key is where it has to be already.
+    # Both hosts share this machine, so the key is already at its path.
     assert run(["--control", str(tmp_path / "control"), "invite", "--json"]) == 0
     joined, done = [json.loads(line) for line in capsys.readouterr()[0].splitlines()]
     assert ended == [0] and done["ok"] and done["joined"] == {"n2": ["127.0.0.2"]}

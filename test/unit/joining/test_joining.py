@@ -1,4 +1,4 @@
-"""A host that invites and one that joins, over a real line: who has the code gets the files, or nothing is left."""
+"""The join protocol over a real connection: a host with the code gets the files, and a failed join leaves nothing."""
 
 import stat
 import threading
@@ -47,7 +47,7 @@ def paper() -> Certificate:
 
 
 class Site(NamedTuple):
-    """n1, which invites, and a host that may join. Each has a folder for /etc/sundog."""
+    """The inviting node n1, and a host that may join. Each has its own directory for /etc/sundog."""
 
     home: Home
     etc: Path
@@ -66,7 +66,7 @@ class Site(NamedTuple):
 
     @property
     def left(self) -> list[str]:
-        """What is on the host that joins."""
+        """The files on the joining host."""
         return sorted(str(path.relative_to(self.guest.etc)) for path in Path(self.guest.etc).rglob("*"))
 
 
@@ -79,7 +79,7 @@ def site(tmp_path: Path, paper: Certificate, monkeypatch: pytest.MonkeyPatch) ->
     other = tmp_path / "n2"
     etc.mkdir()
     other.mkdir()
-    # The key's place is one for all hosts: here it is n2's, and n1's reads the same words from its own folder.
+    # The key has the same path on all hosts. Here that is n2's path, and n1 reads the same key from its own directory.
     (etc / "cluster.yaml").write_text(FIRST.format(key=other / "key"))
     (etc / "key").write_text(KEY)
     monkeypatch.setattr("sundog.joining.reception.load_key_text", lambda path: (etc / "key").read_text())
@@ -254,7 +254,7 @@ def test_one_code_lets_one_host_in(site: Site) -> None:
     refused: list[str] = []
 
     def agrees(offer: Offer) -> bool:
-        """While a person thinks about it, another host comes by the same code."""
+        """While the operator decides, another host connects with the same code."""
         with pytest.raises(NotJoined) as error:
             site.join(replace(N2, name="n3", hostid="3", addresses=("10.0.0.3",)))
         refused.append(str(error.value))
@@ -267,7 +267,7 @@ def test_one_code_lets_one_host_in(site: Site) -> None:
 def test_several_hosts_join_together_and_get_the_same_configuration(site: Site, tmp_path: Path) -> None:
     host_ = site.reception
     told = site.told
-    Path(site.guest.key).write_text(KEY)  # one place for both here, who would be in each other's way
+    Path(site.guest.key).write_text(KEY)  # both hosts share this path, and would race to write it
     host_.__init__(host_.home, told.append, 2)  # type: ignore[misc]
     first: list[Any] = []
     n2 = threading.Thread(target=lambda: first.append(site.join()))

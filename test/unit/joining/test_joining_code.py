@@ -1,4 +1,4 @@
-"""The code that is read aloud: what is typed a little differently is taken, what is wrong is told without it."""
+"""The invitation code tolerates variations in typing, and errors never repeat the input."""
 
 import pytest
 from hypothesis import given

@@ -1,4 +1,4 @@
-"""What the host's commands print is read, in the words of illumos, of Solaris 11.4 and of zfs-fuse."""
+"""The adapters parse the command output of illumos, Solaris 11.4 and zfs-fuse."""
 
 import pytest
 

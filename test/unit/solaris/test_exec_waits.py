@@ -1,4 +1,4 @@
-"""A program that has to be read from a disk that hangs: exec(2) waits, and nobody else does."""
+"""If a program must be read from a hung disk, only its exec(2) blocks."""
 
 import contextlib
 import fcntl
@@ -19,7 +19,7 @@ HANGS_S = 1.5
 
 @contextlib.contextmanager
 def hanging(tmp_path: Path, source: str = "/bin/true") -> Iterator[str]:
-    """A copy of `source`, under a write lease of another process. The kernel lets exec wait for its end (fcntl(2))."""
+    """Yield a copy of `source` on which another process holds a write lease, so that exec blocks (fcntl(2))."""
     program = str(tmp_path / "program")
     shutil.copy(source, program)
     os.chmod(program, 0o755)
@@ -71,7 +71,7 @@ def test_a_command_in_a_thread_holds_up_no_other_thread(tmp_path: Path) -> None:
 
 
 def test_a_command_is_started_alike_with_and_without_threads() -> None:
-    """Its input, output, environment, group, signals, and what is said of one that is not there."""
+    """Compare input, output, environment, process group, signals, and the error for a missing command."""
     shell = ["/bin/sh", "-c", "cat; echo err >&2; env | grep -c .; ps -o pgid= -p $$ | tr -d ' '; echo $$; exit 3"]
     alone = run(shell, timeout_s=10, input="x\n")
     beside = []

@@ -1,4 +1,4 @@
-"""Locks keep out other processes and threads, also where flock is made of fcntl locks, and no user can hold them up."""
+"""Locks exclude other processes and threads, also where flock uses fcntl locks, and users cannot block them."""
 
 import fcntl
 import subprocess
@@ -19,7 +19,7 @@ HOLDS = (
 
 @contextmanager
 def other_process(path, kind):
-    """Yields whether it has got the lock."""
+    """Yield whether another process has acquired the lock."""
     with subprocess.Popen(
         [sys.executable, "-S", "-c", HOLDS, str(path), str(kind)],
         stdin=subprocess.PIPE,

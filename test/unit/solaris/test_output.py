@@ -1,4 +1,4 @@
-"""What a command prints arrives whatever the locale, and what cannot be written is said in words, or not at all."""
+"""A command's output is printed in any locale, and write errors are reported, except for a closed pipe."""
 
 import json
 import os

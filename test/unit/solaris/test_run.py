@@ -1,4 +1,4 @@
-"""Commands run to their end, or to the end of their time."""
+"""Commands run until they exit or time out."""
 
 import errno
 import os
@@ -115,12 +115,12 @@ def test_a_host_without_processes_or_descriptors_says_so(monkeypatch: pytest.Mon
     assert len(os.listdir("/proc/self/fd")) == before
 
 
-# ---- what a signal does not end
+# ---- commands that survive SIGKILL
 
 
 @pytest.fixture
 def unkillable(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[int]]:
-    """Commands stay when they are killed, as those that hang in the kernel do; the pids of their groups."""
+    """Make commands survive SIGKILL, as if they hung in the kernel. Yield the ids of their process groups."""
     kept: list[int] = []
     real = os.killpg
     monkeypatch.setattr(os, "killpg", lambda pid, number: kept.append(pid))

@@ -1,4 +1,4 @@
-"""Commands that a daemon starts through its spawner, also when that is stopped, killed or cannot fork."""
+"""A daemon starts commands through its spawner, also if the spawner is stopped, is killed or cannot fork."""
 
 import os
 import pwd
@@ -47,7 +47,7 @@ def until(claim: Callable[[], object]) -> None:
 
 
 def state(pid: int) -> str:
-    """Z also for one that is gone."""
+    """Return the process state, or Z for a process that no longer exists."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0]
     except (FileNotFoundError, ProcessLookupError):

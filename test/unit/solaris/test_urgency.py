@@ -1,4 +1,4 @@
-"""The coordinator in the real-time class, what it starts in none."""
+"""The coordinator runs in the real-time class, and its children do not."""
 
 import os
 import subprocess
@@ -32,7 +32,7 @@ def test_a_child_has_the_class_from_before() -> None:
 
 
 def test_a_child_that_has_ended_already_needs_no_class(monkeypatch: pytest.MonkeyPatch) -> None:
-    """illumos: priocntl(2) knows no process that has ended, though nobody has waited for it yet. Linux does."""
+    """On illumos, unlike Linux, priocntl(2) does not know a process that has exited but is not yet reaped."""
 
     def ended(pid: int, *more: object) -> None:
         raise ProcessLookupError(3, "No such process")

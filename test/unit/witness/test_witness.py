@@ -1,4 +1,6 @@
-"""A witness and its nodes over real sockets and files: what is kept, what is refused, and what both sides are told."""
+"""A witness and its nodes, over real sockets and files: what is stored, what is refused, and the messages on both
+sides.
+"""
 
 import shutil
 import socket
@@ -41,7 +43,7 @@ def block(writer: str, counter: int) -> Block:
 
 
 def persistent(node: Witness, one: Block) -> tuple[Block, ...]:
-    """As the daemon does it: again until the pause after a failure is over."""
+    """Retry as the daemon does, until the delay after a failure has passed."""
     end = time.monotonic() + 20
     while True:
         try:
@@ -60,7 +62,7 @@ def test_each_node_reads_what_every_node_wrote_last(site: Site) -> None:
 
 
 class Watched:
-    """A socket, and how long each sending on it may take."""
+    """Wraps a socket, and records the timeout of each send."""
 
     def __init__(self, sock: socket.socket) -> None:
         self.sock = sock
@@ -213,7 +215,7 @@ def test_what_was_recorded_of_one_connection_is_of_no_use_on_another(site: Site)
         request = to_witness.seal(witness_messages.request(0, pack(block("n1", 9))))
         sock.sendall(proof.framed(answered) + proof.framed(request))
         assert b"n1" in to_node.open(receive(sock))
-        sock.sendall(proof.framed(request))  # the same once more
+        sock.sendall(proof.framed(request))  # replay the request
         assert sock.recv(1) == b""
     with socket.create_connection(("127.0.0.1", site.port), timeout=10) as sock:
         sock.sendall(said)

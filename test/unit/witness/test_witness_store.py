@@ -1,4 +1,4 @@
-"""The files that a witness keeps of a cluster: torn, damaged, half finished, of another version, not to be written."""
+"""The witness's store with torn, damaged, unfinished and unwritable files, and with files of another version."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""A witness in a thread of its own, on loopback, and nodes that use it."""
+"""Runs a witness in its own thread on the loopback interface, and creates nodes that use it."""
 
 import asyncio
 import base64
@@ -16,7 +16,7 @@ KEY = bytes(range(32))
 
 
 class Site:
-    """`said`: what the witness logged."""
+    """A witness for tests. `said` holds the lines that it has logged."""
 
     def __init__(self, folder: Path) -> None:
         self.folder, self.said = folder, []  # type: Path, list[str]
@@ -57,7 +57,7 @@ class Site:
         await server.close()
 
     def stop(self) -> None:
-        """As SIGTERM does."""
+        """Stop the witness as SIGTERM does."""
         if self._thread is not None:
             self._loop.call_soon_threadsafe(self._over.set)
             self._thread.join(20)
