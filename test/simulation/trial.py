@@ -12,7 +12,7 @@ from simulation.script import Fault, Script
 from simulation.truthful import Truthful
 from simulation.world import World
 from sundog.config.model import DiskHolder
-from sundog.core.lead import retiming, upkeep
+from sundog.core.ledger.requests import EndMaintenance, ResetTimeouts
 
 #: After the last fault: reboots (23 s), a new leader, placement, slow methods that were under way (20 x 0.3 s each).
 CALM_S = 120.0
@@ -107,7 +107,7 @@ def resume_all(world: World) -> None:
     for _ in range(_CALMS):
         for name in world.invariants.latest.upkeep:
             kind, _, which = name.partition(" ")
-            world.ask(upkeep.RESUME, which if kind == "group" else "", which if kind == "node" else "")
+            world.submit(EndMaintenance(which if kind == "group" else "", which if kind == "node" else ""))
         if not world.invariants.latest.upkeep:
             return
         world.run(
@@ -119,7 +119,7 @@ def resume_all(world: World) -> None:
 def unstretch(world: World) -> None:
     """The time-outs come back to those of the configuration."""
     if world.invariants.latest.stretches:
-        world.answered(world.ask(retiming.UNSTRETCH))
+        world.answered(world.submit(ResetTimeouts()))
     timing = world.cluster.timing
     world.run(until=lambda: world.invariants.latest.wait_s(timing) == timing.timeout_s, within_s=CALM_S)
 

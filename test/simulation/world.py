@@ -21,11 +21,11 @@ from simulation.repairs import Repairs
 from sundog.config.diff import affected, diff
 from sundog.config.model import Cluster
 from sundog.core.group import holdings
-from sundog.core.lead import requests
-from sundog.core.ledger import effects, formats, frames
+from sundog.core.ledger import effects, formats, frames, request_codec
 from sundog.core.ledger.effects import Effect
 from sundog.core.ledger.events import Configured, Event, Heard
 from sundog.core.ledger.ledger import OFFLINE, Ledger
+from sundog.core.ledger.requests import ApplyConfiguration, ClearFailures, ConfirmFence, FenceNode, LeaderRequest
 from sundog.core.node import Node
 from sundog.core.vote import voters
 
@@ -185,23 +185,19 @@ class World(Looking):
                 machine.power_off("switched off and on by an operator")
                 machine.power_on()
 
-    def ask(
-        self,
-        op: str,
-        group: str = "",
-        node: str = "",
-        at: str = "",
-        digest: str = "",
-        names: tuple[str, ...] = (),
-        nodes: str = "",
-        **more: object,
-    ) -> str:
-        """An operator's request at some node; returns the name under which `answers` will have the answer."""
-        self.note(at or "operator", f"asks: {op} {group} {node}")
-        if op == "clear":
-            self.cures.cleared_at[group] = self.now
+    def ask(self, command: str, group: str = "", node: str = "", at: str = "") -> str:
+        """Submit an operator's command by its name, as the control socket does."""
+        return self.submit(request_codec.parse_command(command, group, node), at)
+
+    def submit(self, request: LeaderRequest, at: str = "") -> str:
+        """Make a request at some node; returns the name under which `answers` will have the answer."""
+        subject = request_codec.subject_of(request)
+        node = "" if isinstance(request, ApplyConfiguration) else subject.get("node", "")
+        self.note(at or "operator", f"asks: {request_codec.name_of(request)} {subject.get('group', '')} {node}")
+        if isinstance(request, ClearFailures):
+            self.cures.cleared_at[request.group] = self.now
         machine = self.machines[at or next(key for key in self.members if self.is_up(key))]
-        return machine.request(op, group, node or nodes, digest, names, **more)
+        return machine.request(request)
 
     def apply(self, cluster: Cluster, at: str) -> str:
         """An operator applies another configuration at some node, which keeps it for the others to fetch."""
@@ -217,18 +213,17 @@ class World(Looking):
         same = (voters.wanted(new), [*new.nodes]) == (voters.wanted(cluster_before), [*cluster_before.nodes])
         names = () if same else voters.wanted(new)
         change = diff(cluster_before, new)
-        op = "apply" if change.coming + change.going == () else requests.MEMBERS
         asked = self.machines[at].node
         extends = holdings.live(change, new, asked.ledger) if asked is not None else {}
-        return self.ask(
-            op,
-            ",".join(change.removed + change.changed),
-            at=at,
-            digest=new.digest,
-            names=names,
-            nodes=",".join(new.nodes),
-            extends=extends,
+        request = ApplyConfiguration(
+            new.digest,
+            change.removed + change.changed,
+            tuple(new.nodes),
+            names,
+            extends,
+            changes_members=bool(change.coming or change.going),
         )
+        return self.submit(request, at)
 
     def confirm(self, node: str, at: str = "") -> str:
         """An operator has seen that the host is off, and says so."""
@@ -243,7 +238,10 @@ class World(Looking):
         asked = self.machines[at].node
         assert asked is not None
         member = asked.ledger.members.get(node)
-        return self.ask(op, node=node, at=at, digest=member.boot_id if member is not None else "")
+        boot_id = member.boot_id if member is not None else ""
+        if op == "fence-confirm":
+            return self.submit(ConfirmFence(node, boot_id), at)
+        return self.submit(FenceNode(node, boot_id, force=op == "fence-forced"), at)
 
     def answered(self, ask: str, within_s: float = 20.0) -> effects.AnswerRequest:
         """Run until a request has its answer."""

@@ -22,6 +22,7 @@ from sundog.core.ledger import events, formats
 from sundog.core.ledger.effects import Effect, Forget, Send, Store, Stored
 from sundog.core.ledger.frames import Ask, Heartbeat
 from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.core.ledger.requests import OfflineGroup, OnlineGroup, RequestEnvelope
 from sundog.core.member import clocks
 from sundog.core.state import State
 from sundog.core.tending import Tending
@@ -249,17 +250,13 @@ class Node:
 
     def on_operator_disabled(self, now: float, event: events.OperatorDisabled) -> None:
         # Only the group's own instance is disabled by that; it is enabled again if somebody uses the group.
-        self._forward(self._asking.from_smf(now, "offline", event.group))
+        self._forward(self._asking.from_smf(now, OfflineGroup(event.group)))
 
     def on_operator_enabled(self, now: float, event: events.OperatorEnabled) -> None:
-        self._forward(self._asking.from_smf(now, "online", event.group, self.name))
+        self._forward(self._asking.from_smf(now, OnlineGroup(event.group, self.name)))
 
     def on_requested(self, now: float, event: events.Requested) -> None:
-        ask = Ask(
-            event.ask, event.op, event.group, event.node, event.digest, event.voters, self._state.digest, event.extends
-        )
-        self._asking.requested(now, ask)
-        self._forward(ask)
+        self._forward(self._asking.requested(now, RequestEnvelope(event.ask, event.request, self._state.digest)))
 
     def _forward(self, ask: Ask) -> None:
         if self._state.leadership is not None:

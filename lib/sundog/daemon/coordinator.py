@@ -6,6 +6,7 @@ from typing import Any, Callable, Coroutine, Mapping, Optional, Protocol
 from sundog.alertd.report import LatestReport
 from sundog.config.model import Cluster
 from sundog.core.ledger import events
+from sundog.core.ledger.requests import LeaderRequest
 from sundog.core.node import Node
 from sundog.daemon.ages.presence import Presence
 from sundog.daemon.ages.since import Since
@@ -89,7 +90,5 @@ class Coordinator(Protocol):
     def begin(self, work: Coroutine[Any, Any, None]) -> None:
         """Run a coroutine beside the loop."""
 
-    async def request(
-        self, op: str, group: str, node: str = "", digest: str = "", voters: tuple[str, ...] = ()
-    ) -> dict[str, Any]:
+    async def request(self, request: LeaderRequest) -> dict[str, Any]:
         """Ask the leader; raises NotPermitted with its refusal."""

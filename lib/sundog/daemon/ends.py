@@ -5,23 +5,24 @@ Clocks of hosts differ, and may be set: then it ends earlier or later, and nothi
 
 import time
 from contextlib import suppress
-from typing import Awaitable, Callable, Iterator
+from typing import Awaitable, Callable, Iterator, Union
 
-from sundog.core.lead import retiming, upkeep
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.requests import EndMaintenance, ResetTimeouts
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 
-End = tuple[str, str, str, int]  # the request that ends it, its group and node, and when
+End = tuple[Union[EndMaintenance, ResetTimeouts], int]  # the request that ends it, and when
 
 
 def ends(ledger: Ledger) -> Iterator[End]:
     for name, one in ledger.upkeep.items():
         kind, _, which = name.partition(" ")
         if one.until:
-            yield upkeep.RESUME, "" if kind == "node" else which, which if kind == "node" else "", one.until
+            group, node = ("", which) if kind == "node" else (which, "")
+            yield EndMaintenance(group, node, expired_at=one.until), one.until
     for group, stretch in ledger.stretches.items():
-        yield retiming.UNSTRETCH, group, "", stretch.until
+        yield ResetTimeouts(group, expired_at=stretch.until), stretch.until
 
 
 class Ends:
@@ -38,9 +39,9 @@ class Ends:
                 daemon.begin(self._end(end))
 
     async def _end(self, end: End) -> None:
-        op, group, node, until = end
-        if op == upkeep.RESUME:
-            await self._check_strays(group.partition(".")[0])
+        request, _ = end
+        if isinstance(request, EndMaintenance):
+            await self._check_strays(request.group.partition(".")[0])
         with suppress(NotPermitted):  # nobody leads just now; who does next looks as well
-            await self._daemon.request(op, group, node, str(until))
+            await self._daemon.request(request)
         self._asked.discard(end)

@@ -14,6 +14,7 @@ from sundog import fmris
 from sundog.alertd.report import LatestReport
 from sundog.config.model import Cluster
 from sundog.core.ledger import events
+from sundog.core.ledger.requests import ConfirmFence, FenceNode, LeaderRequest, QueryStandbys
 from sundog.core.member import join
 from sundog.core.member.clocks import Clocks
 from sundog.core.node import Node
@@ -414,29 +415,24 @@ class Daemon:
 
     async def standbys(self) -> Answer:
         """Return the groups that no other node could take over, each with the reason."""
-        return dict((await self.request("standbys", ""))["verdicts"])
+        return dict((await self.request(QueryStandbys()))["verdicts"])
 
     async def check_strays_before(self, request: str, group: str) -> str:
         """Have all nodes check for strays if the request lets groups start. Return a note for the operator, or ""."""
         return await self.survey.before(request, group)
 
-    async def request(
-        self,
-        op: str,
-        group: str,
-        node: str = "",
-        digest: str = "",
-        voters: tuple[str, ...] = (),
-        extends: Mapping[str, tuple[str, ...]] = {},
-    ) -> Answer:
+    async def request(self, request: LeaderRequest) -> Answer:
         """Ask the leader; raises NotPermitted with its refusal."""
-        said = await self.requests.request(op, group, node, digest, voters, extends)
+        said = await self.requests.request(request)
         return {"ok": True, "text": said.text, **(vars(said.findings) if said.findings else {})}
 
     async def fence(self, request: str, node: str) -> Answer:
         """An operator's word on the boot of `node` that this node's ledger knows now, and on no later one."""
         member = self.node.ledger.members.get(node)
-        return await self.request(request, "", node, member.boot_id if member is not None else "")
+        boot_id = member.boot_id if member is not None else ""
+        if request == "fence-confirm":
+            return await self.request(ConfirmFence(node, boot_id))
+        return await self.request(FenceNode(node, boot_id, force=request == "fence-forced"))
 
     async def fence_test(self, node: str) -> Answer:
         return {"ok": True, "fence": await self.fencer.test(node)}

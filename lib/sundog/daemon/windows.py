@@ -5,6 +5,7 @@ import time
 from sundog.config.sections.placement import window_is_open
 from sundog.core.lead import failback
 from sundog.core.ledger.ledger import ONLINE
+from sundog.core.ledger.requests import OpenFailbackWindow
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 
@@ -34,6 +35,6 @@ class Windows:
 
     async def _tell(self, groups: list[str]) -> None:
         try:
-            await self._daemon.request(failback.WINDOW, ",".join(groups))
+            await self._daemon.request(OpenFailbackWindow(tuple(groups)))
         except NotPermitted:
             pass  # the next leader looks at its own clock

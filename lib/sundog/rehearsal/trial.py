@@ -5,6 +5,7 @@ from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.events import Requested
+from sundog.core.ledger.requests import OnlineGroup
 from sundog.incident.experience import Times
 from sundog.rehearsal.faults import COORDINATOR, HOST, RESOURCE, Fault
 from sundog.rehearsal.host import Host
@@ -60,7 +61,7 @@ class Trial:
         site.run(beat_s)
         for name, group in site.cluster.groups.items():
             if group.rules.start == "manual":
-                host.happen(Requested(name, "online", name))
+                host.happen(Requested(name, OnlineGroup(name)))
         while self._lost_at and not self._is_quiet(_HOPELESS):
             site.run(beat_s)
         site.run(site.random.uniform(3 * beat_s, 5 * beat_s))

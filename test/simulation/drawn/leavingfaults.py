@@ -2,10 +2,11 @@
 
 from typing import TYPE_CHECKING, Callable
 
-from sundog.core.lead import parting, upkeep
+from sundog.core.lead import parting
 from sundog.core.ledger.effects import Deactivate
 from sundog.core.ledger.events import Preflight
 from sundog.core.ledger.ledger import OFFLINE
+from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance, LeaderRequest, QueryShutdown
 from sundog.core.ledger.upkeep import Upkeep
 
 if TYPE_CHECKING:
@@ -32,8 +33,8 @@ class LeavingFaults:
     def maintenance(self) -> bool:
         """An operator suspends the cluster or a group, or drains a node, for a while that may be over early."""
 
-        def ask(op: str, machine: "Machine") -> None:
-            self.world.ask(op, group, node, machine.key, names=said if op == upkeep.SUSPEND else ())
+        def ask(request: LeaderRequest) -> bool:
+            return self._on_a_machine(lambda machine: self.world.submit(request, machine.key))
 
         what = self.random.choice(("cluster", "group", "node", "node"))
         group = ""
@@ -42,10 +43,10 @@ class LeavingFaults:
             group = self.random.choice(sorted(self.world.cluster.groups))
         elif what == "node":
             node = self.random.choice(sorted(self.world.cluster.nodes))
-        said = upkeep.words(Upkeep("patching", "ann", 0, 0, self.random.random() < 0.3))
+        record = Upkeep("patching", "ann", 0, 0, self.random.random() < 0.3)
         for_s = self.a_while() * 4
-        self.later(for_s, lambda: self._on_a_machine(lambda machine: ask(upkeep.RESUME, machine)))
-        return self._on_a_machine(lambda machine: ask(upkeep.SUSPEND, machine))
+        self.later(for_s, lambda: ask(EndMaintenance(group, node)))
+        return ask(BeginMaintenance(record, group, node))
 
     def leave(self) -> bool:
         """As Daemon.leave_orderly: let all groups go, stop what is left, and end when the ledger has nothing here."""
@@ -92,7 +93,7 @@ class LeavingFaults:
         if not serves:
             self._end(machine)
             return
-        ask = self.world.ask(parting.RETIRE, node=machine.name, at=machine.key)
+        ask = self.world.submit(QueryShutdown(machine.name), at=machine.key)
         self._hear(machine, run, ask, self.world.now + _ANSWERS_WITHIN * self.world.cluster.timing.timeout_s)
 
     def _hear(self, machine: "Machine", run: int, ask: str, until: float) -> None:

@@ -4,7 +4,8 @@ from dataclasses import replace
 
 from simulation.hardware.part import Kind, Part
 from sundog.config.model import Cluster, NodeSpec
-from sundog.core.lead import departure, requests
+from sundog.core.lead import requests
+from sundog.core.ledger.requests import PrepareRemoval, VacateNodes
 from sundog.core.vote import voters
 
 # nodes
@@ -81,16 +82,10 @@ class MemberFaults(Part):
             return
         free = not requests.ties(name, world.invariants.latest)
         if at is not None and not in_steps:
-            staying = ",".join(node for node in world.cluster.nodes if node != name)
-            world.ask(
-                departure.DEPART,
-                node=staying,
-                at=at.key,
-                digest=name,
-                names=voters.wanted(emptied(world.cluster, name)),
-            )
+            staying = tuple(node for node in world.cluster.nodes if node != name)
+            world.submit(PrepareRemoval((name,), staying, voters.wanted(emptied(world.cluster, name))), at.key)
         elif at is not None and not free:
-            world.ask(requests.VACATE, node=name, at=at.key)
+            world.submit(VacateNodes((name,)), at=at.key)
         if at is not None and at.name != name and (free or self.random.random() < 0.05):
             out = emptied(world.cluster, name)
             if not voters.wanted(out):

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 
 from simulation.hardware.part import Kind, Part
 from sundog.config.model import Timing
-from sundog.core.lead import detaching, retiming, upkeep
+from sundog.core.ledger.requests import BeginMaintenance, DetachNode, EndMaintenance, ResetTimeouts, StretchTimeouts
 from sundog.core.ledger.timeouts import Stretch
 from sundog.core.ledger.upkeep import Upkeep
 
@@ -16,17 +16,17 @@ if TYPE_CHECKING:
 def stretch(machine: "Machine", factor: float) -> str:
     machine.world.note(machine.key, f"asks: stretch {factor:g}")
     if factor == 1:
-        return machine.request(retiming.UNSTRETCH)
-    return machine.request(retiming.STRETCH, names=retiming.words(Stretch(factor, "backup", "ann", 0, 0)))
+        return machine.request(ResetTimeouts())
+    return machine.request(StretchTimeouts(Stretch(factor, "backup", "ann", 0, 0)))
 
 
 def suspend(machine: "Machine") -> str:
-    return machine.request(upkeep.SUSPEND, names=upkeep.words(Upkeep("upgrade", "ann", 0)))
+    return machine.request(BeginMaintenance(Upkeep("upgrade", "ann", 0)))
 
 
 def detach(machine: "Machine") -> str:
     machine.world.note(machine.key, "asks: detach")
-    return machine.request(detaching.DETACH, "", machine.name, machine.boot_id, detaching.words(machine.incarnation))
+    return machine.request(DetachNode(machine.name, machine.boot_id, machine.incarnation))
 
 
 class TimingFaults(Part):
@@ -52,7 +52,7 @@ class TimingFaults(Part):
             suspend(machine)
             detach(machine)
             machine.daemon_later(self.random.uniform(0.0, 0.5), end, machine, self.a_while() * 3)
-            self.later(self.a_while(), lambda: self._on_a_machine(lambda one: one.request(upkeep.RESUME)))
+            self.later(self.a_while(), lambda: self._on_a_machine(lambda one: one.request(EndMaintenance())))
 
         def end(machine: "Machine", for_s: float) -> None:
             self.world.kill_daemon(machine.key, for_s)

@@ -6,7 +6,7 @@ from simulation.groups.test_ill import ill, moved, three
 from simulation.invariants import Broken
 from simulation.world import World
 from sundog.core.group.ills import Ills
-from sundog.core.lead import upkeep
+from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
 from sundog.core.ledger.upkeep import Upkeep
 
 
@@ -38,9 +38,9 @@ def test_restarts_by_smf_leave_fewer_for_a_failed_health_check() -> None:
 @pytest.mark.parametrize("what", ["", "web", "web.ip"])
 def test_what_is_suspended_is_restarted_only_after_resume(what: str) -> None:
     world = three()
-    world.ask(upkeep.SUSPEND, what, at="n3", names=upkeep.words(Upkeep("upgrade", "ann", 0)))
+    world.submit(BeginMaintenance(Upkeep("upgrade", "ann", 0), what), at="n3")
     assert not crash(world.run(2), 1).smf("n1").groups["web"].serves
-    world.ask(upkeep.RESUME, what, at="n3")
+    world.submit(EndMaintenance(what), at="n3")
     assert world.run(10).smf("n1").groups["web"].serves and not moved(world)
 
 

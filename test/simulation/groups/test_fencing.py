@@ -3,6 +3,7 @@
 import pytest
 
 from simulation.world import World
+from sundog.core.ledger.requests import ConfirmFence
 
 
 @pytest.fixture
@@ -78,7 +79,7 @@ def test_an_operators_word_does_not_count_for_a_later_boot(world: World) -> None
     boot = world.machines["n1"].boot_id
     world.power_off("n1").boot("n1").run(until=lambda: world.joined("n1"))
     world.freeze("n1").run(5)
-    answer = world.answered(world.ask("fence-confirm", node="n1", at="n2", digest=boot))
+    answer = world.answered(world.submit(ConfirmFence("n1", boot), at="n2"))
     assert not answer.ok and "has booted since" in answer.text
 
 

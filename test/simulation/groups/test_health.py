@@ -10,8 +10,17 @@ from simulation.trial import trial
 from simulation.truthful import Truthful, problems_of
 from simulation.world import World
 from sundog.config.model import Steps
-from sundog.core.lead import upkeep, whole
 from sundog.core.ledger.events import Preflight
+from sundog.core.ledger.requests import (
+    BeginMaintenance,
+    LeaderRequest,
+    MoveGroup,
+    OfflineGroup,
+    OnlineGroup,
+    RestartGroup,
+    StartCluster,
+    StopCluster,
+)
 from sundog.core.ledger.upkeep import Upkeep
 from sundog.health import checks, groups, redundancy
 from sundog.health.problem import verdict
@@ -135,24 +144,22 @@ def test_planned_work_is_never_critical_and_every_problem_of_it_is_planned() -> 
         seen.update(problem.code for problem in problems)
         return bool(done())
 
-    def carry_out(done: Callable[[], object], op: str, group: str = "", node: str = "", **more: object) -> None:
-        world.ask(op, group, node, **more)
+    def carry_out(done: Callable[[], object], request: LeaderRequest) -> None:
+        world.submit(request)
         world.run(until=lambda: is_planned_until(done))
 
-    carry_out(lambda: world.online("web") == "n1", "move", "web")
+    carry_out(lambda: world.online("web") == "n1", MoveGroup("web"))
     epoch = world.entry("web").epoch
-    carry_out(lambda: world.online("web") and world.entry("web").epoch > epoch, "restart", "web")
-    carry_out(lambda: world.owner("web") is None, "offline", "web")
+    carry_out(lambda: world.online("web") and world.entry("web").epoch > epoch, RestartGroup("web"))
+    carry_out(lambda: world.owner("web") is None, OfflineGroup("web"))
     assert health(world.run(1)) == ("ok", set())
-    carry_out(lambda: world.online("web"), "online", "web", "n2")
-    carry_out(lambda: world.owner("web") is None, whole.STOP)
+    carry_out(lambda: world.online("web"), OnlineGroup("web", "n2"))
+    carry_out(lambda: world.owner("web") is None, StopCluster())
     assert health(world.run(1)) == ("stopped", {("cluster-stopped", "sim", "")})
-    carry_out(lambda: world.online("web"), whole.START)
+    carry_out(lambda: world.online("web"), StartCluster())
     carry_out(
         lambda: world.online("web") == "n1",
-        upkeep.SUSPEND,
-        node="n2",
-        names=upkeep.words(Upkeep("patching; stays: for a day", "ann", 1)),
+        BeginMaintenance(Upkeep("patching; stays: for a day", "ann", 1), node="n2"),
     )
     world.power_off("n2").run(SETTLES_S).run(until=lambda: is_planned_until(lambda: True))
     assert seen >= {"group-in-transition", "cluster-stopped", "maintenance", "no-standby", "node-down"}

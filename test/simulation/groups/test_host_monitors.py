@@ -10,7 +10,7 @@ import pytest
 from simulation.hardware.host_monitors import HostMonitors
 from simulation.world import World
 from sundog.config.model import Monitor, Steps, Watch
-from sundog.core.lead import upkeep
+from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
 from sundog.core.ledger.upkeep import Upkeep
 
 RESETS = Steps(restarts=2, restart_window_s=20.0, final="reset-host", script="/opt/fix")
@@ -27,7 +27,7 @@ def failing_host(steps: Steps = RESETS, nodes: tuple[str, ...] = ("n1",)) -> tup
 
 
 def suspend(world: World) -> None:
-    assert world.answered(world.ask(upkeep.SUSPEND, names=upkeep.words(Upkeep("upgrade", "ann", 0)))).ok
+    assert world.answered(world.submit(BeginMaintenance(Upkeep("upgrade", "ann", 0)))).ok
 
 
 def test_script_runs_up_to_the_limit_and_again_when_the_window_has_passed() -> None:
@@ -83,7 +83,7 @@ def test_suspended_cluster_logs_the_failure_and_recovers_after_resume() -> None:
     suspend(world)
     world.run(15)
     assert (host.actions, host.recovery.failed_monitors) == ([], ("disk",))
-    world.ask(upkeep.RESUME)
+    world.submit(EndMaintenance())
     world.run(until=lambda: world.resets == 1, within_s=15)
     assert host.actions == ESCALATION
 

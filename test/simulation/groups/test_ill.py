@@ -5,8 +5,8 @@ import pytest
 from simulation.hardware.ills import Illness
 from simulation.world import World
 from sundog.config.model import Steps
-from sundog.core.lead import upkeep
 from sundog.core.ledger.events import Preflight
+from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
 from sundog.core.ledger.upkeep import Upkeep
 from sundog.kinds import MOVE, RESET, RESTART
 
@@ -191,8 +191,8 @@ def test_what_has_failed_on_two_hosts_goes_to_no_third_whatever_it_may() -> None
 
 
 def test_a_suspended_resource_is_left_alone_until_it_is_resumed(world: World) -> None:
-    world.ask(upkeep.SUSPEND, "web.ip", at="n3", names=upkeep.words(Upkeep("rewiring", "ann", 0)))
+    world.submit(BeginMaintenance(Upkeep("rewiring", "ann", 0), "web.ip"), at="n3")
     ill(world.run(2), host="n1").run(20)
     assert "RESTARTING" not in world.codes and not moved(world)
-    world.ask(upkeep.RESUME, "web.ip", at="n3")
+    world.submit(EndMaintenance("web.ip"), at="n3")
     world.run(until=lambda: world.online("web") == "n2", within_s=20)

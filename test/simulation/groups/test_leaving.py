@@ -5,6 +5,7 @@ import pytest
 from simulation.world import World
 from sundog.core.lead import parting
 from sundog.core.ledger.events import Preflight
+from sundog.core.ledger.requests import QueryShutdown
 
 
 def leave(world: World, key: str) -> None:
@@ -20,7 +21,7 @@ def leave(world: World, key: str) -> None:
     world.run(until=lambda: not node.ledger.held(key, boot_id), within_s=20)
     assert not world.smf(key).active
     end = world.now + 10
-    while world.answered(world.ask(parting.RETIRE, node=key, at=key)).text:
+    while world.answered(world.submit(QueryShutdown(key), at=key)).text:
         assert world.now < end
         world.run(0.2)
     world.kill_daemon(key, back_in_s=None)
@@ -96,7 +97,7 @@ def test_who_is_told_to_end_with_the_others_passes_no_vote_on() -> None:
     for key in ("n2", "n3", "n1"):
         world.machines[key].happen(Preflight(dict.fromkeys(("web", parting.MARK), parting.LEAVING)))
     world.run(0.5).ask("leave", "web", at="n1")
-    asked = world.ask(parting.RETIRE, node="n3", at="n3")
+    asked = world.submit(QueryShutdown("n3"), at="n3")
     assert "n1 would have no majority" in world.answered(asked).text
     world.run(until=lambda: world.entry("web").state == "offline")
-    assert not world.answered(world.ask(parting.RETIRE, node="n3", at="n3")).text and world.voters_are_whole()
+    assert not world.answered(world.submit(QueryShutdown("n3"), at="n3")).text and world.voters_are_whole()

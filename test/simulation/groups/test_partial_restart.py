@@ -10,6 +10,7 @@ from simulation.layout import with_address
 from sundog.config.fields import Cidr
 from sundog.core.lead import probation
 from sundog.core.ledger import formats
+from sundog.core.ledger.requests import BeginProbation, EndProbation
 
 NEW = Cidr("fd00::9/64")
 
@@ -93,7 +94,7 @@ def test_both_groups_end_up_whole_whatever_fails_meanwhile(seed):
 def failed_on_probation():
     world = site(1)
     mark = probation.mark("n3", world.machines["n3"].node.ledger.config_version)
-    assert world.answered(world.ask(probation.BEGIN, "a", at="n3", digest=mark)).ok
+    assert world.answered(world.submit(BeginProbation(("a",), mark), at="n3")).ok
     world.failing.add(("n1", "a", "start"))
     world.ask("restart", "a", at="n3")
     world.run(15)
@@ -105,7 +106,7 @@ def failed_on_probation():
 def test_a_group_on_probation_fails_over_only_when_nobody_verifies_it_any_more(end):
     world, mark = failed_on_probation()
     {
-        "asked": lambda: world.ask(probation.END, "a", at="n3", digest=mark),
+        "asked": lambda: world.submit(EndProbation(("a",), mark), at="n3"),
         "power": lambda: world.power_off("n3"),
         "daemon": lambda: world.kill_daemon("n3"),
     }[end]()

@@ -9,7 +9,8 @@ from simulation.world import World
 from sundog.core.cause import codes
 from sundog.core.group.load import Load
 from sundog.core.group.objections import Nodes
-from sundog.core.lead import failback, upkeep, whole
+from sundog.core.ledger.request_codec import parse_command
+from sundog.core.ledger.requests import BeginMaintenance
 from sundog.core.ledger.upkeep import Upkeep
 from sundog.core.place import outage, whatif
 
@@ -27,8 +28,12 @@ def hosts(world):
     return [world.online(name) for name in world.cluster.groups]
 
 
-def asked(world, *words, **more):
-    answer = world.answered(world.ask(*words, **more))
+def asked(world, *words):
+    return submitted(world, parse_command(*words))
+
+
+def submitted(world, request):
+    answer = world.answered(world.submit(request))
     assert answer.ok, answer.text
     return world.run(5)
 
@@ -69,14 +74,14 @@ def test_partners_stay_together_when_one_is_in_use():
     assert hosts(asked(world, "move", "db", "n2").run(20)) == ["n1", "n1"]
 
 
-@pytest.mark.parametrize("words", [(whole.STOP,), ("offline", "db"), ("leave", "db")])
+@pytest.mark.parametrize("words", [("stop-cluster",), ("offline", "db"), ("leave", "db")])
 def test_groups_stop_in_the_reverse_order_of_their_start(words):
     world = cluster(web={"after": ["app"]}, app={"after": ["db"]}, db={})
     assert world.started("n1", "db") < world.started("n1", "app") < world.started("n1", "web")
     world.ask(*words)
     world.run(until=lambda: not world.smf("n1").groups["db"].serves)
     assert NEVER < world.stopped("n1", "web") < world.stopped("n1", "app")
-    assert all(hosts(asked(asked(world.run(5), whole.START), "online", "db")))
+    assert all(hosts(asked(asked(world.run(5), "start-cluster"), "online", "db")))
 
 
 def test_a_group_keeps_running_when_the_one_after_it_is_in_use():
@@ -93,14 +98,14 @@ def test_a_failover_does_not_restart_the_groups_after_it():
 
 def test_a_drain_moves_the_largest_group_last():
     world = cluster(a={"uses": {"cpu": 4}}, b={"uses": ONE}, c={"uses": {"cpu": 2}})
-    asked(world, upkeep.SUSPEND, node="n1", names=upkeep.words(Upkeep("patching", "ann", 0)))
+    submitted(world, BeginMaintenance(Upkeep("patching", "ann", 0), node="n1"))
     assert NEVER < world.started("n2", "b") < world.stopped("n1", "c") < world.stopped("n1", "a")
 
 
 def test_a_group_with_a_window_goes_home_only_when_that_is_open():
     world = cluster(web={"failback": "02:00-04:00"}).power_off("n1").run(10).boot("n1").run(60)
     assert hosts(world) == ["n2"]
-    assert hosts(asked(world, failback.WINDOW, "web")) == ["n1"]
+    assert hosts(asked(world, "failback-window", "web")) == ["n1"]
 
 
 def test_a_manual_group_fails_over_but_waits_for_an_operator_after_all_hosts_were_down():

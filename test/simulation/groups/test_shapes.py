@@ -7,7 +7,7 @@ import pytest
 from simulation.drawn.placed import with_rules
 from simulation.drawn.shapes import FAULTS, SHAPES
 from simulation.world import World
-from sundog.core.lead import upkeep
+from sundog.core.ledger.requests import BeginMaintenance
 from sundog.core.ledger.upkeep import Upkeep
 
 
@@ -28,7 +28,7 @@ def test_a_shape_survives(name, fault):
         world.failing.add((node, "g1", "start"))
         world.smf(node).fail("g1")
     elif fault == "host drained":
-        world.ask(upkeep.SUSPEND, node=node, names=upkeep.words(Upkeep("patching", "ann", 0)))
+        world.submit(BeginMaintenance(Upkeep("patching", "ann", 0), node=node))
     else:
         world.power_off(node)
     world.run(until=lambda: all(world.online(group) not in (None, node) for group in hit)).run(5)

@@ -13,10 +13,10 @@ from simulation.hardware.rechecks import Rechecker
 from simulation.hardware.wire import Frame
 from simulation.timeline import Clock
 from sundog.config.model import Timing
-from sundog.core.lead import detaching
 from sundog.core.ledger import effects, events, incarnation
 from sundog.core.ledger.effects import Effect
 from sundog.core.ledger.events import Boot, Event
+from sundog.core.ledger.requests import AttachNode, LeaderRequest
 from sundog.core.member.clocks import Clocks
 from sundog.core.node import Node
 
@@ -227,7 +227,7 @@ class Machine(Host):
             and self._armed_in == self.run
             and node.ledger.detached[self.name].incarnation < self.incarnation
         ):
-            self.request(detaching.ATTACH, "", self.name, self.boot_id, detaching.words(self.incarnation))
+            self.request(AttachNode(self.name, self.boot_id, self.incarnation))
 
     def _end_step(self, now: float) -> None:
         if self.node is None:
@@ -308,13 +308,11 @@ class Machine(Host):
         self.happen(events.PermitAsked(self._asks, group, resource))
         return True
 
-    def request(
-        self, op: str, group: str = "", node: str = "", digest: str = "", names: tuple[str, ...] = (), **more: Any
-    ) -> str:
+    def request(self, request: LeaderRequest) -> str:
         """An operator's command on this host; the answer is found in world.answers under the name returned."""
         self._asks += 1
         ask = f"{self.name}:{self.incarnation}.{self.boot_id}.{self._asks}"
-        self.happen(events.Requested(ask, op, group, node, digest, names, **more))
+        self.happen(events.Requested(ask, request))
         return ask
 
     # ---- effects

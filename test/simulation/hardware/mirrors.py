@@ -13,12 +13,12 @@ from zlib import crc32
 
 from sundog.core.group import staleness
 from sundog.core.group.staleness import DeviceState, Label, Vdev
-from sundog.core.lead import consent
 from sundog.core.ledger import devices, formats
 from sundog.core.ledger.devices import PoolDevices, Tags
 from sundog.core.ledger.effects import Permit
 from sundog.core.ledger.events import DevicesChecked
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.requests import AcceptDataLoss
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
@@ -97,14 +97,8 @@ class Mirror:
             return None
         for half in self.halves:
             half.is_accepted = half.is_accepted or half.is_up
-        return self.world.ask(
-            consent.ACCEPT_LOSS,
-            group,
-            node,
-            at,
-            str(entry.epoch),
-            extends={self.thing: staleness.accepting(current, verdict)},
-        )
+        tags = {self.thing: staleness.accepting(current, verdict)}
+        return self.world.submit(AcceptDataLoss(group, node, entry.epoch, tags), at)
 
     # ---- methods
 

@@ -9,8 +9,9 @@ from simulation.hardware.wire import Quality
 from simulation.trial import trial
 from simulation.world import World
 from sundog.config.model import Timing
-from sundog.core.lead import forcing, upkeep
+from sundog.core.lead import forcing
 from sundog.core.ledger import formats
+from sundog.core.ledger.requests import BeginMaintenance
 from sundog.core.ledger.upkeep import Upkeep
 
 L = 2.0
@@ -148,7 +149,7 @@ def test_the_newest_ledger_of_any_survivor_counts_with_what_operators_have_set()
     world = World(1).nodes("n1", "n2", "n3", "n4", "n5").group("db", on="n1").group("web").group("old").settle()
     world.run(5).power_off("n5")
     world.answered(world.ask("offline", "old"))
-    world.answered(world.ask(upkeep.SUSPEND, "web", names=upkeep.words(Upkeep("patching", "ann", 1))))
+    world.answered(world.submit(BeginMaintenance(Upkeep("patching", "ann", 1), "web")))
     world.run(2 * L)
     lose_all_but(world, "n4").run(2 * L).boot("n5")
     assert refusal(world, "n5") == ""

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 from typing import Any, Optional
 
 from simulation.world import World
+from sundog.core.ledger.requests import LeaderRequest
 from sundog.daemon.answers.links import matrix
 from sundog.daemon.answers.pulses import Pulses
 from sundog.errors import NotPermitted
@@ -55,10 +56,10 @@ class Watched:
         known = machine.node
         assert known is not None
 
-        async def request(op: str, group: str) -> Any:
+        async def request(query: LeaderRequest) -> Any:
             if known.leader is None:
                 raise NotPermitted("nobody leads")
-            return vars(self.world.answered(machine.request(op)).findings)
+            return vars(self.world.answered(machine.request(query)).findings)
 
         daemon: Any = SimpleNamespace(
             node=known,

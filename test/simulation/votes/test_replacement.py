@@ -6,8 +6,8 @@ import pytest
 
 from simulation.scenarios import backup, three, two
 from simulation.world import World
-from sundog.core.lead import departure, replacement
 from sundog.core.ledger.effects import AnswerRequest, Stored
+from sundog.core.ledger.requests import PrepareRemoval, ReplaceNode
 
 
 def with_disk(seed: int) -> World:
@@ -15,9 +15,7 @@ def with_disk(seed: int) -> World:
 
 
 def replace_n2(world: World) -> AnswerRequest:
-    return world.answered(
-        world.ask(replacement.REPLACE, node="n2", at="n1", digest=str(world.invariants.latest.config_version))
-    )
+    return world.answered(world.submit(ReplaceNode("n2", world.invariants.latest.config_version), at="n1"))
 
 
 @pytest.mark.parametrize("hostid", ["", "new"])
@@ -47,7 +45,7 @@ def test_the_old_installation_never_votes_after_its_replacement() -> None:
 def test_a_node_gets_its_vote_back_when_its_removal_is_abandoned() -> None:
     world = three().settle().run(5)
     for _ in range(30):
-        answer = world.answered(world.ask(departure.DEPART, node="n1,n3", at="n1", digest="n2", names=("n1", "n3")))
+        answer = world.answered(world.submit(PrepareRemoval(("n2",), ("n1", "n3"), ("n1", "n3")), at="n1"))
         world.run(0.3)
     assert (answer.ok, answer.text) == (True, "") and set(world.voters()) == {"n1", "n3"}
     assert world.online("db") in ("n1", "n3")

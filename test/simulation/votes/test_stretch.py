@@ -8,7 +8,7 @@ from simulation.drawn.timingfaults import detach, stretch, suspend
 from simulation.trial import trial
 from simulation.world import World
 from sundog.config.model import Timing
-from sundog.core.lead import detaching
+from sundog.core.ledger.requests import AttachNode
 
 L = 2.0
 VOTES = ["nodes", "disk", "pings"]
@@ -124,7 +124,7 @@ def test_only_suspended_groups_are_detached_and_only_a_later_run_attaches_them()
     one = world.machines["n1"]
     assert not world.answered(detach(one)).ok
     assert world.answered(suspend(one)).ok and world.answered(detach(one)).ok
-    world.answered(one.request(detaching.ATTACH, "", "n1", one.boot_id, detaching.words(one.incarnation)))
+    world.answered(one.request(AttachNode("n1", one.boot_id, one.incarnation)))
     assert "n1" in world.invariants.latest.detached
 
 

@@ -11,6 +11,7 @@ import pytest
 
 from sundog.control.asker import asker
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.requests import EndMaintenance
 from sundog.core.ledger.upkeep import Upkeep
 from sundog.daemon import ends
 from sundog.errors import NotPermitted
@@ -98,7 +99,7 @@ def test_every_status_tells_of_it(coordinator: Coordinator, sundog: Sundog) -> N
 def test_the_leader_ends_what_is_over_by_its_clock_and_nothing_else() -> None:
     asked: list[Any] = []
 
-    async def request(*what: Any) -> None:
+    async def request(what: Any) -> None:
         asked.append(what)
         raise NotPermitted("nobody leads", "wait")
 
@@ -123,7 +124,7 @@ def test_the_leader_ends_what_is_over_by_its_clock_and_nothing_else() -> None:
     looks.look()
     assert asked == [
         ("check", ""),
-        ("resume", "", "n1", str(now - 1)),
+        EndMaintenance(node="n1", expired_at=now - 1),
         ("check", "web"),
-        ("resume", "web", "", str(now - 2)),
+        EndMaintenance("web", expired_at=now - 2),
     ]

@@ -81,7 +81,7 @@ def test_request_explain_is_denied_without_the_right_to_read_the_group(rights):
 
 
 def test_request_explain_is_not_journalled_or_counted_as_an_action(tmp_path, monkeypatch):
-    async def leader(op, group):
+    async def leader(request):
         return {"ok": True, "text": "", "verdicts": {"n1": "chosen"}}
 
     counted = []

@@ -6,6 +6,7 @@ from contextlib import contextmanager
 from types import SimpleNamespace
 
 from sundog.config.model import Rules
+from sundog.core.ledger import request_codec
 from sundog.daemon import callers
 from sundog.daemon.control import Control
 from sundog.errors import NotPermitted
@@ -50,10 +51,11 @@ class Shop:
     def status(self):
         return self.now
 
-    async def request(self, op, group, node="", *more):
+    async def request(self, request):
+        group = request_codec.subject_of(request).get("group", "")
         if group not in ("", *self.now["groups"]):
             raise NotPermitted(f"there is no group {group}", "sundog status lists the groups")
-        self.requests.append((op, group))
+        self.requests.append((request_codec.name_of(request), group))
         return {"ok": True, "text": "accepted"}
 
     async def check_strays_before(self, request, group):

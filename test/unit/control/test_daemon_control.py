@@ -8,6 +8,7 @@ from contextlib import suppress
 from types import SimpleNamespace
 from typing import Any, Callable
 
+from sundog.core.ledger import request_codec
 from sundog.daemon.backlog import MOST_WAITING, Backlog
 from sundog.daemon.control import Control
 from sundog.daemon.guard.deadline import DeadlineKeeper
@@ -60,8 +61,8 @@ class Counter:
     async def explain(self, group: str) -> dict[str, Any]:
         return {"group": group, "length": int(group)}
 
-    async def request(self, op: str, group: str, node: str = "", digest: str = "", voters: Any = ()) -> dict[str, Any]:
-        return {"ok": True, "text": f"{op} {group} {node}"}
+    async def request(self, request: Any) -> dict[str, Any]:
+        return {"ok": True, "text": f"{request_codec.name_of(request)} {request.group} {getattr(request, 'node', '')}"}
 
 
 class Call:
@@ -215,7 +216,7 @@ def test_a_line_that_is_too_long_is_refused_and_nobody_need_wait_for_the_answer(
 
 def test_a_defect_in_an_operation_is_not_taken_for_a_mistake_of_the_client(tmp_path) -> None:
     async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
-        desk.request = lambda op, group, *_: int(group)
+        desk.request = lambda request: int(request.group)
         call.writer.write(b'{"op": "request", "request": "clear", "group": "web"}\n')
         assert await call.reader.read() == b""
 

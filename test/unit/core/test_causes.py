@@ -12,11 +12,12 @@ from sundog.config.model import Monitor, Steps
 from sundog.core.cause import codes, legacy, sentences
 from sundog.core.cause.codes import Cause
 from sundog.core.group import recovery
-from sundog.core.lead import told, upkeep
+from sundog.core.lead import told
 from sundog.core.ledger import effects, events, formats
 from sundog.core.ledger.check_result import failed_check
 from sundog.core.ledger.frames import GroupReport
 from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.core.ledger.requests import BeginMaintenance
 from sundog.kinds import MOVE
 from sundog.link.codec import pack, unpack
 from unit.core import test_upkeep
@@ -51,7 +52,7 @@ def cell(ledger_format):
 
 @pytest.mark.parametrize("reason", LOOKALIKES)
 def test_the_reason_of_a_drain_does_not_make_a_group_unhealthy(cell, ledger_format, reason):
-    cell.ask(upkeep.SUSPEND, node="n1", entry=replace(test_upkeep.PATCHING, reason=reason))
+    cell.ask(BeginMaintenance(replace(test_upkeep.PATCHING, reason=reason), node="n1"))
     cell.run(3.0)
     assert cell.owners == ["big online n2", "mid online n2", "web online n2"]
     assert not {"GROUP-ILL", "GROUP-WELL"}.intersection(cell.codes())

@@ -15,7 +15,7 @@ from sundog.core.lead.proofs import Proofs
 from sundog.core.ledger import incarnation as runs
 from sundog.core.ledger import lease
 from sundog.core.ledger.effects import Journal, Leave, Send
-from sundog.core.ledger.frames import Ask, GroupReport, Heartbeat, Refused
+from sundog.core.ledger.frames import GroupReport, Heartbeat, Refused
 from sundog.core.ledger.ledger import (
     OFFLINE,
     ONLINE,
@@ -27,6 +27,8 @@ from sundog.core.ledger.ledger import (
     Ledger,
     Member,
 )
+from sundog.core.ledger.request_codec import parse_command
+from sundog.core.ledger.requests import LeaderRequest
 from sundog.core.member import join, takeover
 from sundog.core.member.membership import Membership
 from sundog.core.vote import authority, voters
@@ -276,8 +278,8 @@ def test_a_stop_tried_again_is_not_ended_by_the_report_of_the_first() -> None:
 # ---- requests
 
 
-def ask(op: str, node: str = "") -> Ask:
-    return Ask("n1:1", op, "web", node)
+def ask(op: str, node: str = "") -> LeaderRequest:
+    return parse_command(op, "web", node)
 
 
 def test_a_move_names_its_target_and_begins_with_the_stop() -> None:

@@ -10,6 +10,7 @@ from sundog.core.ledger import effects, events, formats
 from sundog.core.ledger.effects import Effect, Stored
 from sundog.core.ledger.frames import Block, Blocks, GroupReport, Heartbeat, LedgerIs
 from sundog.core.ledger.ledger import STARTING, Failure, GroupEntry, Ledger, Member
+from sundog.core.ledger.request_codec import parse_command
 from sundog.link.codec import FrameError, pack, pack_body, unpack, unpack_body
 from unit.core.core_cell import NODES, Cell, of
 
@@ -128,7 +129,7 @@ class Upgrade(Cell):
 
 def test_nothing_new_is_written_or_said_before_every_node_has_shown_that_it_knows_it() -> None:
     cell = Upgrade("n3").settled()
-    cell.happen("n2", events.Requested("n2:1", "move", "web", "n2"))
+    cell.happen("n2", events.Requested("n2:1", parse_command("move", "web", "n2")))
     cell.run(1.0)
     said = [one for name in NODES for one in cell.done[name] if isinstance(one, (effects.Send, effects.Store))]
     assert said and all(map(is_of_the_first, said))

@@ -10,6 +10,7 @@ from sundog.core.ledger import effects, events
 from sundog.core.ledger.effects import Deactivate, Journal
 from sundog.core.ledger.events import Deactivated, Requested
 from sundog.core.ledger.ledger import GroupEntry
+from sundog.core.ledger.request_codec import parse_command
 from unit.core.core_cell import CLUSTER, NODES, Cell, of
 
 ANN = "process 312 (sh) of ann sits in /tank"
@@ -24,7 +25,7 @@ class Site(Cell):
 
     def asks(self, op: str, node: str = "") -> "Site":
         self.asked = f"n3:{op}{self.now}"
-        self.happen("n3", Requested(self.asked, op, "web", node))
+        self.happen("n3", Requested(self.asked, parse_command(op, "web", node)))
         return self
 
     @property

@@ -9,6 +9,7 @@ from sundog.core.group import holdings
 from sundog.core.ledger.effects import Activate, AnswerRequest, Deactivate, Journal
 from sundog.core.ledger.events import Activated, Deactivated, Identified, Requested
 from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.core.ledger.request_codec import parse_command
 from unit.core.core_cell import CLUSTER, NODES, Cell, of
 
 TANK = {"pool tank": "1111"}
@@ -23,7 +24,7 @@ class Site(Cell):
 
     def asks(self, op: str) -> str:
         self.done["n3"].clear()
-        self.happen("n3", Requested(f"n3:{self.now}", op, "web"))
+        self.happen("n3", Requested(f"n3:{self.now}", parse_command(op, "web")))
         self.run(0.5)
         return of(AnswerRequest, self.done["n3"])[0].text
 

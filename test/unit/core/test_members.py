@@ -5,11 +5,12 @@ from dataclasses import replace
 import pytest
 
 from sundog.config.model import NodeSpec
-from sundog.core.lead import plan, requests
+from sundog.core.lead import plan
 from sundog.core.lead.draft import View
 from sundog.core.ledger import formats
-from sundog.core.ledger.frames import Ask, GroupReport, Heartbeat, Told
+from sundog.core.ledger.frames import GroupReport, Heartbeat, Told
 from sundog.core.ledger.ledger import Ledger, Member
+from sundog.core.ledger.requests import ApplyConfiguration, RequestEnvelope
 from sundog.core.member.membership import Membership
 from sundog.core.vote.electorate import Present
 from unit.core.core_cell import CLUSTER, NODES
@@ -19,7 +20,7 @@ ALL = (*NODES, "n4")
 
 
 def told(
-    ask: Ask,
+    ask: RequestEnvelope,
     nodes: tuple[str, ...] = NODES,
     now: float = 20.0,
     away: str = "",
@@ -43,12 +44,13 @@ def told(
             peers.beat(node, "b1", 4096, Heartbeat(1, 19.9, 1, f"h{node}", reports, formats.SHOWN, CLUSTER.digest))
     cluster = replace(CLUSTER, nodes={node: NodeSpec(node, (), int(node in LIVES)) for node in nodes})
     view = View(now, "n1", cluster, peers, 10.0, 10.0)
-    return plan.make(view, ledger, {ask.ask: ("n1", ask)}, {}, Present(answering=LIVES)).answers[0][1]
+    return plan.make(view, ledger, {ask.id: ("n1", ask)}, {}, Present(answering=LIVES)).answers[0][1]
 
 
-def asks(*nodes: str, names: tuple[str, ...] = ("n1", "n2")) -> Ask:
+def asks(*nodes: str, names: tuple[str, ...] = ("n1", "n2")) -> RequestEnvelope:
     """`nodes`: those of the new configuration, where they are others than before."""
-    return Ask("n1:1", requests.MEMBERS if nodes else requests.APPLY, "", ",".join(nodes), "new", names, CLUSTER.digest)
+    request = ApplyConfiguration("new", nodes=nodes, voters=names, changes_members=bool(nodes))
+    return RequestEnvelope("n1:1", request, CLUSTER.digest)
 
 
 @pytest.mark.parametrize(

@@ -12,6 +12,7 @@ from sundog.core.ledger.effects import Stored
 from sundog.core.ledger.events import Boot, Heard
 from sundog.core.ledger.frames import Heartbeat
 from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
+from sundog.core.ledger.request_codec import parse_command
 from sundog.core.node import Node
 from unit.core.core_cell import CLUSTER, NODES, Cell, of
 
@@ -27,7 +28,7 @@ def test_the_deadline_is_set_before_the_start_is_ordered_and_what_is_stored_come
     cell = Cell().run(3.0)
     kinds = [type(one) for one in cell.done["n1"]]
     assert kinds.index(effects.Activate) > kinds.index(effects.SetDeadline)
-    step = cell.nodes["n1"].step(cell.now, events.Requested("n1:1", "offline", "web"))
+    step = cell.nodes["n1"].step(cell.now, events.Requested("n1:1", parse_command("offline", "web")))
     assert isinstance(step[0], effects.Store) or not of(effects.Store, step)
 
 
@@ -64,7 +65,7 @@ def test_a_method_is_refused_when_no_lease_comes() -> None:
 def test_a_stop_disarms_failfast_only_when_it_is_confirmed() -> None:
     cell = Cell().settled()
     cell.done["n1"].clear()
-    cell.happen("n2", events.Requested("n2:1", "offline", "web"))
+    cell.happen("n2", events.Requested("n2:1", parse_command("offline", "web")))
     assert of(effects.Deactivate, cell.done["n1"])
     assert all(one.at is not None for one in of(effects.SetDeadline, cell.done["n1"]))
     cell.happen("n1", events.Deactivated("web", 1, True))
@@ -112,7 +113,7 @@ def test_a_request_that_no_leader_answers_is_given_up_with_a_reason() -> None:
     cell = Cell()
     node = cell.nodes["n1"]
     cell.nodes = {"n1": node}
-    cell.happen("n1", events.Requested("n1:1", "offline", "web"))
+    cell.happen("n1", events.Requested("n1:1", parse_command("offline", "web")))
     cell.run(16.0)
     answer = of(effects.AnswerRequest, cell.done["n1"])
     assert len(answer) == 1 and not answer[0].ok and answer[0].remedy
@@ -196,7 +197,7 @@ def test_nothing_that_a_peer_says_makes_the_machine_raise(said: list[tuple[str, 
         events.FenceDone("n2", "b", False, "no"),
         events.Preflight({"odd": "x"}),
         events.PermitAsked(1, "odd", "x"),
-        events.Requested("n1:9", "odd", "odd"),
+        events.Requested("n1:9", parse_command("odd", "odd")),
     ],
 )
 def test_an_event_about_something_unknown_is_taken_calmly(event: events.Event) -> None:

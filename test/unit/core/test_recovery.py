@@ -14,6 +14,7 @@ from sundog.core.ledger.check_result import failed_check
 from sundog.core.ledger.effects import Activate, Deactivate, Effect, Journal, Restart
 from sundog.core.ledger.events import GroupFailed, Preflight, ResourceIll, ResourceWell, Restarted
 from sundog.core.ledger.ledger import GroupEntry
+from sundog.core.ledger.request_codec import parse_command
 from sundog.kinds import MOVE, RESET, RESTART
 from sundog.resource import exec as exec_
 from unit.core.core_cell import CLUSTER, NODES, Cell, of
@@ -275,8 +276,8 @@ def test_a_group_that_failed_on_all_nodes_at_once_is_tried_again_before_its_fail
     """After a power cut of the site: what it needs from outside comes up later than the hosts."""
     site = Site()
     site.bad = set(NODES)
-    site.happen("n3", events.Requested("n3:1", "offline", "web", ""))
-    site.run(1.0).happen("n3", events.Requested("n3:2", "online", "web", ""))
+    site.happen("n3", events.Requested("n3:1", parse_command("offline", "web", "")))
+    site.run(1.0).happen("n3", events.Requested("n3:2", parse_command("online", "web", "")))
     assert site.run(50.0).web.state == "offline" and site.made(Activate) == ["n1", "n1", "n2", "n3"]
     assert site.run(15.0).made(Activate) == ["n1", "n1", "n1", "n2", "n3"]
     site.bad.clear()

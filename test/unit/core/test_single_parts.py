@@ -5,11 +5,11 @@ from dataclasses import replace
 import pytest
 
 from sundog.config.model import Group, Monitor, NodeSpec, Resource, Steps
-from sundog.core.lead import upkeep
 from sundog.core.ledger import effects, events
 from sundog.core.ledger.check_result import failed_check
+from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
 from unit.core.core_cell import CLUSTER, NODES, of
-from unit.core.test_upkeep import Site
+from unit.core.test_upkeep import PATCHING, Site
 
 
 class Shop(Site):
@@ -44,19 +44,19 @@ class Single(Site):
 @pytest.mark.parametrize("part", ["web.db", "web.sql"])
 def test_only_what_is_suspended_waits_for_its_recovery(part):
     cell = Shop().run(4.0)
-    assert cell.ask(upkeep.SUSPEND, part)[0] and not cell.ask(upkeep.SUSPEND, "web.absent")[0]
+    assert cell.ask(BeginMaintenance(PATCHING, part))[0] and not cell.ask(BeginMaintenance(PATCHING, "web.absent"))[0]
     cell.happen("n1", events.ResourceIll("web", "db", failed_check("refused", "move"), "sql"))
     cell.happen("n1", events.ResourceIll("web", "log", failed_check("gone", "restart")))
     cell.happen("n1", events.Restarted("web", cell.entry().epoch, "log", True))
     assert cell.run(3.0).owners == ["web online n1"]
     assert [one.resource for one in of(effects.Restart, cell.done["n1"])] == ["log"]
-    cell.ask(upkeep.RESUME, part)
+    cell.ask(EndMaintenance(part))
     assert cell.run(3.0).owners == ["web online n2"]
 
 
 def test_a_group_with_a_suspended_resource_still_fails_over():
     cell = Shop().run(4.0)
-    cell.ask(upkeep.SUSPEND, "web.db")
+    cell.ask(BeginMaintenance(PATCHING, "web.db"))
     assert cell.dies("n1").owners == ["web online n2"]
 
 

@@ -10,8 +10,9 @@ from sundog.core.group.staleness import DeviceState, Label, Vdev
 from sundog.core.lead import consent
 from sundog.core.ledger import devices, formats
 from sundog.core.ledger.devices import PoolDevices
-from sundog.core.ledger.frames import Ask, GroupReport
+from sundog.core.ledger.frames import GroupReport
 from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.core.ledger.requests import AcceptDataLoss
 from sundog.core.member.membership import Beat
 from sundog.link.codec import pack, unpack
 from unit.core import large
@@ -170,9 +171,9 @@ def test_the_last_record_and_the_guid_follow_a_pool_out_of_a_group_that_runs_on(
 def test_a_consent_is_bound_to_its_epoch_and_node_and_ends_when_the_group_is_taken_offline():
     group = next(iter(large.cluster().groups.values()))
     ledger = Ledger(groups={group.name: replace(ENTRY, state="offline")})
-    ask = Ask("1", consent.ACCEPT_LOSS, group.name, "n2", "3", extends={"pool tank": tags([B])})
+    ask = AcceptDataLoss(group.name, "n2", 3, {"pool tank": tags([B])})
     for refused in (
-        consent.carry_out(replace(ask, digest="2"), ledger, group, Nodes()),
+        consent.carry_out(replace(ask, epoch=2), ledger, group, Nodes()),
         consent.carry_out(ask, ledger, group, Nodes({"n2": "it is drained"})),
     ):
         assert not refused.ok and refused.ledger is ledger

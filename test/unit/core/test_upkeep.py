@@ -9,6 +9,8 @@ from sundog.core.ledger import effects, events, formats
 from sundog.core.ledger.check_result import failed_check
 from sundog.core.ledger.effects import Effect
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
+from sundog.core.ledger.request_codec import parse_command
+from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance, HandOverGroup, LeaderRequest, MoveGroup
 from sundog.core.ledger.upkeep import Upkeep
 from sundog.kinds import MOVE, RESTART
 from sundog.link.codec import pack, unpack
@@ -40,13 +42,10 @@ class Site(Cell):
             self.happen(name, events.Deactivated(stop.group, stop.epoch, True))
         return wanted
 
-    def ask(
-        self, op: str, group: str = "", node: str = "", entry: Upkeep = PATCHING, digest: str = ""
-    ) -> tuple[bool, str]:
+    def ask(self, request: LeaderRequest) -> tuple[bool, str]:
         self.count += 1
         ask = f"n2:{self.count}"
-        words = upkeep.words(entry) if op == upkeep.SUSPEND else ()
-        self.happen("n2", events.Requested(ask, op, group, node, digest, words))
+        self.happen("n2", events.Requested(ask, request))
         self.run(0.5)
         answer = next(one for one in of(effects.AnswerRequest, self.done["n2"]) if one.ask == ask)
         return answer.ok, answer.text
@@ -76,7 +75,7 @@ def site() -> Site:
 
 def test_a_drained_node_is_emptied_the_largest_group_last_and_stays_so_until_it_is_resumed() -> None:
     cell = site()
-    assert cell.ask(upkeep.SUSPEND, node="n1") == (True, "node n1 is drained: patching (ann on n1)")
+    assert cell.ask(BeginMaintenance(PATCHING, node="n1")) == (True, "node n1 is drained: patching (ann on n1)")
     cell.run(5.0)
     assert cell.owners == ["big online n2", "mid online n2", "web online n2"]
     assert cell.stopped == ["web", "mid", "big"]
@@ -84,83 +83,79 @@ def test_a_drained_node_is_emptied_the_largest_group_last_and_stays_so_until_it_
     assert cell.entry().cause.code in codes.PLANNED
     cell.dies("n1").boot("n1")
     cell.run(3.0)
-    assert cell.ask("move", "web", "n1")[0] is False
+    assert cell.ask(MoveGroup("web", "n1"))[0] is False
     cell.dies("n3")  # n1 and n2 are left, and n2 has all of it
     assert [entry.owner for entry in cell.nodes["n2"].ledger.groups.values()] == ["n2"] * 3
-    assert cell.ask(upkeep.RESUME, node="n1") == (True, "node n1 is in service again")
-    assert cell.ask("move", "web", "n1")[0]
+    assert cell.ask(EndMaintenance(node="n1")) == (True, "node n1 is in service again")
+    assert cell.ask(MoveGroup("web", "n1"))[0]
 
 
 def test_what_no_other_node_takes_goes_on_where_it_is_while_its_host_is_drained() -> None:
     cell = site()
     for name in ("n2", "n3"):
         cell.happen(name, events.Preflight({"web": "no pool"}))
-    cell.ask(upkeep.SUSPEND, node="n1")
+    cell.ask(BeginMaintenance(PATCHING, node="n1"))
     cell.run(5.0)
     assert cell.owners == ["big online n2", "mid online n2", "web online n1"]
 
 
 def test_a_suspended_group_whose_owner_dies_stays_down_says_so_and_starts_when_it_is_resumed() -> None:
     cell = site()
-    assert cell.ask(upkeep.SUSPEND, "web")[0]
+    assert cell.ask(BeginMaintenance(PATCHING, "web"))[0]
     cell.dies("n1")
     assert cell.owners == ["big online n2", "mid online n2", "web offline n1"]
     assert cell.entry().why == "no node can run it: it is suspended: patching (ann on n1)"
     assert cell.codes().count("SUSPENDED-DOWN") == 1
-    cell.ask(upkeep.RESUME, "web")
+    cell.ask(EndMaintenance("web"))
     assert cell.run(1.0) and cell.entry().owner == "n2" and cell.entry().state == ONLINE
 
 
 def test_with_fail_over_a_dead_owner_is_taken_over_all_the_same() -> None:
     cell = site()
-    cell.ask(upkeep.SUSPEND, entry=replace(PATCHING, fails_over=True))
+    cell.ask(BeginMaintenance(replace(PATCHING, fails_over=True)))
     cell.dies("n1")
     assert cell.owners == ["big online n2", "mid online n2", "web online n2"]
 
 
 def test_nothing_that_is_ill_restarts_or_moves_while_the_cluster_is_suspended() -> None:
     cell = site()
-    cell.ask(upkeep.SUSPEND)
+    cell.ask(BeginMaintenance(PATCHING))
     cell.happen("n1", events.ResourceIll("web", "ip0", failed_check("no answer", RESTART)))
     cell.happen("n1", events.ResourceIll("mid", "ip0", failed_check("no answer", MOVE)))
     cell.run(5.0)
     assert "RESOURCE-ILL" in cell.codes() and "RESTARTING" not in cell.codes() and not cell.stopped
-    cell.ask(upkeep.RESUME)
+    cell.ask(EndMaintenance())
     cell.run(3.0)
     assert "RESTARTING" in cell.codes() and cell.stopped == ["mid"]
 
 
 def test_a_host_that_is_shut_down_meanwhile_stops_its_groups_and_none_starts_elsewhere() -> None:
     cell = site()
-    cell.ask(upkeep.SUSPEND)
-    assert cell.ask("leave", "web")[0]
+    cell.ask(BeginMaintenance(PATCHING))
+    assert cell.ask(HandOverGroup("web", force=True))[0]
     assert (cell.run(2.0) and cell.entry().state, cell.entry().wanted) == (OFFLINE, ONLINE)
 
 
 def test_nothing_is_suspended_in_the_middle_of_a_move() -> None:
     cell = site()
-    cell.happen("n1", events.Requested("n1:9", "move", "web", "n2"))
+    cell.happen("n1", events.Requested("n1:9", parse_command("move", "web", "n2")))
     moving = replace(cell.entry(), state="stopping", target="n2")
     ledger = cell.nodes["n2"].ledger.with_group("web", moving)
-    said = upkeep.carry_out(
-        upkeep.Ask("x", upkeep.SUSPEND, voters=upkeep.words(PATCHING)), cell.cluster, ledger, upkeep.placement.Nodes()
-    )
+    said = upkeep.carry_out(BeginMaintenance(PATCHING), cell.cluster, ledger, upkeep.placement.Nodes())
     assert not said.ok and said.text.startswith("web: on its way") and said.ledger is ledger
 
 
 def test_the_end_of_one_suspension_does_not_end_the_next() -> None:
     cell = site()
-    cell.ask(upkeep.SUSPEND)
-    cell.ask(upkeep.SUSPEND, entry=replace(PATCHING, until=3000))
-    assert cell.ask(upkeep.RESUME, digest="2000") == (True, "the cluster is not in maintenance")
+    cell.ask(BeginMaintenance(PATCHING))
+    cell.ask(BeginMaintenance(replace(PATCHING, until=3000)))
+    assert cell.ask(EndMaintenance(expired_at=2000)) == (True, "the cluster is not in maintenance")
     assert cell.nodes["n2"].ledger.upkeep
-    assert cell.ask(upkeep.RESUME, digest="3000") == (True, "the cluster is in service again")
+    assert cell.ask(EndMaintenance(expired_at=3000)) == (True, "the cluster is in service again")
 
 
 def test_the_ledger_travels_with_it_and_no_host_of_the_first_release_is_asked_to_read_it() -> None:
     ledger = Ledger(format=formats.SECOND, upkeep={"node n1": PATCHING})
     assert unpack(Ledger, pack(ledger)) == ledger
-    said = upkeep.carry_out(
-        upkeep.Ask("x", upkeep.SUSPEND, voters=upkeep.words(PATCHING)), CLUSTER, Ledger(), upkeep.placement.Nodes()
-    )
+    said = upkeep.carry_out(BeginMaintenance(PATCHING), CLUSTER, Ledger(), upkeep.placement.Nodes())
     assert not said.ok and said.ledger.upkeep == {}

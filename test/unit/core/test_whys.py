@@ -6,6 +6,7 @@ from sundog.core.cause import codes
 from sundog.core.ledger import whys
 from sundog.core.ledger.events import Activated, Deactivated, Preflight, Requested
 from sundog.core.ledger.ledger import GroupEntry, shortened
+from sundog.core.ledger.request_codec import parse_command
 from unit.core.core_cell import NODES, Cell
 
 
@@ -15,7 +16,7 @@ class Site(Cell):
     def asks(self, *ops: str) -> "Site":
         for op in ops:
             name, _, node = op.partition(" ")
-            self.happen("n3", Requested(f"n3:{self.now}", name, "web", node))
+            self.happen("n3", Requested(f"n3:{self.now}", parse_command(name, "web", node)))
             self.run(0.5).through()
         return self
 
@@ -73,7 +74,7 @@ def test_what_kept_a_group_from_starting_is_forgotten_when_it_starts() -> None:
 )
 def test_a_move_whose_target_becomes_unfit_during_the_stop_keeps_the_cause(op, unfit, owner, why) -> None:
     site = Site().settled()
-    site.happen("n3", Requested("n3:1", op, "web", "n2"))
+    site.happen("n3", Requested("n3:1", parse_command(op, "web", "n2")))
     assert (site.run(0.5).web.state, site.web.target) == ("stopping", "n2")
     for name in unfit:
         site.happen(name, Preflight({"web": "/tank is not empty"}))
@@ -84,7 +85,7 @@ def test_a_move_whose_target_becomes_unfit_during_the_stop_keeps_the_cause(op, u
 
 def test_a_move_that_the_operator_takes_back_is_not_called_a_move() -> None:
     site = Site().settled()
-    site.happen("n3", Requested("n3:1", "move", "web", "n2"))
+    site.happen("n3", Requested("n3:1", parse_command("move", "web", "n2")))
     site.run(0.5).asks("online n1")
     assert (site.web.state, site.web.owner, site.web.why) == ("online", "n1", "an operator asked for it on n1")
 

@@ -13,9 +13,10 @@ from sundog.core.ledger.effects import SetDeadline
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.daemon.effects import Effects
 from sundog.daemon.groups.track import Seen
-from sundog.daemon.leaving import farewell, handover
+from sundog.daemon.leaving import handover
 from sundog.daemon.loop import Daemon
 from sundog.errors import SundogError
+from unit.core.earlier_leader import forget_requests
 from unit.daemon import test_three as test_daemon_three
 from unit.daemon.test_three import Machine, Three, play
 
@@ -243,8 +244,7 @@ def test_who_has_nothing_left_votes_on_until_the_last_has_stopped_its_groups(tmp
 
 
 def test_a_leader_of_an_earlier_version_lets_a_node_go_too(tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(handover, "GENTLY", "unheard-of")
-    monkeypatch.setattr(farewell, "parting", SimpleNamespace(RETIRE="unheard-of"))
+    forget_requests(monkeypatch, "leave-gently", "retire")
 
     async def scene(cluster: Three) -> None:
         await leaves(cluster, await settled(cluster, "n1"))

@@ -30,7 +30,7 @@ def changes(groups: Iterable[str], ledger: Ledger) -> Ledger:
 
 
 def live(change: Diff, new: Cluster, ledger: Ledger) -> dict[str, tuple[str, ...]]:
-    """The groups that stay online during the change, each with all that it holds afterwards: Ask.extends."""
+    """The groups that stay online during the change, each with all that it holds afterwards: `live_groups`."""
     partial = [
         name
         for name in change.partial

@@ -12,36 +12,35 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import placement, recovery
 from sundog.core.lead.requests import Outcome
-from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, Ledger
-
-#: `node` sees the devices, `extends` has their tags by pool, and `digest` is the epoch at which they were found stale.
-ACCEPT_LOSS = "accept-loss"
+from sundog.core.ledger.requests import AcceptDataLoss
 
 
-def carry_out(ask: Ask, ledger: Ledger, group: Optional[Group], nodes: placement.Nodes) -> Outcome:
+def carry_out(request: AcceptDataLoss, ledger: Ledger, group: Optional[Group], nodes: placement.Nodes) -> Outcome:
     if group is None:
-        return Outcome(ledger, False, f"there is no group {ask.group}", "sundog status lists the groups")
-    entry = ledger.groups.get(ask.group, NEW)
-    if entry.state != OFFLINE or ask.digest != str(entry.epoch) or not ask.extends.keys() <= entry.devices.keys():
+        return Outcome(ledger, False, f"there is no group {request.group}", "sundog status lists the groups")
+    entry = ledger.groups.get(request.group, NEW)
+    if entry.state != OFFLINE or request.epoch != entry.epoch or not request.device_tags.keys() <= entry.devices.keys():
         return Outcome(
             ledger,
             False,
-            f"group {ask.group} was started again while its devices were checked, so no loss was accepted",
-            f"see 'sundog explain {ask.group}', and repeat the command if need be",
+            f"group {request.group} was started again while its devices were checked, so no loss was accepted",
+            f"see 'sundog explain {request.group}', and repeat the command if need be",
         )
-    records = {thing: replace(record, accepted=ask.extends.get(thing, ())) for thing, record in entry.devices.items()}
-    wanted = replace(recovery.cleared(entry, ask.node), devices=records, wanted=ONLINE, target=ask.node)
-    accepted = ledger.with_group(ask.group, wanted.because(Cause(codes.ONLINE_REQUESTED)))
-    objection = placement.objection(group, ask.node, without_preflight(nodes, accepted), accepted)
+    records = {
+        thing: replace(record, accepted=request.device_tags.get(thing, ())) for thing, record in entry.devices.items()
+    }
+    wanted = replace(recovery.cleared(entry, request.node), devices=records, wanted=ONLINE, target=request.node)
+    accepted = ledger.with_group(request.group, wanted.because(Cause(codes.ONLINE_REQUESTED)))
+    objection = placement.objection(group, request.node, without_preflight(nodes, accepted), accepted)
     if objection is not None:
         return Outcome(
             ledger,
             False,
-            f"group {ask.group} cannot start on {ask.node}, so no loss was accepted: {objection}",
-            f"sundog explain {ask.group}",
+            f"group {request.group} cannot start on {request.node}, so no loss was accepted: {objection}",
+            f"sundog explain {request.group}",
         )
-    return Outcome(accepted, True, f"group {ask.group} starts on {ask.node}")
+    return Outcome(accepted, True, f"group {request.group} starts on {request.node}")
 
 
 def without_preflight(nodes: placement.Nodes, ledger: Ledger) -> placement.Nodes:

@@ -1,6 +1,6 @@
 """Prepare nodes for their removal from the cluster, without an intermediate configuration. Pure.
 
-The coordinator that removes a node repeats the request DEPART until the answer is empty, and then applies the
+The coordinator that removes a node repeats the request PrepareRemoval until the answer is empty, and then applies the
 configuration without the node. The leader first checks everything that could prevent the removal. Then it moves the
 node's groups, waits until they are online elsewhere, and takes the node's vote last.
 
@@ -16,16 +16,13 @@ from sundog.core.group import placement
 from sundog.core.lead import requests, upkeep
 from sundog.core.lead.draft import Departure, Draft, View
 from sundog.core.lead.requests import Outcome
-from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, Ledger, shortened
+from sundog.core.ledger.requests import ApplyConfiguration, PrepareRemoval
 from sundog.core.ledger.upkeep import suspended
 from sundog.core.vote import electorate, voters
 
-#: `digest` names the nodes that leave, with commas. For DEPART, `node` and `voters` are as for requests.MEMBERS, and
-#: `group` names the groups that the change stops anyway. STAY ends the departure at once.
-DEPART = "depart"
-STAY = "stay"
-OPS = (DEPART, STAY)
+#: Stands for the configuration without the nodes, whose digest is not known before it is applied.
+_PENDING_DIGEST = "pending"
 _EXPIRES_AFTER_S = 15.0
 _LEAVES = "it leaves the cluster"
 
@@ -50,25 +47,36 @@ def wanted_voters(view: View, ledger: Ledger) -> tuple[str, ...]:
     return tuple(name for name in voters.wanted(view.cluster) if name not in empty)
 
 
+def cancel(nodes: tuple[str, ...], view: View) -> None:
+    """Forget the departures of these nodes."""
+    for node in nodes:
+        view.departures.pop(node, None)
+
+
 def carry_out(
-    ask: Ask, view: View, draft: Draft, nodes: placement.Nodes, present: electorate.Present, refused: Optional[Outcome]
+    request: PrepareRemoval,
+    base_digest: str,
+    view: View,
+    draft: Draft,
+    nodes: placement.Nodes,
+    present: electorate.Present,
+    refused: Optional[Outcome],
 ) -> Outcome:
     """Take the next step. The answer's text says what the nodes still have; an empty text lets them go.
 
     `refused`: what the caller has found against the configuration without these nodes.
     """
     ledger = draft.ledger
-    going = [node for node in ask.digest.split(",") if node]
+    going = [node for node in request.leaving if node]
     before = next((one for node, one in current(view, ledger).items() if node in going), None)
-    for node in going:
-        view.departures.pop(node, None)
-    if ask.op == STAY or not going:
+    cancel(request.leaving, view)
+    if not going:
         return Outcome(ledger, True, "")
     dead = unfenced(going, ledger)
     if dead is not None:
         return dead
     held = [name for name, entry in ledger.groups.items() if entry.owner in going and entry.state != OFFLINE]
-    stopped = set(ask.group.split(","))
+    stopped = set(request.stopped_groups)
     groups = tuple(name for name in dict.fromkeys((*(before.groups if before else ()), *held)) if name not in stopped)
     moving = [
         name
@@ -77,7 +85,9 @@ def carry_out(
     ]
     staying = replace(nodes, down={**nodes.down, **dict.fromkeys(going, _LEAVES)})
     obstacle = (
-        refused or _vote_obstacle(ask, going, view, ledger, present) or _group_obstacle(moving, view, staying, ledger)
+        refused
+        or _vote_obstacle(request, base_digest, going, view, ledger, present)
+        or _group_obstacle(moving, view, staying, ledger)
     )
     departure = Departure(ledger.config_version, view.now, groups)
     if obstacle is not None:
@@ -125,7 +135,12 @@ def unfenced(going: Sequence[str], ledger: Ledger) -> Optional[Outcome]:
 
 
 def _vote_obstacle(
-    ask: Ask, going: Sequence[str], view: View, ledger: Ledger, present: electorate.Present
+    request: PrepareRemoval,
+    base_digest: str,
+    going: Sequence[str],
+    view: View,
+    ledger: Ledger,
+    present: electorate.Present,
 ) -> Optional[Outcome]:
     """Check the voters that are left, and the final request as it will be judged when the nodes are empty."""
     left = tuple(name for name in voters.wanted(view.cluster) if name not in going)
@@ -138,7 +153,8 @@ def _vote_obstacle(
             "see 'sundog quorum status'; bring the silent voters back, or add others first",
         )
     emptied = replace(ledger, groups={}, voters=electorate.without(ledger.voters, going), next_voters={})
-    final = requests.carry_out(replace(ask, op=requests.MEMBERS, group=""), emptied, None, placement.Nodes(), present)
+    apply = ApplyConfiguration(_PENDING_DIGEST, nodes=request.remaining, voters=request.voters, changes_members=True)
+    final = requests.apply_configuration(apply, base_digest, emptied, present)
     return None if final.ok else final
 
 

@@ -5,22 +5,14 @@ clock frees those groups (fencing.py); docs/safety.md has the argument.
 """
 
 from dataclasses import replace
+from typing import Union
 
 from sundog.core.lead.requests import Outcome
-from sundog.core.ledger.frames import Ask
+from sundog.core.ledger import request_codec
 from sundog.core.ledger.ledger import ONLINE, Detached, Ledger
+from sundog.core.ledger.requests import AttachNode, DetachNode
 from sundog.core.ledger.upkeep import held
 from sundog.core.member import join
-
-#: Both name the node, its boot as `digest`, and `words`.
-DETACH = "detach"
-ATTACH = "attach"
-OPS = (DETACH, ATTACH)
-
-
-def words(incarnation: int) -> tuple[str, ...]:
-    """As a request carries the run of the coordinator that asks."""
-    return (str(incarnation),)
 
 
 def may_detach(node: str, boot_id: str, ledger: Ledger) -> bool:
@@ -31,19 +23,19 @@ def may_detach(node: str, boot_id: str, ledger: Ledger) -> bool:
     )
 
 
-def carry_out(ask: Ask, ledger: Ledger) -> Outcome:
-    if not ask.voters or not join.is_member(ask.node, ask.digest, ledger):
-        return Outcome(ledger, False, f"only the coordinator of a member can {ask.op} its host")
-    run = int(ask.voters[0])
-    if ledger.is_detached(ask.node, ask.digest) and run <= ledger.detached[ask.node].incarnation:
-        return Outcome(ledger, True, f"{ask.node} is detached")  # the request was overtaken
-    others = {node: one for node, one in ledger.detached.items() if node != ask.node}
-    if ask.op == ATTACH:
-        return Outcome(replace(ledger, detached=others), True, f"{ask.node} is attached")
-    if not may_detach(ask.node, ask.digest, ledger):
-        return Outcome(ledger, False, f"{ask.node} has groups that are not online and suspended")
-    new = Detached(ask.digest, run, ledger.version + 1)
-    return Outcome(replace(ledger, detached={**others, ask.node: new}), True, f"{ask.node} is detached")
+def carry_out(request: Union[DetachNode, AttachNode], ledger: Ledger) -> Outcome:
+    run = request.incarnation
+    if run is None or not join.is_member(request.node, request.boot_id, ledger):
+        return Outcome(ledger, False, f"only the coordinator of a member can {request_codec.name_of(request)} its host")
+    if ledger.is_detached(request.node, request.boot_id) and run <= ledger.detached[request.node].incarnation:
+        return Outcome(ledger, True, f"{request.node} is detached")  # the request was overtaken
+    others = {node: one for node, one in ledger.detached.items() if node != request.node}
+    if isinstance(request, AttachNode):
+        return Outcome(replace(ledger, detached=others), True, f"{request.node} is attached")
+    if not may_detach(request.node, request.boot_id, ledger):
+        return Outcome(ledger, False, f"{request.node} has groups that are not online and suspended")
+    new = Detached(request.boot_id, run, ledger.version + 1)
+    return Outcome(replace(ledger, detached={**others, request.node: new}), True, f"{request.node} is detached")
 
 
 def followed(ledger: Ledger) -> Ledger:

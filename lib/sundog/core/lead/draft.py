@@ -9,6 +9,7 @@ from sundog.core.lead import fork as double
 from sundog.core.lead.holdups import Holdups
 from sundog.core.lead.proofs import Key, Proofs
 from sundog.core.lead.stopwatch import Stopwatch
+from sundog.core.ledger import formats
 from sundog.core.ledger.effects import Effect, Fence
 from sundog.core.ledger.frames import Told
 from sundog.core.ledger.ledger import NEW, GroupEntry, Ledger
@@ -55,6 +56,13 @@ class View:
     departures: dict[str, Departure] = field(default_factory=dict)  # by node, kept from plan to plan
     evidence: Stopwatch = field(default_factory=Stopwatch)  # that the cause of a failure is gone
     repaired: Stopwatch = field(default_factory=Stopwatch)  # (group, node) whose failure was cleared for that
+
+    def shown_formats(self) -> dict[str, int]:
+        """Return the newest format that each node has shown in its heartbeats."""
+        return {
+            node: formats.FIRST if peer.beat is None else formats.shown(peer.beat.unfit)
+            for node, peer in self.peers.peers.items()
+        }
 
     def earlier_leases_over(self, ledger: Ledger) -> bool:
         """Can no lease that an earlier leader granted be alive any more?"""

@@ -1,6 +1,7 @@
 """A group goes back to a node that it prefers: at once (`failback: automatic`), or in its window of the day.
 
-The core has no wall clock. While a window is open, the leader's daemon sends the request WINDOW (daemon/windows.py).
+The core has no wall clock. While a window is open, the leader's daemon sends the request OpenFailbackWindow
+(daemon/windows.py).
 """
 
 from dataclasses import replace
@@ -13,8 +14,6 @@ from sundog.core.group import moves, placement
 from sundog.core.lead.draft import Draft, View
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger, Member
 
-#: Its `group` names the groups whose window is open, with commas.
-WINDOW = "failback-window"
 _HOME_AFTER = 10  # L for which a preferred node is up before a group goes home to it
 
 

@@ -1,40 +1,35 @@
 """What operators ask and say of fencing, as a part of the leader's plan, or a refusal that says why. Pure."""
 
-from typing import Optional
+from typing import Optional, Union
 
 from sundog.core.lead import fencing, proofs
 from sundog.core.lead.draft import Draft, View
 from sundog.core.lead.requests import Outcome
-from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.ledger import Ledger, Member
+from sundog.core.ledger.requests import ConfirmFence, FenceNode
 from sundog.core.member.membership import NEVER
 from sundog.core.vote import voters
 
-FENCE = "fence"
-FORCED = "fence-forced"
-CONFIRM = "fence-confirm"
-OPS = (FENCE, FORCED, CONFIRM)
 
-
-def carry_out(ask: Ask, view: View, draft: Draft) -> Outcome:
+def carry_out(request: Union[FenceNode, ConfirmFence], view: View, draft: Draft) -> Outcome:
     """Note in the draft what an operator wants or confirms; the ledger follows when the plan looks at it."""
-    if ask.node not in view.cluster.nodes:
-        return _no(draft, f"there is no node {ask.node}", "sundog node list")
-    if ask.node not in draft.ledger.members:
-        return _no(draft, f"{ask.node} has never been in the cluster", "sundog node list")
-    if ask.digest != draft.ledger.members[ask.node].boot_id:
-        return _no(draft, f"{ask.node} has booted since that was asked", "look at it again: sundog status")
-    return _confirm(ask, view, draft) if ask.op == CONFIRM else _fence(ask, view, draft)
+    if request.node not in view.cluster.nodes:
+        return _no(draft, f"there is no node {request.node}", "sundog node list")
+    if request.node not in draft.ledger.members:
+        return _no(draft, f"{request.node} has never been in the cluster", "sundog node list")
+    if request.boot_id != draft.ledger.members[request.node].boot_id:
+        return _no(draft, f"{request.node} has booted since that was asked", "look at it again: sundog status")
+    return _confirm(request, view, draft) if isinstance(request, ConfirmFence) else _fence(request, view, draft)
 
 
 def _no(draft: Draft, text: str, remedy: str) -> Outcome:
     return Outcome(draft.ledger, False, text, remedy)
 
 
-def _confirm(ask: Ask, view: View, draft: Draft) -> Outcome:
+def _confirm(request: ConfirmFence, view: View, draft: Draft) -> Outcome:
     """An operator says that the node is off. Not believed of one that is heard, and only where something waits."""
-    node = ask.node
-    member = draft.ledger.members[ask.node]
+    node = request.node
+    member = draft.ledger.members[request.node]
     doubt = alive(view, draft.ledger, node, member)
     if doubt is not None:
         return _no(draft, doubt, "switch it off first; then confirm it again")
@@ -45,9 +40,9 @@ def _confirm(ask: Ask, view: View, draft: Draft) -> Outcome:
     return Outcome(draft.ledger, True, f"{node} is taken to be off; freed: {', '.join(waiting)}")
 
 
-def _fence(ask: Ask, view: View, draft: Draft) -> Outcome:
-    node = ask.node
-    member = draft.ledger.members[ask.node]
+def _fence(request: FenceNode, view: View, draft: Draft) -> Outcome:
+    node = request.node
+    member = draft.ledger.members[request.node]
     if node not in view.cluster.fence:
         return _no(draft, f"{node} has no fence device", f"name one under fence.{node} of the configuration")
     if node == view.me:
@@ -56,7 +51,7 @@ def _fence(ask: Ask, view: View, draft: Draft) -> Outcome:
             f"{node} leads the cluster and cannot see itself go off",
             "svcadm disable sundog/coordinator there: another node leads then",
         )
-    if ask.op != FORCED and costs_majority(view, draft.ledger, node):
+    if not request.force and costs_majority(view, draft.ledger, node):
         return _no(
             draft,
             f"without {node} no majority of votes is left: every other node would lose its groups",

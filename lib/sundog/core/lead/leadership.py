@@ -13,11 +13,12 @@ from sundog.core.lead.fork import View as ForkView
 from sundog.core.lead.holdups import Holdups
 from sundog.core.lead.proofs import Proofs
 from sundog.core.lead.stopwatch import Stopwatch
-from sundog.core.ledger import lease
+from sundog.core.ledger import lease, request_codec
 from sundog.core.ledger.effects import Effect, Journal, Send
 from sundog.core.ledger.events import FenceDone
 from sundog.core.ledger.frames import Ask, Ballot, Elected, Grant, Heartbeat, LedgerIs, Told
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.requests import QueryStandbys, RequestEnvelope
 from sundog.core.member.membership import Membership
 from sundog.core.member.open_requests import Asking
 from sundog.core.place.manual import ColdStart
@@ -56,8 +57,8 @@ class Leadership:
         self.plan_at = now
         self._asking = asking
         self._out = out
-        self._asks: dict[str, tuple[str, Ask]] = {}
-        self.questions: list[tuple[str, Ask]] = []  # those that need no plan, each with its node
+        self._asks: dict[str, tuple[str, RequestEnvelope]] = {}
+        self.questions: list[tuple[str, RequestEnvelope]] = []  # those that need no plan, each with its node
         self._load: Optional[tuple[Cluster, Load]] = None
         self._told: dict[str, Told] = {}
         self._pending: Optional[Draft] = None
@@ -133,19 +134,20 @@ class Leadership:
 
     def asked(self, origin: str, ask: Ask) -> None:
         """A request came in, perhaps again: it is planned next, unless it has its answer or is on its way."""
-        told = self._told.get(ask.ask)
+        envelope = request_codec.decode(ask)
+        told = self._told.get(envelope.id)
         if told is not None:
             self._answer([(origin, told)])
-        elif ask.op == "standbys":
-            self.questions.append((origin, ask))
-        elif self._pending is None or all(one.ask != ask.ask for _, one in self._pending.answers):
-            self._asks.setdefault(ask.ask, (origin, ask))
+        elif isinstance(envelope.request, QueryStandbys):
+            self.questions.append((origin, envelope))
+        elif self._pending is None or all(one.ask != envelope.id for _, one in self._pending.answers):
+            self._asks.setdefault(envelope.id, (origin, envelope))
             self.dirty = True
 
     def answer_questions(self, view: View, ledger: Ledger) -> None:
         asked = self.questions
         self.questions = []
-        self._answer([(origin, plan.standbys(view, ledger, ask)) for origin, ask in asked])
+        self._answer([(origin, plan.standbys(view, ledger, envelope)) for origin, envelope in asked])
 
     def _answer(self, answers: list[tuple[str, Told]]) -> None:
         for origin, told in answers:

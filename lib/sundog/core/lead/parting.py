@@ -10,16 +10,14 @@ from typing import Iterable, Mapping
 from sundog.core.lead.draft import View
 from sundog.core.lead.requests import Outcome
 from sundog.core.ledger.effects import Effect, Journal
-from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.ledger import OFFLINE, STOP_FAILED, Ledger
+from sundog.core.ledger.requests import QueryShutdown
 from sundog.core.member.membership import Membership
 from sundog.core.vote import electorate, voters
 
 #: Why a node that is about to end takes no group, by groups; those in no group's nodes say it by the mark alone.
 LEAVING = "its coordinator is being stopped"
 MARK = "/leaves"
-#: What such a node asks for when it has nothing left to stop. The answer's text says what it has to wait for.
-RETIRE = "retire"
 #: Who is told to end within so many seconds of another ends with it: the votes stay as they are, for the next start.
 TOGETHER_S = 3.0
 #: Seconds that a node which leaves may take to stop its groups before it counts as one that stays.
@@ -71,15 +69,15 @@ def passing(view: View, ledger: Ledger) -> frozenset[str]:
     )
 
 
-def answer(ask: Ask, view: View, ledger: Ledger, present: electorate.Present) -> Outcome:
+def answer(request: QueryShutdown, view: View, ledger: Ledger, present: electorate.Present) -> Outcome:
     """May this node end now? The empty text says so."""
-    others = _owners(view, ledger) - {ask.node}
-    going = (view.leaving.keys() - others) | {ask.node}
+    others = _owners(view, ledger) - {request.node}
+    going = (view.leaving.keys() - others) | {request.node}
     staying = electorate.without(present.answering, going)
-    if ask.node not in ledger.detached and any(
-        entry.owner == ask.node and entry.state not in (OFFLINE, STOP_FAILED) for entry in ledger.groups.values()
+    if request.node not in ledger.detached and any(
+        entry.owner == request.node and entry.state not in (OFFLINE, STOP_FAILED) for entry in ledger.groups.values()
     ):
-        return Outcome(ledger, True, f"{ask.node} has been given a group just then")
+        return Outcome(ledger, True, f"{request.node} has been given a group just then")
     if not others:
         return Outcome(ledger, True, "")
     if not voters.agree(voters.in_force(ledger, {}), staying):

@@ -4,7 +4,7 @@ Order: who is in, who is out, what owners report, what operators ask, where grou
 """
 
 from dataclasses import replace
-from typing import Mapping, Optional
+from typing import Mapping
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -16,17 +16,15 @@ from sundog.core.lead import (
     departure,
     detaching,
     failback,
-    fence_requests,
     fencing,
     forcing,
     fork,
-    links,
     parting,
     placing,
     probation,
     relief,
     repairs,
-    replacement,
+    request_handlers,
     requests,
     retiming,
     strays,
@@ -37,8 +35,9 @@ from sundog.core.lead.draft import Draft, View
 from sundog.core.ledger import formats
 from sundog.core.ledger.effects import Effect, Journal, Send
 from sundog.core.ledger.findings import Findings
-from sundog.core.ledger.frames import Ask, Refused, Told
+from sundog.core.ledger.frames import Refused, Told
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, STOPPING, Ledger, Member
+from sundog.core.ledger.requests import RequestEnvelope
 from sundog.core.ledger.upkeep import suspended
 from sundog.core.member import join, takeover
 from sundog.core.place import manual, restarts, stops
@@ -55,7 +54,7 @@ _UPGRADES = 30  # L after which the leader names those that keep the ledger's fo
 def make(
     view: View,
     ledger: Ledger,
-    asks: Mapping[str, tuple[str, Ask]],
+    asks: Mapping[str, tuple[str, RequestEnvelope]],
     learned: recovery.Learned,
     present: electorate.Present,
 ) -> Draft:
@@ -84,13 +83,13 @@ def make(
     draft.ledger = manual.held_back(view.cluster, draft.ledger, set())
     nodes = nodes_seen(view, draft.ledger)
     before = draft.ledger
-    for origin, ask in asks.values():
-        outcome = _carry_out(view, draft, ask, nodes, present)
+    for origin, envelope in asks.values():
+        outcome = request_handlers.carry_out(envelope, view, draft, nodes, present)
         if outcome.ledger is not draft.ledger:
-            done = (*draft.ledger.carried_out, ask.ask)[-_REMEMBERED:]
+            done = (*draft.ledger.carried_out, envelope.id)[-_REMEMBERED:]
             outcome = replace(outcome, ledger=replace(outcome.ledger, carried_out=done))
         draft.ledger = stops.taken_along(view.cluster.groups, draft.ledger, outcome.ledger)
-        told = Told(ask.ask, outcome.ok, outcome.text, outcome.remedy, outcome.findings, outcome.code)
+        told = Told(envelope.id, outcome.ok, outcome.text, outcome.remedy, outcome.findings, outcome.code)
         draft.answers.append((origin, told if ledger.format >= formats.THIRD else replace(told, code="")))
     if draft.ledger.config_version != before.config_version:
         draft.ledger = failback.reconfigured(view.cluster, draft.ledger)
@@ -121,11 +120,11 @@ def make(
     return draft
 
 
-def standbys(view: View, ledger: Ledger, ask: Ask) -> Told:
+def standbys(view: View, ledger: Ledger, envelope: RequestEnvelope) -> Told:
     """Every `sundog status` asks this, so it is answered by the chosen ledger, without a plan."""
     alone = placement.alone(view.cluster.groups.values(), nodes_seen(view, ledger), ledger)
-    outcome = requests.answered(ask, ledger, Findings(alone))
-    return Told(ask.ask, True, outcome.text, findings=outcome.findings)
+    outcome = requests.answered(envelope.request, ledger, Findings(alone))
+    return Told(envelope.id, True, outcome.text, findings=outcome.findings)
 
 
 def _settled_at(view: View, ledger: Ledger) -> float:
@@ -158,108 +157,6 @@ def _look_again_after(view: View, draft: Draft) -> float:
         )
     )
     return _AT_REST * view.cluster.timing.timeout_s if at_rest else view.cluster.timing.beat_s
-
-
-def _carry_out(
-    view: View, draft: Draft, ask: Ask, nodes: placement.Nodes, present: electorate.Present
-) -> requests.Outcome:
-    if ask.ask in draft.ledger.carried_out:
-        # It comes again where its answer is lost and the leader dies: what was asked after it is not undone.
-        return requests.Outcome(draft.ledger, True, "it was carried out already")
-    if ask.op == requests.MEMBERS:
-        refused = _too_early(view, draft.ledger, ask) or _not_clean(view, draft.ledger, ask)
-        if refused is not None:
-            return refused
-    if ask.op in departure.OPS:
-        refused = _too_early(view, draft.ledger, ask) or _not_clean(view, draft.ledger, ask)
-        return departure.carry_out(ask, view, draft, nodes, present, refused)
-    if ask.op in replacement.OPS:
-        return replacement.carry_out(ask, view, draft.ledger)
-    repairs.end_pauses(ask, view)
-    if ask.op == "links":
-        return requests.answered(ask, draft.ledger, links.findings(view))
-    if ask.op == requests.FITNESS:
-        return requests.answered(ask, draft.ledger, Findings(nodes.down, unfit=nodes.unfit))
-    if ask.op == failback.WINDOW:
-        draft.windows.update(ask.group.split(","))
-        return requests.Outcome(draft.ledger, True, "")
-    if ask.op == requests.VACATE:
-        draft.vacated.update(ask.node.split(","))
-        upkeep.try_soon(view, draft)
-        return requests.Outcome(draft.ledger, True, "")
-    if ask.op in requests.EACH:
-        return requests.for_each(ask, draft.ledger, view.cluster.groups, nodes)
-    if ask.op in probation.OPS:
-        return requests.Outcome(probation.carried_out(ask, draft.ledger), True, "")
-    if ask.op in upkeep.OPS:
-        upkeep.try_again(ask, view, draft.ledger)
-        return upkeep.carry_out(ask, view.cluster, draft.ledger, nodes)
-    if ask.op in retiming.OPS:
-        return retiming.carry_out(ask, view.cluster, draft.ledger)
-    if ask.op in detaching.OPS:
-        return detaching.carry_out(ask, draft.ledger)
-    if ask.op in whole.OPS:
-        return whole.carry_out(ask, view.cluster, draft.ledger)
-    if ask.op == parting.RETIRE:
-        return parting.answer(ask, view, draft.ledger, present)
-    if ask.op == consent.ACCEPT_LOSS:
-        return consent.carry_out(ask, draft.ledger, view.cluster.groups.get(ask.group), nodes)
-    if ask.op in fence_requests.OPS:
-        return fence_requests.carry_out(ask, view, draft)
-    return requests.carry_out(ask, draft.ledger, view.cluster.groups.get(ask.group), nodes, present)
-
-
-def _too_early(view: View, ledger: Ledger, ask: Ask) -> Optional[requests.Outcome]:
-    """The refusal where a node does not know that others come or go.
-
-    One that is away matters where one comes: back, and leading, it would not hear that, nor have it fenced.
-    """
-    if ledger.format >= formats.SECOND:
-        return None
-    nodes = ask.node.split(",")
-    gone = requests.gone(ask.node, ledger)
-    comes = any(name not in ledger.members for name in nodes)
-    old = [
-        node
-        for node, newest in _formats(view).items()
-        if newest < formats.SECOND
-        and node in ledger.members
-        and (ledger.members[node].joined or (comes and node not in gone))
-    ]
-    if not old:
-        return None
-    return requests.Outcome(
-        ledger,
-        False,
-        f"{', '.join(old)}: not heard yet, or of an earlier version",
-        "sundog log tells it with FORMAT; a host that stays away is taken out first",
-    )
-
-
-def _not_clean(view: View, ledger: Ledger, ask: Ask) -> Optional[requests.Outcome]:
-    """The refusal of a configuration without a node that has something active without right.
-
-    Nobody listens to it once it is out, and what it has would start elsewhere.
-    """
-    timing = view.cluster.timing
-    for node in requests.gone(ask.node, ledger):
-        peer = view.peers.peers.get(node)
-        beat = None if peer is None else peer.beat
-        silent = (
-            beat is None
-            or view.proofs.over(node, beat.boot_id)
-            or view.now >= view.peers.spoke_at(node, beat.boot_id) + timing.timeout_s
-        )
-        wrong = [] if beat is None or silent else join.unclean(node, beat, ledger)
-        if wrong or join.has_yet_to_say(view.now, node, ledger, view.peers, timing):
-            what = f"{', '.join(wrong)} active there without right" if wrong else "it has yet to say what is active"
-            return requests.Outcome(
-                ledger,
-                False,
-                f"{node} cannot leave the cluster yet: {what}",
-                "do the same again when that has stopped, or the host is off: sundog log",
-            )
-    return None
 
 
 def nodes_seen(view: View, ledger: Ledger) -> placement.Nodes:
@@ -372,18 +269,10 @@ def _vote(view: View, draft: Draft, present: electorate.Present) -> electorate.P
     return replace(present, waits=step.waits)
 
 
-def _formats(view: View) -> dict[str, int]:
-    """The newest that each node has shown."""
-    return {
-        node: formats.FIRST if peer.beat is None else formats.shown(peer.beat.unfit)
-        for node, peer in view.peers.peers.items()
-    }
-
-
 def _raise_format(view: View, draft: Draft) -> None:
     """Only by the configuration in force: a node that ours does not name might know less."""
     if draft.ledger.format < formats.NEWEST and view.cluster.digest == draft.ledger.config_digest:
-        known = _formats(view)
+        known = view.shown_formats()
         draft.ledger = replace(draft.ledger, format=formats.agreed(draft.ledger.format, known.values()))
         if view.now >= view.elected_at + _UPGRADES * view.cluster.timing.timeout_s:
             draft.behind = ", ".join(sorted(node for node, newest in known.items() if newest < formats.NEWEST))

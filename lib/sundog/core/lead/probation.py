@@ -6,14 +6,13 @@ coordinator is gone, or when somebody else applies a later configuration.
 """
 
 from dataclasses import replace
+from typing import Union
 
 from sundog.core.ledger import formats
-from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
+from sundog.core.ledger.requests import BeginProbation, EndProbation
 from sundog.core.place import restarts
 
-#: Their `group` names the groups, with commas; their `digest` is a `mark`.
-BEGIN, END = OPS = "probation-begin", "probation-end"
 #: Why an ill group stays where it is.
 REASON = "a change of the configuration is being verified"
 
@@ -23,13 +22,13 @@ def mark(node: str, base_version: int) -> str:
     return f"{node}/{base_version}"
 
 
-def carried_out(ask: Ask, ledger: Ledger) -> Ledger:
-    """The ledger after a request of OPS; the same one if nothing changes."""
-    entries = {name: ledger.groups[name] for name in ask.group.split(",") if name in ledger.groups}
-    if ask.op == END:
-        changed = {name: _ended(entry) for name, entry in entries.items() if entry.probation == ask.digest}
-    elif ledger.format >= formats.THIRD and ask.digest == mark(_node(ask.digest), ledger.config_version):
-        changed = {name: replace(entry, probation=ask.digest) for name, entry in entries.items()}
+def carried_out(request: Union[BeginProbation, EndProbation], ledger: Ledger) -> Ledger:
+    """The ledger after the request; the same one if nothing changes."""
+    entries = {name: ledger.groups[name] for name in request.groups if name in ledger.groups}
+    if isinstance(request, EndProbation):
+        changed = {name: _ended(entry) for name, entry in entries.items() if entry.probation == request.mark}
+    elif ledger.format >= formats.THIRD and request.mark == mark(_node(request.mark), ledger.config_version):
+        changed = {name: replace(entry, probation=request.mark) for name, entry in entries.items()}
     else:
         changed = {}
     return ledger.with_groups(changed) if changed else ledger

@@ -20,14 +20,12 @@ from sundog.core.lead.draft import Draft, View
 from sundog.core.ledger import causes, formats
 from sundog.core.ledger.causes import Recheck
 from sundog.core.ledger.effects import Journal
-from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
 
 _SECOND_REPAIR_S = 30.0
 _GROWTH = 4
 _MOST_REPAIRS = 8  # their wait is several days
 _ENDED_BY_BOOT = (causes.UNCHECKED, causes.UNEXPLAINED, causes.HOST_MONITOR)
-_CLEARS = ("clear", "clear-each")
 
 
 def follow(view: View, draft: Draft, chosen: Ledger) -> None:
@@ -43,9 +41,9 @@ def follow(view: View, draft: Draft, chosen: Ledger) -> None:
     view.repaired.sweep()
 
 
-def end_pauses(ask: Ask, view: View) -> None:
+def end_pauses(groups: tuple[str, ...], view: View) -> None:
     """An operator who clears a group's failures also ends the pauses that they have caused."""
-    for name in ask.group.split(",") if ask.op in _CLEARS else ():
+    for name in groups:
         view.tours.forget((relief.tour(name, host_fault=False), relief.tour(name, host_fault=True)))
         view.retries.forget((name,))
 

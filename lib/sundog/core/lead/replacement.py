@@ -12,23 +12,18 @@ from sundog.core.group import recovery
 from sundog.core.lead import departure, fence_requests
 from sundog.core.lead.draft import View
 from sundog.core.lead.requests import Outcome
-from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.requests import ReplaceNode
 from sundog.core.vote import electorate, voters
 
-#: `node` names the node, and `digest` is the configuration version that the asker knows. CHECK changes nothing.
-REPLACE = "replace-node"
-CHECK = "replace-node-check"
-OPS = (REPLACE, CHECK)
 
-
-def carry_out(ask: Ask, view: View, ledger: Ledger) -> Outcome:
+def carry_out(request: ReplaceNode, base_digest: str, view: View, ledger: Ledger) -> Outcome:
     """A replacement gets a configuration version, with the same texts, so that the history shows it."""
-    node = ask.node
+    node = request.node
     refused = _refusal(node, view, ledger)
-    if refused is not None or ask.op == CHECK:
+    if refused is not None or request.dry_run:
         return refused or Outcome(ledger, True, f"{node} can be replaced")
-    if (ask.base, ask.digest) != (ledger.config_digest, str(ledger.config_version)):
+    if (base_digest, request.config_version) != (ledger.config_digest, ledger.config_version):
         return Outcome(
             ledger,
             False,

@@ -1,33 +1,35 @@
 """What an operator asks for, as changes of the ledger, or a refusal that says why. Pure."""
 
 from dataclasses import dataclass, replace
-from typing import Iterable, Mapping, Optional
+from typing import Any, Callable, Iterable, Mapping, Optional, Union
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import holdings, moves, objections, placement, recovery
-from sundog.core.ledger import formats
+from sundog.core.ledger import formats, request_codec
 from sundog.core.ledger.findings import Findings, as_text
-from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
+from sundog.core.ledger.requests import (
+    AcceptIdentity,
+    ApplyConfiguration,
+    BatchRequest,
+    ClearFailures,
+    GroupRequest,
+    HandOverGroup,
+    LeaderRequest,
+    MoveGroup,
+    OfflineGroup,
+    OfflineGroups,
+    OnlineGroup,
+    OnlineGroups,
+    QueryPlacement,
+    RestartGroup,
+    UnknownRequest,
+)
 from sundog.core.ledger.upkeep import drained, suspended
 from sundog.core.place import restarts, stops
 from sundog.core.vote import electorate, voters
-
-#: With the first the group goes on if somebody uses it, with the second it stops all the same.
-APPLY = "apply"
-#: The same with other nodes than before: a leader of the first version does not know it, and could not judge that.
-MEMBERS = "apply-members"
-#: Move the groups away from nodes that are about to leave the cluster. Its `node` names them, with commas.
-VACATE = "vacate"
-#: A question: which nodes could take which groups?
-FITNESS = "fitness"
-#: One request for many groups, in one change of the ledger: its `group` and `node` name them in turn, with commas.
-EACH = {"offline-each": "offline", "online-each": "online", "clear-each": "clear"}
-_OFFLINE = ("offline", "offline-anyway")
-_MOVE = ("move", "move-anyway")
-_LEAVE = ("leave-gently", "leave")
 
 
 @dataclass(frozen=True)
@@ -40,70 +42,51 @@ class Outcome:
     code: str = ""  # of a refusal
 
 
-def answered(ask: Ask, ledger: Ledger, found: Findings) -> Outcome:
+def answered(request: LeaderRequest, ledger: Ledger, found: Findings) -> Outcome:
     """The answer to a question, in the format that every node reads."""
     if ledger.format < formats.SECOND:
-        return Outcome(ledger, True, as_text(ask.op, found))
+        return Outcome(ledger, True, as_text(request_codec.name_of(request), found))
     return Outcome(ledger, True, "", findings=found)
 
 
-def carry_out(
-    ask: Ask,
-    ledger: Ledger,
-    group: Optional[Group],
-    nodes: placement.Nodes,
-    present: electorate.Present = electorate.NOTHING_KNOWN,
-) -> Outcome:
-    """The ledger after the request; the same one when it is refused or changes nothing."""
-    if ask.op in (APPLY, MEMBERS):
-        return _apply(ask, ledger, present)
-    if ask.op == "quorum":
-        return answered(ask, ledger, present.findings)
-    if group is None and (ask.op not in _OFFLINE or ask.group not in ledger.groups):
-        return Outcome(
-            ledger, False, f"there is no group {ask.group}", "sundog status lists the groups", code=codes.UNKNOWN_GROUP
-        )
-    entry = ledger.groups.get(ask.group, GroupEntry())
-    if ask.op in _OFFLINE or group is None:
-        return _offline(ask, ledger, entry)  # also one that has left the configuration while it ran
-    if ask.op == "explain":
-        return answered(ask, ledger, Findings(placement.place(group, nodes, ledger).verdicts))
-    if ask.op == "online":
-        return _online(ask, ledger, group, entry, nodes)
-    if ask.op == "restart":
-        return _restart(ledger, group, entry, nodes)
-    if ask.op in _MOVE:
-        return _move(ask, ledger, group, entry, nodes)
-    if ask.op in _LEAVE:
-        return _leave(ask, ledger, group, entry, nodes)
-    if ask.op == "clear":
-        return _clear(ask, ledger, entry)
-    if ask.op == "accept":
-        return _accept(ask, ledger, entry)
+def carry_out(request: GroupRequest, ledger: Ledger, group: Optional[Group], nodes: placement.Nodes) -> Outcome:
+    """Carry out a request for one group. The outcome has the same ledger if it is refused or changes nothing."""
+    entry = ledger.groups.get(request.group, GroupEntry())
+    if group is not None:
+        return _GROUP_HANDLERS[type(request)](request, ledger, group, entry, nodes)
+    if isinstance(request, OfflineGroup) and request.group in ledger.groups:
+        return _offline(request, ledger, None, entry, nodes)  # it has left the configuration while it ran
     return Outcome(
-        ledger,
-        False,
-        f"{ask.op} is no request",
-        "online, offline, move, restart, clear, accept, explain, quorum or apply",
-        code=codes.UNKNOWN_REQUEST,
+        ledger, False, f"there is no group {request.group}", "sundog status lists the groups", code=codes.UNKNOWN_GROUP
     )
 
 
-def for_each(ask: Ask, ledger: Ledger, groups: Mapping[str, Group], nodes: placement.Nodes) -> Outcome:
+def for_each(batch: BatchRequest, ledger: Ledger, groups: Mapping[str, Group], nodes: placement.Nodes) -> Outcome:
     """As if the groups were asked for one after another. The verdicts name those that are refused."""
     refused = {}
-    for name, node in zip(ask.group.split(","), ask.node.split(",")):
-        outcome = carry_out(replace(ask, op=EACH[ask.op], group=name, node=node), ledger, groups.get(name), nodes)
+    for request in _split_batch(batch):
+        outcome = carry_out(request, ledger, groups.get(request.group), nodes)
         ledger = stops.taken_along(groups, ledger, outcome.ledger)
         if not outcome.ok:
-            refused[name] = ""  # hundreds of reasons might not fit into a frame
-    return answered(ask, ledger, Findings(refused))
+            refused[request.group] = ""  # hundreds of reasons might not fit into a frame
+    return answered(batch, ledger, Findings(refused))
 
 
-def _apply(ask: Ask, ledger: Ledger, present: electorate.Present) -> Outcome:
-    if ask.digest == ledger.config_digest:
+def _split_batch(batch: BatchRequest) -> list[GroupRequest]:
+    if isinstance(batch, OfflineGroups):
+        return [OfflineGroup(group, restarter=batch.restarter) for group in batch.groups]
+    if isinstance(batch, OnlineGroups):
+        return [OnlineGroup(group, node, batch.restarter) for group, node in batch.nodes.items()]
+    return [ClearFailures(group, node) for group, node in batch.nodes.items()]
+
+
+def apply_configuration(
+    request: ApplyConfiguration, base_digest: str, ledger: Ledger, present: electorate.Present
+) -> Outcome:
+    """Activate a configuration, or refuse it. The sender has compared it with the one of `base_digest`."""
+    if request.digest == ledger.config_digest:
         return Outcome(ledger, True, f"configuration {ledger.config_version} is in force already")
-    if ask.base not in (ledger.config_digest, ask.digest):
+    if base_digest not in (ledger.config_digest, request.digest):
         # What it changes was worked out from another one; or it is the node's own, which was changed by hand.
         return Outcome(
             ledger,
@@ -113,14 +96,14 @@ def _apply(ask: Ask, ledger: Ledger, present: electorate.Present) -> Outcome:
             "apply it again in a moment, with what has changed "
             "meanwhile; a cluster.yaml that was changed by hand on that node is applied first",
         )
-    changed = [name for name in ask.group.split(",") if name]
-    extends = holdings.extensible(ask.extends, ledger)
+    changed = [name for name in request.changed_groups if name]
+    extends = holdings.extensible(request.live_groups, ledger)
     refused = still_active([name for name in changed if name not in extends], ledger) or _still_there(
-        gone(ask.node, ledger), ledger
+        gone(request.nodes, ledger), ledger
     )
     if refused is not None:
         return refused
-    why = electorate.refusal(ledger, ask.voters, present.answering) if ask.voters else None
+    why = electorate.refusal(ledger, request.voters, present.answering) if request.voters else None
     if why is not None:
         return Outcome(
             ledger,
@@ -128,14 +111,14 @@ def _apply(ask: Ask, ledger: Ledger, present: electorate.Present) -> Outcome:
             f"with these vote holders the cluster would stop: {why}",
             "sundog quorum status; bring back those that are silent, or add others first",
         )
-    if ask.op == MEMBERS and voters.ARBITER in {*ledger.voters, *ledger.next_voters, *ask.voters}:
+    if request.changes_members and voters.ARBITER in {*ledger.voters, *ledger.next_voters, *request.voters}:
         return Outcome(
             ledger,
             False,
             "nodes cannot come or go while ping targets vote: they break the tie of two that stay the same",
             "apply 'arbiter: none' alone first; sundog quorum status tells when it is done",
         )
-    if is_forgetful(ask, ledger, present):
+    if is_forgetful(request, ledger, present):
         return Outcome(
             ledger,
             False,
@@ -146,29 +129,29 @@ def _apply(ask: Ask, ledger: Ledger, present: electorate.Present) -> Outcome:
     ledger = holdings.extended(extends, ledger)
     return Outcome(
         replace(
-            holdings.changes(changed, without(gone(ask.node, ledger), ledger)),
+            holdings.changes(changed, without(gone(request.nodes, ledger), ledger)),
             config_version=version,
-            config_digest=ask.digest,
+            config_digest=request.digest,
         ),
         True,
         f"configuration {version} is accepted",
     )
 
 
-def is_forgetful(ask: Ask, ledger: Ledger, present: electorate.Present) -> bool:
+def is_forgetful(request: ApplyConfiguration, ledger: Ledger, present: electorate.Present) -> bool:
     """Would a node that comes anew find no holder that knows the ledger? All must promise before a cluster begins.
 
     One that was added before, and has yet to start for the first time, comes anew as well.
     """
-    nodes = ask.node.split(",") if ask.node else present.nodes if ask.voters else ()
+    nodes = request.nodes or (present.nodes if request.voters else ())
     return any(name not in ledger.members for name in nodes) and not any(
-        ledger.voters.get(name) == life for name, life in present.answering.items() if name in ask.voters
+        ledger.voters.get(name) == life for name, life in present.answering.items() if name in request.voters
     )
 
 
-def gone(nodes: str, ledger: Ledger) -> tuple[str, ...]:
-    """The nodes in the ledger that are not among those of a new configuration; "": it has the same as before."""
-    return tuple(name for name in ledger.members if nodes and name not in nodes.split(","))
+def gone(nodes: tuple[str, ...], ledger: Ledger) -> tuple[str, ...]:
+    """The nodes in the ledger that are not among those of a new configuration; empty: it has the same as before."""
+    return tuple(name for name in ledger.members if nodes and name not in nodes)
 
 
 def without(nodes: tuple[str, ...], ledger: Ledger) -> Ledger:
@@ -215,25 +198,26 @@ def still_active(groups: Iterable[str], ledger: Ledger) -> Optional[Outcome]:
     )
 
 
-def _offline(ask: Ask, ledger: Ledger, entry: GroupEntry) -> Outcome:
-    """`digest`: the node that restarts the group for a change. An earlier leader ignores that."""
-    gentle = ask.op == _OFFLINE[0]
+def _offline(
+    request: OfflineGroup, ledger: Ledger, group: Optional[Group], entry: GroupEntry, nodes: placement.Nodes
+) -> Outcome:
+    gentle = not request.force
     requested = Cause(codes.OFFLINE_REQUESTED)
     new = replace(moves.stop(entry, requested, None, gentle), wanted=OFFLINE, target=None)
     if not gentle:
         new = replace(new, gentle=False)
     if entry.state == OFFLINE and entry.wanted != OFFLINE:
         new = new.because(requested)
-    if ask.digest and ledger.format >= formats.SECOND:
-        new = restarts.begun(entry, ask.digest) if entry.wanted == ONLINE or entry.restarter else entry
+    if request.restarter and ledger.format >= formats.SECOND:
+        new = restarts.begun(entry, request.restarter) if entry.wanted == ONLINE or entry.restarter else entry
     elif entry.restarter:
         causes = [requested if one.code == codes.RESTART_REQUESTED else one for one in new.causes]
         new = replace(new, restarter="").because(*causes)
     where = "is offline" if entry.state == OFFLINE else f"is stopping on {entry.owner}"
-    return Outcome(_with(ledger, ask.group, entry, new), True, f"group {ask.group} {where}")
+    return Outcome(_with(ledger, request.group, entry, new), True, f"group {request.group} {where}")
 
 
-def _restart(ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> Outcome:
+def _restart(request: RestartGroup, ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> Outcome:
     name = group.name
     if ledger.format < formats.SECOND:
         return Outcome(
@@ -271,115 +255,143 @@ def _restart(ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.N
     )
 
 
-def _online(ask: Ask, ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> Outcome:
-    """`digest`: the node whose restart this ends."""
-    if ask.digest and ledger.format >= formats.SECOND and not entry.restarter:
-        return Outcome(ledger, True, f"group {ask.group} is {entry.state}: {entry.why}")  # a later request counts
-    if ask.node and entry.state in (STARTING, ONLINE) and ask.node != entry.owner:
-        return _move(ask, ledger, group, entry, nodes)
-    if ask.node and ask.node != entry.owner or entry.state == OFFLINE and ask.node:
-        why = placement.objection(group, ask.node, nodes, ledger)
+def _online(request: OnlineGroup, ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> Outcome:
+    if request.restarter and ledger.format >= formats.SECOND and not entry.restarter:
+        return Outcome(ledger, True, f"group {request.group} is {entry.state}: {entry.why}")  # a later request counts
+    if request.node and entry.state in (STARTING, ONLINE) and request.node != entry.owner:
+        return _move(MoveGroup(request.group, request.node), ledger, group, entry, nodes)
+    if request.node and request.node != entry.owner or entry.state == OFFLINE and request.node:
+        why = placement.objection(group, request.node, nodes, ledger)
         if why is not None:
-            return _refused(ask, ledger, why)
+            return _refused(request, ledger, why)
     new = replace(
         entry,
         wanted=ONLINE,
-        target=ask.node or entry.target,
+        target=request.node or entry.target,
         reconfigured=entry.reconfigured and entry.state != OFFLINE,
     )
     if entry.wanted != ONLINE and entry.state == OFFLINE:
         new = new.because(Cause(codes.ONLINE_REQUESTED))
     if entry.state == STOP_FAILED:
         return Outcome(
-            _with(ledger, ask.group, entry, replace(new, target=None)),
+            _with(ledger, request.group, entry, replace(new, target=None)),
             True,
-            f"group {ask.group} will start when its stop on {entry.owner} is over: {entry.why}",
+            f"group {request.group} will start when its stop on {entry.owner} is over: {entry.why}",
         )
     if entry.state in (STARTING, ONLINE):
         new = replace(new, target=None)
     where = (
         f"is {entry.state} on {entry.owner}"
         if entry.state in (STARTING, ONLINE)
-        else f"starts on {ask.node}"
-        if ask.node
+        else f"starts on {request.node}"
+        if request.node
         else "starts"
     )
     if entry.cause.code == codes.WAITS_FOR_FENCE:
         where = f"starts when {entry.owner} is fenced"
     if objections.is_lost(entry, ledger):
         where = f"is not serving: its owner {entry.owner} is down, and the failover has to wait"
-    return Outcome(_with(ledger, ask.group, entry, new), True, f"group {ask.group} {where}")
+    return Outcome(_with(ledger, request.group, entry, new), True, f"group {request.group} {where}")
 
 
-def _move(ask: Ask, ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> Outcome:
-    gentle = ask.op not in (_MOVE[1], _LEAVE[1])
-    if group.rules.together and gentle and entry.state == STOPPING and entry.target and ask.node in ("", entry.target):
-        return Outcome(ledger, True, f"group {ask.group} is on its way to {entry.target}")
+def _move(
+    request: Union[MoveGroup, HandOverGroup], ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes
+) -> Outcome:
+    gentle = not request.force
+    if (
+        group.rules.together
+        and gentle
+        and entry.state == STOPPING
+        and entry.target
+        and request.node in ("", entry.target)
+    ):
+        return Outcome(ledger, True, f"group {request.group} is on its way to {entry.target}")
     if entry.state not in (STARTING, ONLINE) and (gentle or not entry.gentle):
         return Outcome(
             ledger,
             False,
-            f"group {ask.group} is {entry.state}: {entry.why}",
-            f"sundog group online {ask.group}",
-            code=_maintenance_or(codes.WRONG_STATE, ask.group, "", ledger),
+            f"group {request.group} is {entry.state}: {entry.why}",
+            f"sundog group online {request.group}",
+            code=_maintenance_or(codes.WRONG_STATE, request.group, "", ledger),
         )
-    if ask.node == entry.owner:
-        return Outcome(ledger, True, f"group {ask.group} is on {entry.owner} already")
-    others = [ask.node] if ask.node else placement.others(group, nodes, ledger)
+    if request.node == entry.owner:
+        return Outcome(ledger, True, f"group {request.group} is on {entry.owner} already")
+    others = [request.node] if request.node else placement.others(group, nodes, ledger)
     reasons = [(node, placement.objection(group, node, nodes, ledger)) for node in others]
     target = next((node for node, why in reasons if why is None), None)
     if target is None:
-        return _refused(ask, ledger, "; ".join(f"{node}: {why}" for node, why in reasons) or "it has no other node")
-    cause = Cause(codes.SHUTDOWN, entry.owner or "") if ask.op in _LEAVE else Cause(codes.MOVE_REQUESTED, target)
+        return _refused(request, ledger, "; ".join(f"{node}: {why}" for node, why in reasons) or "it has no other node")
+    is_shutdown = isinstance(request, HandOverGroup)
+    cause = Cause(codes.SHUTDOWN, entry.owner or "") if is_shutdown else Cause(codes.MOVE_REQUESTED, target)
     new = replace(moves.stop(entry, cause, target, gentle), wanted=ONLINE)
     if not gentle:
         new = replace(new, gentle=False)
-    text = f"group {ask.group} moves from {entry.owner} to {target}"
+    text = f"group {request.group} moves from {entry.owner} to {target}"
     partners = [name for name in group.rules.together if ledger.groups.get(name, GroupEntry()).state != OFFLINE]
     text += f", together with {', '.join(partners)}" if partners else ""
-    return Outcome(_with(ledger, ask.group, entry, new), True, text)
+    return Outcome(_with(ledger, request.group, entry, new), True, text)
 
 
-def _leave(ask: Ask, ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> Outcome:
+def _leave(request: HandOverGroup, ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> Outcome:
     """Its owner's coordinator ends: it goes to another node, or stops where none takes it, and is wanted as before.
 
     What stopped without the ledger's knowledge would be taken to run there still, and the node be fenced for it.
     """
-    moved = _move(ask, ledger, group, entry, nodes)
+    moved = _move(request, ledger, group, entry, nodes)
     if not moved.ok and entry.state == STOPPING and entry.cause.code in codes.SHUTDOWNS:
-        return Outcome(ledger, True, f"group {ask.group} is stopping with another group")
+        return Outcome(ledger, True, f"group {request.group} is stopping with another group")
     if moved.ok or entry.state not in (STARTING, ONLINE):
         return moved
-    new = moves.stop(entry, Cause(codes.SHUTDOWN_NO_NODE, entry.owner or ""), None, ask.op == _LEAVE[0])
-    text = f"group {ask.group} stops on {entry.owner}: {moved.text}"
-    return Outcome(_with(ledger, ask.group, entry, new), True, text)
+    new = moves.stop(entry, Cause(codes.SHUTDOWN_NO_NODE, entry.owner or ""), None, not request.force)
+    text = f"group {request.group} stops on {entry.owner}: {moved.text}"
+    return Outcome(_with(ledger, request.group, entry, new), True, text)
 
 
-def _clear(ask: Ask, ledger: Ledger, entry: GroupEntry) -> Outcome:
-    new = recovery.cleared(entry, ask.node)
+def _clear(request: ClearFailures, ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> Outcome:
+    new = recovery.cleared(entry, request.node)
     if entry.state == STOP_FAILED:
         new = replace(new, state=STOPPING, gentle=False).because(Cause(codes.STOP_RETRIED))
-    return Outcome(_with(ledger, ask.group, entry, new), True, f"failures of group {ask.group} are forgotten")
+    return Outcome(_with(ledger, request.group, entry, new), True, f"failures of group {request.group} are forgotten")
 
 
-def _accept(ask: Ask, ledger: Ledger, entry: GroupEntry) -> Outcome:
+def _accept(
+    request: AcceptIdentity, ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes
+) -> Outcome:
     """Its pools are not those that they were, on purpose: what its owner has counts, or what its next one finds."""
     what = ", ".join(one for one in entry.known if one in entry.holds) or "its pools"
     text = (
-        f"group {ask.group} is known by what it has on {entry.owner}"
+        f"group {request.group} is known by what it has on {entry.owner}"
         if entry.state == ONLINE
-        else f"group {ask.group} takes what its next start finds as {what}"
+        else f"group {request.group} takes what its next start finds as {what}"
     )
-    return Outcome(_with(ledger, ask.group, entry, replace(entry, known={})), True, text)
+    return Outcome(_with(ledger, request.group, entry, replace(entry, known={})), True, text)
 
 
-def _refused(ask: Ask, ledger: Ledger, why: str) -> Outcome:
+def _explain(
+    request: QueryPlacement, ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes
+) -> Outcome:
+    return answered(request, ledger, Findings(placement.place(group, nodes, ledger).verdicts))
+
+
+def _refuse_unknown(
+    request: UnknownRequest, ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes
+) -> Outcome:
     return Outcome(
         ledger,
         False,
-        f"group {ask.group} cannot go there: {why}",
-        f"sundog explain {ask.group}; what is mended there counts half a minute later",
-        code=_maintenance_or(codes.CANNOT_PLACE, ask.group, ask.node, ledger),
+        f"{request.name} is no request",
+        "online, offline, move, restart, clear, accept, explain, quorum or apply",
+        code=codes.UNKNOWN_REQUEST,
+    )
+
+
+def _refused(request: Union[OnlineGroup, MoveGroup, HandOverGroup], ledger: Ledger, why: str) -> Outcome:
+    return Outcome(
+        ledger,
+        False,
+        f"group {request.group} cannot go there: {why}",
+        f"sundog explain {request.group}; what is mended there counts half a minute later",
+        code=_maintenance_or(codes.CANNOT_PLACE, request.group, request.node, ledger),
     )
 
 
@@ -391,3 +403,16 @@ def _maintenance_or(code: str, group: str, node: str, ledger: Ledger) -> str:
 
 def _with(ledger: Ledger, name: str, old: GroupEntry, new: GroupEntry) -> Ledger:
     return ledger if new == old else ledger.with_group(name, new)
+
+
+_GROUP_HANDLERS: Mapping[type, Callable[[Any, Ledger, Group, GroupEntry, placement.Nodes], Outcome]] = {
+    OnlineGroup: _online,
+    OfflineGroup: _offline,
+    MoveGroup: _move,
+    HandOverGroup: _leave,
+    RestartGroup: _restart,
+    ClearFailures: _clear,
+    AcceptIdentity: _accept,
+    QueryPlacement: _explain,
+    UnknownRequest: _refuse_unknown,
+}

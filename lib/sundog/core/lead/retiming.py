@@ -4,66 +4,49 @@ One value changes with each ledger. The wait grows before the leases do, and shr
 """
 
 from dataclasses import replace
-from typing import Optional
+from typing import Optional, Union
 
 from sundog.config.model import Cluster
 from sundog.core.lead.draft import Draft, View
 from sundog.core.lead.requests import Outcome
 from sundog.core.lead.upkeep import TOO_EARLY
 from sundog.core.ledger import formats
-from sundog.core.ledger.frames import Ask
-from sundog.core.ledger.ledger import Ledger, shortened
-from sundog.core.ledger.timeouts import Stretch, Timeouts, factor, subject
-
-STRETCH = "stretch"
-UNSTRETCH = "unstretch"
-OPS = (STRETCH, UNSTRETCH)
-_LONGEST = 100  # characters of a reason
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.requests import ResetTimeouts, StretchTimeouts
+from sundog.core.ledger.timeouts import Timeouts, factor, subject
 
 
-def words(stretch: Stretch) -> tuple[str, ...]:
-    """As a request carries it."""
-    return (
-        str(stretch.factor),
-        shortened(stretch.reason, _LONGEST),
-        shortened(stretch.by, _LONGEST // 2),
-        str(stretch.since),
-        str(stretch.until),
-    )
-
-
-def carry_out(ask: Ask, cluster: Cluster, ledger: Ledger) -> Outcome:
-    if ask.group and ask.group not in cluster.groups:
-        return Outcome(ledger, False, f"there is no group {ask.group}", "sundog status lists the groups")
-    if ask.op == UNSTRETCH:
-        return _end(ask, ledger)
+def carry_out(request: Union[StretchTimeouts, ResetTimeouts], cluster: Cluster, ledger: Ledger) -> Outcome:
+    if request.group and request.group not in cluster.groups:
+        return Outcome(ledger, False, f"there is no group {request.group}", "sundog status lists the groups")
+    if isinstance(request, ResetTimeouts):
+        return _end(request, ledger)
     if ledger.format < formats.SECOND:
         return Outcome(ledger, False, *TOO_EARLY)
-    if ledger.alone and not ask.group:
+    if ledger.alone and not request.group:
         return Outcome(
             ledger,
             False,
             f"{ledger.alone} carries on alone, and the other host would not know of longer leases",
             "bring the other host back first, or stretch the time-outs of one group",
         )
-    if not ask.voters:
+    new = request.stretch
+    if new is None:
         return Outcome(ledger, False, "the request names no factor", "sundog timeouts stretch --help")
-    times, reason, by, since, until = ask.voters
-    new = Stretch(float(times), reason, by, int(since), int(until))
     return Outcome(
-        replace(ledger, stretches={**ledger.stretches, ask.group: new}),
+        replace(ledger, stretches={**ledger.stretches, request.group: new}),
         True,
-        f"{subject(ask.group)} is stretched {new.factor:g} times",
+        f"{subject(request.group)} is stretched {new.factor:g} times",
     )
 
 
-def _end(ask: Ask, ledger: Ledger) -> Outcome:
-    """`digest`: the end that has passed; a stretch that was ordered since does not end with it."""
-    old = ledger.stretches.get(ask.group)
-    what = f"group {ask.group}" if ask.group else "the cluster"
-    if old is None or ask.digest not in ("", str(old.until)):
+def _end(request: ResetTimeouts, ledger: Ledger) -> Outcome:
+    """`expired_at`: the end that has passed; a stretch that was ordered since does not end with it."""
+    old = ledger.stretches.get(request.group)
+    what = f"group {request.group}" if request.group else "the cluster"
+    if old is None or request.expired_at not in (None, old.until):
         return Outcome(ledger, True, f"no stretch is set for {what}")
-    left = {name: one for name, one in ledger.stretches.items() if name != ask.group}
+    left = {name: one for name, one in ledger.stretches.items() if name != request.group}
     return Outcome(replace(ledger, stretches=left), True, f"the stretch for {what} is over")
 
 

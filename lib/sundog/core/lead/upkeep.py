@@ -5,7 +5,7 @@ leader from stopping or placing a group, so whatever it is, and however long, no
 """
 
 from dataclasses import replace
-from typing import Callable, Mapping
+from typing import Callable, Mapping, Union
 
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
@@ -14,35 +14,32 @@ from sundog.core.group import moves, placement
 from sundog.core.lead.draft import Draft, View
 from sundog.core.lead.requests import Outcome
 from sundog.core.ledger import formats, whys
-from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOPPING, GroupEntry, Ledger, shortened
-from sundog.core.ledger.upkeep import CLUSTER, Upkeep, done, drained, held, key, subject, suspended
+from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
+from sundog.core.ledger.upkeep import CLUSTER, done, drained, held, key, subject, suspended
 
-#: Of a node if the request names one, else of a group, else of the cluster.
-SUSPEND = "suspend"
-RESUME = "resume"
-OPS = (SUSPEND, RESUME)
 TOO_EARLY = (
     "not every host has shown yet that its version of Sundog knows of maintenance",
     "upgrade those that 'sundog log' names with FORMAT-WAITS; after a start it takes a few seconds",
 )
 _VACATE_PAUSE_S = 30.0
-_LONGEST = 100  # characters of a reason
 
 
-def carry_out(ask: Ask, cluster: Cluster, ledger: Ledger, nodes: placement.Nodes) -> Outcome:
-    name = key(ask.group, ask.node)
-    is_part = ask.group in cluster.parts
-    unknown = (ask.node and ask.node not in cluster.nodes) or (
-        ask.group and not is_part and ask.group not in cluster.groups
+def carry_out(
+    request: Union[BeginMaintenance, EndMaintenance], cluster: Cluster, ledger: Ledger, nodes: placement.Nodes
+) -> Outcome:
+    name = key(request.group, request.node)
+    is_part = request.group in cluster.parts
+    unknown = (request.node and request.node not in cluster.nodes) or (
+        request.group and not is_part and request.group not in cluster.groups
     )
     if unknown and name not in ledger.upkeep:
         return Outcome(ledger, False, f"there is no {name}", "sundog status lists groups and nodes")
-    if ask.op == RESUME:
-        return _resume(ask, name, ledger)
+    if isinstance(request, EndMaintenance):
+        return _resume(request, name, ledger)
     if ledger.format < formats.SECOND:
         return Outcome(ledger, False, *TOO_EARLY)
-    busy = [] if ask.node or is_part or unknown else _on_their_way(ask.group, cluster, ledger, nodes)
+    busy = [] if request.node or is_part or unknown else _on_their_way(request.group, cluster, ledger, nodes)
     if busy:
         return Outcome(
             ledger,
@@ -50,7 +47,9 @@ def carry_out(ask: Ask, cluster: Cluster, ledger: Ledger, nodes: placement.Nodes
             f"{', '.join(busy)}: on its way, and would stay down",
             "try again when it is online; or 'sundog group offline' it first",
         )
-    new = _said(ask.voters)
+    new = request.record
+    if new is None:
+        return Outcome(ledger, False, "the request has no valid maintenance record", "sundog suspend --help")
     old = ledger.upkeep.get(name)
     replaced = f"; this replaces: {old}" if old is not None and str(old) != str(new) else ""
     return Outcome(
@@ -58,10 +57,9 @@ def carry_out(ask: Ask, cluster: Cluster, ledger: Ledger, nodes: placement.Nodes
     )
 
 
-def try_again(ask: Ask, view: View, ledger: Ledger) -> None:
+def try_again(request: BeginMaintenance, view: View, ledger: Ledger) -> None:
     """A drain does not wait out the pause of a group that was in use at an earlier attempt."""
-    if ask.op == SUSPEND:
-        view.holdups.forget(name for name, entry in ledger.groups.items() if entry.owner == ask.node)
+    view.holdups.forget(name for name, entry in ledger.groups.items() if entry.owner == request.node)
 
 
 def try_soon(view: View, draft: Draft) -> None:
@@ -72,25 +70,15 @@ def try_soon(view: View, draft: Draft) -> None:
     )
 
 
-def words(upkeep: Upkeep) -> "tuple[str, ...]":
-    """As a request carries it."""
-    return (upkeep.reason, upkeep.by, str(upkeep.since), str(upkeep.until), "fails-over" if upkeep.fails_over else "")
-
-
-def _said(said: "tuple[str, ...]") -> Upkeep:
-    reason, by, since, until, fails_over = said
-    return Upkeep(shortened(reason, _LONGEST), shortened(by, _LONGEST // 2), int(since), int(until), bool(fails_over))
-
-
-def _resume(ask: Ask, name: str, ledger: Ledger) -> Outcome:
-    """`digest`: the end that has passed; another one that was set since does not end with it."""
+def _resume(request: EndMaintenance, name: str, ledger: Ledger) -> Outcome:
+    """`expired_at`: the end that has passed; another one that was set since does not end with it."""
     old = ledger.upkeep.get(name)
     left = {one: entry for one, entry in ledger.upkeep.items() if one != name}
     # The operator must not leave in the belief that all is protected again.
-    around = (CLUSTER, key(ask.group.partition(".")[0]))
+    around = (CLUSTER, key(request.group.partition(".")[0]))
     others = [subject(one) for one in sorted(left) if name == CLUSTER or one in around]
     still = shortened(f"; still in maintenance: {', '.join(others)}") if others else ""
-    if old is None or (ask.digest and ask.digest != str(old.until)):
+    if old is None or request.expired_at not in (None, old.until):
         return Outcome(ledger, True, f"{subject(name)} is not in maintenance{still}")
     return Outcome(replace(ledger, upkeep=left), True, f"{subject(name)} is in service again{still}")
 

@@ -5,24 +5,21 @@ any version that is not ONLINE: nothing is placed. `start` brings back just thes
 """
 
 from dataclasses import replace
+from typing import Union
 
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import moves
 from sundog.core.lead.requests import Outcome
-from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
+from sundog.core.ledger.requests import StartCluster, StopCluster
 
 STOPPED = "stopped"
-STOP = "stop-cluster"
-STOP_ANYWAY = "stop-cluster-anyway"
-START = "start-cluster"
-OPS = (STOP, STOP_ANYWAY, START)
 
 
-def carry_out(ask: Ask, cluster: Cluster, ledger: Ledger) -> Outcome:
-    return _start(ledger) if ask.op == START else _stop(cluster, ledger, ask.op == STOP)
+def carry_out(request: Union[StopCluster, StartCluster], cluster: Cluster, ledger: Ledger) -> Outcome:
+    return _start(ledger) if isinstance(request, StartCluster) else _stop(cluster, ledger, not request.force)
 
 
 def is_stopped(ledger: Ledger) -> bool:

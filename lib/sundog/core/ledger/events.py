@@ -9,6 +9,7 @@ from sundog.core.ledger.check_result import CheckResult
 from sundog.core.ledger.devices import PoolDevices
 from sundog.core.ledger.frames import Block, Body, StrayReport
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.requests import LeaderRequest
 
 
 @dataclass(frozen=True)
@@ -171,15 +172,10 @@ class RestartAsked:
 
 @dataclass(frozen=True)
 class Requested:
-    """An operator's request on this node (ops as in frames.Ask)."""
+    """A request to the leader, made on this node. Answered by AnswerRequest."""
 
-    ask: str
-    op: str
-    group: str = ""
-    node: str = ""
-    digest: str = ""
-    voters: tuple[str, ...] = ()
-    extends: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    ask: str  # as RequestEnvelope.id
+    request: LeaderRequest
 
 
 @dataclass(frozen=True)

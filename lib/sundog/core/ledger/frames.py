@@ -174,16 +174,15 @@ class Blocks:
 
 @dataclass(frozen=True)
 class Ask:
-    """An operator's request on its way to the leader."""
+    """The wire form of a request to the leader. request_codec.py defines what its fields mean for each `op`."""
 
     ask: str  # unique: node:number
-    op: str  # see requests.py; fence…: fence_requests.py
-    group: str = ""  # for apply: those whose resources change, with commas
-    node: str = ""  # where to, for online and move; on which node, for clear; which, for fence
-    digest: str = ""  # for apply; for fence…, the boot that is meant
-    voters: tuple[str, ...] = ()  # for apply: the holders that the configuration names
-    base: str = ""  # for apply: digest of the configuration that it was compared with
-    # For apply: the groups whose resources change while they run, each with all that it holds then.
+    op: str
+    group: str = ""
+    node: str = ""
+    digest: str = ""
+    voters: tuple[str, ...] = ()
+    base: str = ""
     extends: Mapping[str, tuple[str, ...]] = field(default_factory=dict, metadata=formats.IN_SECOND)
 
 

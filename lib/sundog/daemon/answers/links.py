@@ -4,6 +4,7 @@ from typing import Optional
 
 from sundog.config.sections import paths
 from sundog.core.lead import links
+from sundog.core.ledger.requests import QueryLinks
 from sundog.daemon.answers import pulses
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
@@ -21,7 +22,7 @@ async def matrix(daemon: Coordinator) -> Plain:
     said: dict[str, dict[str, float]] = {}
     if leader is not None:
         try:
-            said = (await daemon.request("links", ""))["silent"]
+            said = (await daemon.request(QueryLinks()))["silent"]
         except NotPermitted:
             leader = None
     rows: list[Plain] = []

@@ -6,6 +6,7 @@ from typing import Optional
 from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.witness import DIRECTORY
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.requests import QueryQuorum
 from sundog.core.vote import voters
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
@@ -26,7 +27,7 @@ async def quorum(daemon: Coordinator) -> Plain:
     heard: dict[str, tuple[float, str]] = {}
     if leader is not None:
         try:
-            found = await daemon.request("quorum", "")
+            found = await daemon.request(QueryQuorum())
             waits = found["waits"]
             heard = found["holders"]
         except NotPermitted:

@@ -1,10 +1,11 @@
 """Requests of this node to the leader, each waiting for its answer."""
 
 import asyncio
-from typing import Callable, Mapping
+from typing import Callable
 
 from sundog.core.cause import codes, legacy
-from sundog.core.ledger import effects, events
+from sundog.core.ledger import effects, events, request_codec
+from sundog.core.ledger.requests import LeaderRequest
 from sundog.errors import NotPermitted
 
 _ANSWER_WITHIN_S = 18.0
@@ -21,22 +22,14 @@ class Requests:
         self._asks = 0
         self._answers: dict[str, "asyncio.Future[effects.AnswerRequest]"] = {}
 
-    async def request(
-        self,
-        op: str,
-        group: str,
-        node: str,
-        digest: str,
-        voters: tuple[str, ...],
-        extends: Mapping[str, tuple[str, ...]],
-    ) -> effects.AnswerRequest:
+    async def request(self, request: LeaderRequest) -> effects.AnswerRequest:
         """Ask the leader; raises NotPermitted with its refusal."""
         self._asks += 1
         # The ledger names requests for ever: the count of starts comes again after a backup, a boot id does not.
         ask = f"{self.name}:{self.boot.incarnation}.{self.boot.boot_id}.{self._asks}"
         answer: "asyncio.Future[effects.AnswerRequest]" = self.loop.create_future()
         self._answers[ask] = answer
-        self.happen(events.Requested(ask, op, group, node, digest, voters, extends))
+        self.happen(events.Requested(ask, request))
         try:
             said = await asyncio.wait_for(answer, _ANSWER_WITHIN_S)
         except asyncio.TimeoutError:
@@ -52,7 +45,7 @@ class Requests:
                 said.text,
                 said.remedy,
                 code=legacy.refusal_code(said.code, said.text),
-                fields={key: name for key, name in (("group", group), ("node", node)) if name},
+                fields=request_codec.subject_of(request),
             )
         return said
 

@@ -9,6 +9,7 @@ from sundog.core.group.load import Load
 from sundog.core.group.objections import misplaced
 from sundog.core.group.placement import Candidate, as_it_is
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
+from sundog.core.ledger.requests import QueryPlacement
 from sundog.core.ledger.upkeep import done, scope, subject
 from sundog.core.ledger.whys import illness
 from sundog.core.vote import voters
@@ -206,7 +207,7 @@ async def explain(daemon: Coordinator, group: str) -> Plain:
     verdicts = daemon.node.explain(daemon.loop.time(), group).verdicts
     if seen_by not in (None, daemon.name):
         try:
-            verdicts = (await daemon.request("explain", group))["verdicts"]
+            verdicts = (await daemon.request(QueryPlacement(group)))["verdicts"]
         except NotPermitted:
             seen_by = None
     entry = daemon.node.ledger.groups.get(group, GroupEntry())

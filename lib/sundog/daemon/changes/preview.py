@@ -11,8 +11,8 @@ from sundog.core.cause.codes import Cause
 from sundog.core.group.load import Load
 from sundog.core.group.placement import FITTING, Nodes, nodes_by_ledger, place
 from sundog.core.lead import requests, upkeep
-from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.requests import GroupRequest, MoveGroup, OfflineGroup, OnlineGroup
 from sundog.core.ledger.upkeep import suspended
 from sundog.core.place.forecast import played
 from sundog.core.place.stops import taken_along
@@ -40,7 +40,7 @@ async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Prev
     nodes = nodes_by_ledger(
         cluster, ledger, {name: {group.name: verdict} for name, verdict in verdicts.items() if verdict not in FITTING}
     )
-    outcome = requests.carry_out(Ask("", request, group.name, node), ledger, group, nodes)
+    outcome = requests.carry_out(_group_request(request, group.name, node), ledger, group, nodes)
     asked = taken_along(cluster.groups, ledger, outcome.ledger)
     async with daemon.forecasting:
         before, after = await in_thread(
@@ -62,6 +62,13 @@ async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Prev
             _way(cluster.groups[name], owner(ledger, name), owner(after, name), times[name], users) for name in others
         ],
     }
+
+
+def _group_request(name: str, group: str, node: str) -> GroupRequest:
+    """`name` is "move", "online" or "offline"."""
+    if name == "offline":
+        return OfflineGroup(group)
+    return OnlineGroup(group, node) if name == "online" else MoveGroup(group, node)
 
 
 async def of_drain(daemon: Daemon, node: str, nodes: Nodes) -> list[Preview]:

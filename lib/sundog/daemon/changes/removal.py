@@ -13,6 +13,7 @@ from sundog.config.model import Cluster
 from sundog.core.lead import departure, requests
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import STARTING, STOPPING, Ledger
+from sundog.core.ledger.requests import CancelRemoval, PrepareRemoval
 from sundog.core.vote import voters
 from sundog.daemon.loop import Daemon
 from sundog.errors import ConfigProblem, NotPermitted
@@ -29,7 +30,7 @@ async def has_current_leader(daemon: Daemon) -> bool:
     if daemon.node.ledger.format >= formats.THIRD:
         return True
     try:
-        await daemon.request(departure.STAY, "")
+        await daemon.request(CancelRemoval())
     except NotPermitted:
         if daemon.node.leader is None:
             raise
@@ -70,7 +71,7 @@ class Removal:
         #: A leader of an earlier version needs an intermediate configuration, which plan.submit proposes.
         self.in_steps = False
         self._renewing: "Optional[asyncio.Future[None]]" = None
-        self._stopped = ""
+        self._stopped: tuple[str, ...] = ()
         self._asked = False
 
     async def __aenter__(self) -> "Removal":
@@ -96,7 +97,7 @@ class Removal:
         refusal = None if may_stop else requests.still_active(stopped, daemon.node.ledger)
         if refusal is not None:
             raise ConfigProblem(refusal.text, refusal.remedy)
-        self._stopped = ",".join(name for name in stopped if entries[name].owner in self._going)
+        self._stopped = tuple(name for name in stopped if entries[name].owner in self._going)
         self._asked = True
         while True:
             try:
@@ -112,7 +113,7 @@ class Removal:
 
     async def _ask(self) -> str:
         answer = await self._daemon.request(
-            departure.DEPART, self._stopped, ",".join(self._new.nodes), ",".join(self._going), voters.wanted(self._new)
+            PrepareRemoval(self._going, tuple(self._new.nodes), voters.wanted(self._new), self._stopped)
         )
         return str(answer["text"])
 
@@ -125,4 +126,4 @@ class Removal:
 
     async def _call_off(self) -> None:
         with suppress(NotPermitted):  # the leader forgets the departure by itself, only later
-            await self._daemon.request(departure.STAY, "", "", ",".join(self._going))
+            await self._daemon.request(CancelRemoval(self._going))

@@ -13,6 +13,15 @@ from sundog.config.model import Cluster
 from sundog.core.cause import codes
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, GroupEntry
+from sundog.core.ledger.requests import (
+    BatchRequest,
+    ClearFailures,
+    ClearGroups,
+    OfflineGroup,
+    OfflineGroups,
+    OnlineGroup,
+    OnlineGroups,
+)
 from sundog.core.ledger.upkeep import held
 from sundog.daemon.loop import Daemon
 from sundog.errors import NotPermitted, SundogError
@@ -49,9 +58,9 @@ class Restart:
         """Raises SundogError where a group does not stop."""
         daemon = self._daemon
         failed = await self._ask_all(
-            "offline-each",
-            dict.fromkeys(self._before, ""),
-            lambda name: daemon.request("offline", name, "", daemon.name),
+            OfflineGroups(tuple(self._before), daemon.name),
+            self._before,
+            lambda name: daemon.request(OfflineGroup(name, restarter=daemon.name)),
         ) or await self._wait(self._before, _stopped, all_or_none=True)
         wanted = [name for name in failed if daemon.node.ledger.groups[name].cause.code == codes.ONLINE_REQUESTED]
         if wanted:
@@ -83,7 +92,11 @@ class Restart:
             and held(self._daemon.node.ledger.upkeep, name) is None
         }
         await self._arrived(version)
-        await self._ask_all("clear-each", dict.fromkeys(failed, ""), lambda name: self._daemon.request("clear", name))
+        await self._ask_all(
+            ClearGroups(dict.fromkeys(failed, ""), self._daemon.name),
+            failed,
+            lambda name: self._daemon.request(ClearFailures(name)),
+        )
 
     async def _arrived(self, version: int) -> None:
         """Wait until the former owners have it: the leader would pass over one that lags."""
@@ -109,9 +122,8 @@ class Restart:
 
     async def ask_back(self, removed: Sequence[str]) -> dict[str, str]:
         """Ask for the starts, without waiting for them. The refusals, by group."""
-        return await self._ask_all(
-            "online-each", {name: self.homes[name] for name in self._wanted(removed)}, self._online
-        )
+        homes = {name: self.homes[name] for name in self._wanted(removed)}
+        return await self._ask_all(OnlineGroups(homes, self._daemon.name), homes, self._online)
 
     def _wanted(self, removed: Sequence[str]) -> list[str]:
         return [
@@ -125,7 +137,7 @@ class Restart:
         node = self.homes[name]
         while True:
             try:
-                await daemon.request("online", name, node, daemon.name)
+                await daemon.request(OnlineGroup(name, node, restarter=daemon.name))
                 return
             except NotPermitted:
                 # Nobody else ends this restart while this coordinator lives, so it waits for a leader.
@@ -133,21 +145,21 @@ class Restart:
                     raise
                 node = ""
 
-    async def _ask_at_once(self, op: str, nodes: Mapping[str, str]) -> list[str]:
+    async def _ask_at_once(self, batch: BatchRequest, groups: Collection[str]) -> list[str]:
         """The groups that are left to be asked for singly: all of them where the leader is of an earlier version."""
         daemon = self._daemon
-        if len(nodes) > 1 and daemon.node.ledger.format >= formats.SECOND:
+        if len(groups) > 1 and daemon.node.ledger.format >= formats.SECOND:
             with suppress(NotPermitted):
-                said = await daemon.request(op, ",".join(nodes), ",".join(nodes.values()), daemon.name)
-                return [name for name in nodes if name in said.get("verdicts", nodes)]
-        return list(nodes)
+                said = await daemon.request(batch)
+                return [name for name in groups if name in said.get("verdicts", groups)]
+        return list(groups)
 
     async def _ask_all(
-        self, op: str, nodes: Mapping[str, str], ask: Callable[[str], Awaitable[object]]
+        self, batch: BatchRequest, groups: Collection[str], ask: Callable[[str], Awaitable[object]]
     ) -> dict[str, str]:
-        """By one request `op`, then by `ask` for each group that is left. The refusals, by group."""
+        """By the one request `batch`, then by `ask` for each of its `groups` that is left. The refusals, by group."""
         refused = {}
-        queue = iter(await self._ask_at_once(op, nodes))
+        queue = iter(await self._ask_at_once(batch, groups))
 
         async def work() -> None:
             for name in queue:

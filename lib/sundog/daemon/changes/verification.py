@@ -13,6 +13,7 @@ from sundog.core.cause import codes
 from sundog.core.lead import probation
 from sundog.core.ledger import formats, whys
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STOP_FAILED, GroupEntry
+from sundog.core.ledger.requests import BeginProbation, EndProbation
 from sundog.core.ledger.upkeep import suspended
 from sundog.daemon.changes import health
 from sundog.daemon.loop import Daemon
@@ -79,14 +80,14 @@ class Verification:
         """In a cluster that is half upgraded recovery is not held back. Raises NotPermitted."""
         if self._progress and self._daemon.node.ledger.format >= formats.THIRD:
             self._mark = probation.mark(self._daemon.name, base_version)
-            await self._daemon.request(probation.BEGIN, ",".join(self.ignored), "", self._mark)
+            await self._daemon.request(BeginProbation(tuple(self.ignored), self._mark))
 
     async def end(self) -> None:
         """Nobody else ends the probation while this coordinator lives, so without a leader it is asked for again."""
         if not self._mark:
             return
         try:
-            await self._daemon.request(probation.END, ",".join(self.ignored), "", self._mark)
+            await self._daemon.request(EndProbation(tuple(self.ignored), self._mark))
             self._mark = ""
         except NotPermitted:
             self._daemon.begin(self._end_later())

@@ -2,8 +2,10 @@
 
 import asyncio
 from contextlib import suppress
+from typing import Union
 
 from sundog.core.lead import detaching
+from sundog.core.ledger.requests import AttachNode, DetachNode
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 
@@ -28,15 +30,15 @@ async def detach(daemon: Coordinator) -> None:
         or not detaching.may_detach(daemon.name, daemon.boot.boot_id, daemon.node.ledger)
     ):
         return
-    await _ask(daemon, detaching.DETACH)
+    await _ask(daemon, DetachNode)
     until = daemon.loop.time() + daemon.cluster.timing.timeout_s
     while not daemon.node.detached and daemon.loop.time() < until:
         await asyncio.sleep(daemon.cluster.timing.beat_s / 4)
 
 
-async def _ask(daemon: Coordinator, op: str) -> None:
+async def _ask(daemon: Coordinator, kind: type[Union[DetachNode, AttachNode]]) -> None:
     with suppress(NotPermitted):  # the ledger tells what came of it, and it is asked again
-        await daemon.request(op, "", daemon.name, daemon.boot.boot_id, detaching.words(daemon.boot.incarnation))
+        await daemon.request(kind(daemon.name, daemon.boot.boot_id, daemon.boot.incarnation))
 
 
 class Attaching:
@@ -60,5 +62,5 @@ class Attaching:
     async def _attach(self) -> None:
         deadline = self._daemon.deadline
         if deadline.at is not None and await deadline.confirmed(_FAILFAST_WITHIN_S):
-            await _ask(self._daemon, detaching.ATTACH)
+            await _ask(self._daemon, AttachNode)
         self._asking = False

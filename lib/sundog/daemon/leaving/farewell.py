@@ -10,8 +10,8 @@ once go in turns, by name, so many at a time as the votes allow; who comes later
 import asyncio
 from typing import AbstractSet, Callable, NamedTuple, Optional, Sequence
 
-from sundog.core.lead import parting
 from sundog.core.ledger.ledger import OFFLINE
+from sundog.core.ledger.requests import QueryShutdown
 from sundog.core.vote import voters
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.leaving.handover import hand_over
@@ -79,7 +79,7 @@ async def _wait_for(daemon: Coordinator) -> Optional[str]:
     while True:
         try:
             answer = await asyncio.wait_for(
-                daemon.request(parting.RETIRE, "", daemon.name), _ANSWERS_WITHIN * daemon.cluster.timing.timeout_s
+                daemon.request(QueryShutdown(daemon.name)), _ANSWERS_WITHIN * daemon.cluster.timing.timeout_s
             )
             return str(answer["text"])
         except asyncio.TimeoutError:

@@ -13,13 +13,12 @@ from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.ledger import whys
 from sundog.core.ledger.ledger import ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry
+from sundog.core.ledger.requests import HandOverGroup
 from sundog.core.ledger.upkeep import suspended
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.leaving.detached import detach, runs_on
 from sundog.errors import NotPermitted
 
-LEAVE = "leave"
-GENTLY = "leave-gently"
 _ANSWER_WITHIN_S = 5.0
 _KNOWN_AFTER_S = 3.0  # what the leader has accepted is in this node's ledger
 _FIRST_PAUSE_S = 5.0
@@ -137,12 +136,12 @@ async def _ask(daemon: Coordinator, group: str) -> None:
     """Raises NotPermitted or TimeoutError."""
     if not daemon.execution.goes_down.is_set():
         try:
-            await asyncio.wait_for(daemon.request(GENTLY, group), _ANSWER_WITHIN_S)
+            await asyncio.wait_for(daemon.request(HandOverGroup(group)), _ANSWER_WITHIN_S)
             return
         except NotPermitted as refused:
             if refused.code != codes.UNKNOWN_REQUEST:
                 raise  # else the leader is of an earlier version
-    await asyncio.wait_for(daemon.request(LEAVE, group), _ANSWER_WITHIN_S)
+    await asyncio.wait_for(daemon.request(HandOverGroup(group, force=True)), _ANSWER_WITHIN_S)
 
 
 def _suspended(daemon: Coordinator, group: str) -> str:

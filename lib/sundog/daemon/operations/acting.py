@@ -3,8 +3,9 @@
 import time
 
 from sundog.control.operations import EXPLAIN_REQUEST, BadRequest
-from sundog.core.lead import upkeep
 from sundog.core.ledger.findings import Findings, as_text
+from sundog.core.ledger.request_codec import parse_command
+from sundog.core.ledger.requests import AcceptIdentity, BeginMaintenance, EndMaintenance, QueryPlacement
 from sundog.core.ledger.upkeep import Upkeep
 from sundog.daemon.operations import Answer, Call, one_line
 from sundog.daemon.operations.backups import accept_everywhere
@@ -21,15 +22,15 @@ async def note(call: Call, text: str, severity: str, group: str, by: str) -> Ans
 
 async def request(call: Call, request: str, group: str, node: str, by: str) -> Answer:
     if request == EXPLAIN_REQUEST:
-        verdicts = (await call.daemon.request(request, group))["verdicts"]
+        verdicts = (await call.daemon.request(QueryPlacement(group)))["verdicts"]
         return {"ok": True, "text": as_text(request, Findings(verdicts))}
     call.asked(by, f"{request} {group} {node}", group)
     if request != "accept":
         note = await call.daemon.check_strays_before(request, group)
-        return _with_note(await call.daemon.request(request, group, node), note)
+        return _with_note(await call.daemon.request(parse_command(request, group, node)), note)
     # The status does not show what a group is known by, so a client cannot tell whether there is anything to forget.
     before = call.daemon.node.ledger.groups.get(group)
-    answer = await call.daemon.request(request, group, node)
+    answer = await call.daemon.request(AcceptIdentity(group))
     released = await accept_everywhere(call, group)
     return {**answer, "changed": released or bool(before and before.known)}
 
@@ -42,8 +43,10 @@ async def maintain(
     now = int(time.time())
     entry = Upkeep(one_line(reason), one_line(by) or "a program", now, now + for_s if for_s else 0, fail_over)
     note = await call.daemon.check_strays_before(request, group)
-    answer = await call.daemon.request(request, group, node, "", upkeep.words(entry))
-    if request == upkeep.SUSPEND and not node:
+    if request == "resume":
+        return _with_note(await call.daemon.request(EndMaintenance(group, node, record=entry)), note)
+    answer = await call.daemon.request(BeginMaintenance(entry, group, node))
+    if not node:
         await await_owners(call.daemon, group)
     return _with_note(answer, note)
 

@@ -12,9 +12,9 @@ from sundog.config.model import Monitor
 from sundog.config.sections.monitors import MOST_TRIES
 from sundog.config.sections.recovery import Within
 from sundog.control.operations import BadRequest
-from sundog.core.lead.upkeep import SUSPEND, words
 from sundog.core.ledger import upkeep
 from sundog.core.ledger.check_result import UNKNOWN
+from sundog.core.ledger.requests import BeginMaintenance, EndMaintenance
 from sundog.daemon.answers.queries import SPARE_S
 from sundog.daemon.answers.status import UnknownGroup
 from sundog.daemon.monitors.verdicts import OFF
@@ -250,16 +250,18 @@ async def freeze(call: Call, request: str, group: str, name: str, reason: str, f
     _configured(call, group)
     if f"{group}.{name}" not in call.daemon.settlement.cluster.parts:
         raise BadRequest(f"{f'group {group}' if group else 'the host'} has no resource or monitor {quoted(name)}")
-    _bounded("for_s", for_s, request == SUSPEND, YEAR_S)
-    if request == SUSPEND and not one_line(reason):
+    _bounded("for_s", for_s, request == "suspend", YEAR_S)
+    if request == "suspend" and not one_line(reason):
         raise BadRequest("the reason is missing", "say why, for those who read the status meanwhile")
     call.asked(by, f"{request} {upkeep.subject(upkeep.key(f'{group}.{name}'))}", group)
     now = int(time.time())
     entry = upkeep.Upkeep(one_line(reason), one_line(by) or "a program", now, now + for_s)
     if group:
         await call.daemon.check_strays_before(request, group)
-    answer = await call.daemon.request(request, f"{group}.{name}", "", "", words(entry))
-    if request == SUSPEND and group:
+    if request == "resume":
+        return await call.daemon.request(EndMaintenance(f"{group}.{name}", record=entry))
+    answer = await call.daemon.request(BeginMaintenance(entry, f"{group}.{name}"))
+    if group:
         await await_owners(call.daemon, f"{group}.{name}")
     return answer
 

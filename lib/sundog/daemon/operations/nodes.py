@@ -2,7 +2,7 @@
 
 import asyncio
 
-from sundog.core.lead import replacement
+from sundog.core.ledger.requests import ReplaceNode
 from sundog.daemon.changes import versions
 from sundog.daemon.changes.removal import has_current_leader
 from sundog.daemon.operations import Answer, Call
@@ -27,7 +27,7 @@ async def replace_node(call: Call, node: str, dry_run: bool, by: str, comment: s
                 f"the leader, {daemon.node.leader}, runs an earlier version of Sundog, which cannot replace a node",
                 "upgrade it first",
             )
-        answer = await daemon.request(replacement.CHECK if dry_run else replacement.REPLACE, "", node, str(version))
+        answer = await daemon.request(ReplaceNode(node, version, dry_run))
     except SundogError as error:
         if daemon.node.leader is None:
             error.remedy = "a replacement needs quorum; if the other votes are lost too, see 'sundog quorum force'"

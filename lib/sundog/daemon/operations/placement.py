@@ -3,8 +3,9 @@
 import asyncio
 
 from sundog.core.group.objections import Nodes
-from sundog.core.lead import requests, upkeep
+from sundog.core.lead import upkeep
 from sundog.core.ledger import formats
+from sundog.core.ledger.requests import QueryFitness, QueryLinks, QueryQuorum
 from sundog.core.place import outage, whatif
 from sundog.core.vote import voters
 from sundog.daemon.changes import preview
@@ -51,14 +52,14 @@ async def _nodes(call: Call) -> Nodes:
         raise NotPermitted(
             "not every host has shown yet that its version of Sundog knows of forecasts", upkeep.TOO_EARLY[1]
         )
-    found = await daemon.request(requests.FITNESS, "")
+    found = await daemon.request(QueryFitness())
     return Nodes(found["verdicts"], found["unfit"], held=upkeep.keeps(daemon.node.ledger, daemon.cluster.groups))
 
 
 async def _present(call: Call) -> outage.Present:
     daemon = call.daemon
-    holders = (await daemon.request("quorum", ""))["holders"]
-    silent = (await daemon.request("links", ""))["silent"]
+    holders = (await daemon.request(QueryQuorum()))["holders"]
+    silent = (await daemon.request(QueryLinks()))["silent"]
     named = daemon.node.ledger.voters
     answering = {
         name

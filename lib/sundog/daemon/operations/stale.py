@@ -6,8 +6,8 @@ from typing import Any, Callable, Mapping
 
 from sundog.config.model import Group
 from sundog.core.group import mirrors, staleness
-from sundog.core.lead import consent
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry
+from sundog.core.ledger.requests import AcceptDataLoss
 from sundog.daemon.answers.status import UnknownGroup, utc
 from sundog.daemon.loop import Daemon
 from sundog.daemon.operations import Answer, Call, one_line
@@ -57,7 +57,7 @@ async def accept_loss(call: Call, group: str, node: str, dry_run: bool, by: str)
     if node and node not in nodes:
         raise SundogError(f"{node} is not among the nodes of group {group}", f"choose one of {', '.join(nodes)}")
     if not dry_run:
-        call.asked(by, f"{consent.ACCEPT_LOSS} {group} {node}", group)
+        call.asked(by, f"accept-loss {group} {node}", group)
     await _until(daemon, lambda: _entry(daemon, group).state in (OFFLINE, ONLINE))
     entry = _entry(daemon, group)
     if entry.state != OFFLINE or not entry.devices:
@@ -65,7 +65,7 @@ async def accept_loss(call: Call, group: str, node: str, dry_run: bool, by: str)
     node, stale = _least_loss(await _ask_nodes(call, group, (node,) if node else nodes))
     if stale and not dry_run:
         tags = {f"pool {one['pool']}": tuple(one["tags"]) for one in stale}
-        await daemon.request(consent.ACCEPT_LOSS, group, node, str(entry.epoch), (), tags)
+        await daemon.request(AcceptDataLoss(group, node, entry.epoch, tags))
         for one in stale:
             daemon.tell(
                 "LOSS-ACCEPTED",

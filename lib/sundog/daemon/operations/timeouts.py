@@ -3,9 +3,9 @@
 import time
 
 from sundog.control.operations import BadRequest
-from sundog.core.lead import retiming
 from sundog.core.lead.upkeep import TOO_EARLY
 from sundog.core.ledger import formats
+from sundog.core.ledger.requests import ResetTimeouts, StretchTimeouts
 from sundog.core.ledger.timeouts import MOST_STRETCH, Stretch
 from sundog.daemon.answers.status import UnknownGroup
 from sundog.daemon.operations import Answer, Call, one_line
@@ -26,10 +26,10 @@ async def stretch(call: Call, factor: float, for_s: int, group: str, reason: str
     what = f"time-outs of {group}" if group else "time-outs"
     call.asked(by, f"reset {what}" if factor == 1 else f"stretch {what} {factor:g} times", group)
     if factor == 1:
-        return await call.daemon.request(retiming.UNSTRETCH, group)
+        return await call.daemon.request(ResetTimeouts(group))
     now = int(time.time())
     order = Stretch(float(factor), one_line(reason) or "no reason given", one_line(by) or "a program", now, now + for_s)
-    return await call.daemon.request(retiming.STRETCH, group, "", "", retiming.words(order))
+    return await call.daemon.request(StretchTimeouts(order, group))
 
 
 HANDLERS = {"stretch": stretch}

@@ -21,12 +21,12 @@ from sundog.config.smf_values import too_long
 from sundog.control.client import END
 from sundog.core.cause import codes
 from sundog.core.group import holdings
-from sundog.core.lead import requests
 from sundog.core.lead.upkeep import TOO_EARLY
 from sundog.core.ledger import formats
 from sundog.core.ledger.effects import FetchConfig
 from sundog.core.ledger.events import Configured, Event
 from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.requests import ApplyConfiguration, LeaderRequest, VacateNodes
 from sundog.core.vote import voters
 from sundog.daemon.groups.execute import Execution, Tell
 from sundog.daemon.groups.pausing import Pauses
@@ -52,7 +52,7 @@ LAID_OUT_WITHIN_S = 330.0  # more than svccfg is given
 
 Result = TypeVar("Result")
 Taken = tuple[Bundle, Cluster, Diff, Mapping[str, str]]
-Ask = Callable[..., Coroutine[Any, Any, Answer]]  # the fields of events.Requested, from `op` on
+Ask = Callable[[LeaderRequest], Coroutine[Any, Any, Answer]]
 
 
 class Outdated(SundogError):
@@ -289,7 +289,7 @@ class Settlement:
             between, change, Bundle(between.source, between.files), self.extensible(change, between)
         )
         with suppress(NotPermitted):  # a leader of the first release moves them without being asked
-            await self.ask(requests.VACATE, "", ",".join(leaving), "", ())
+            await self.ask(VacateNodes(tuple(leaving)))
         return answer
 
     async def propose(
@@ -302,23 +302,21 @@ class Settlement:
         self._asked.add(bundle.digest)
         self.shelf.put(bundle)
         names = voters.wanted(new)
-        groups = ",".join(change.removed + change.changed)
+        request = ApplyConfiguration(bundle.digest, change.removed + change.changed, live_groups=extends)
         if change.coming or change.going:
-            said = await self._ask_for_nodes(groups, ",".join(new.nodes), bundle.digest, names, extends)
-        else:
-            said = await self.ask(
-                "apply", groups, "", bundle.digest, names if names != voters.wanted(self.cluster) else (), extends
+            said = await self._ask_for_nodes(
+                replace(request, nodes=tuple(new.nodes), voters=names, changes_members=True)
             )
+        else:
+            said = await self.ask(replace(request, voters=names if names != voters.wanted(self.cluster) else ()))
         agreed = await self.agreed(bundle.digest)
         if self.ledger().config_digest != bundle.digest:
             agreed = ledger.config_version + 1  # a later change must not pass for this one
         return {"ok": True, "text": f"{said['text']}; {change}", "version": agreed}
 
-    async def _ask_for_nodes(
-        self, groups: str, nodes: str, digest: str, names: tuple[str, ...], extends: Mapping[str, tuple[str, ...]]
-    ) -> Answer:
+    async def _ask_for_nodes(self, request: ApplyConfiguration) -> Answer:
         try:
-            return await self.ask(requests.MEMBERS, groups, nodes, digest, names, extends)
+            return await self.ask(request)
         except NotPermitted as refused:
             if self.ledger().format >= formats.SECOND or refused.code != codes.UNKNOWN_GROUP:
                 raise

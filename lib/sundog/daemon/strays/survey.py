@@ -3,7 +3,6 @@
 import asyncio
 from typing import Any, Mapping
 
-from sundog.core.lead import upkeep
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import NEW, OFFLINE
 from sundog.daemon.coordinator import Coordinator
@@ -40,7 +39,7 @@ class StraySurvey:
     async def before(self, request: str, group: str) -> str:
         """As `check_all`, if the request lets groups start. `group` may be GROUP.RESOURCE."""
         is_offline = self._daemon.node.ledger.groups.get(group, NEW).state == OFFLINE
-        if request in (upkeep.RESUME, "start-cluster") or (request == "online" and is_offline):
+        if request in ("resume", "start-cluster") or (request == "online" and is_offline):
             return await self.check_all(group.partition(".")[0])
         return ""
 

@@ -12,6 +12,7 @@ from sundog.daemon.changes import preflight, restart
 from sundog.daemon.groups.findings import Seen
 from sundog.daemon.settings.bundle import NotKept
 from sundog.errors import SundogError
+from unit.core.earlier_leader import forget_requests
 from unit.daemon import test_three
 from unit.daemon.test_three import Task, three
 
@@ -103,7 +104,7 @@ def test_a_group_restarts_only_with_consent_and_where_it_ran(play, monkeypatch):
 @pytest.mark.parametrize("earlier, requests", [(False, 3), (True, 5)])
 def test_groups_restart_together_and_singly_under_an_earlier_leader(play, monkeypatch, earlier, requests):
     if earlier:
-        monkeypatch.setattr("sundog.core.lead.requests.EACH", {})
+        forget_requests(monkeypatch, "offline-each", "online-each", "clear-each")
 
     async def scene(cluster, ann):
         before = cluster["n3"].run.node.ledger

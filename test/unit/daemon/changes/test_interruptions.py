@@ -8,11 +8,22 @@ from simulation.drawn.placed import with_rules
 from sundog.control.rights import Denied, Rights, check_others
 from sundog.core.cause import codes
 from sundog.core.group.objections import Nodes
-from sundog.core.lead import whole
 from sundog.core.ledger import effects, events
+from sundog.core.ledger.requests import (
+    BeginMaintenance,
+    EndMaintenance,
+    MoveGroup,
+    OfflineGroup,
+    OfflineGroups,
+    OnlineGroup,
+    OnlineGroups,
+    QueryStandbys,
+    RestartGroup,
+    StopCluster,
+)
 from sundog.daemon.changes.preview import drained
 from unit.core.core_cell import CLUSTER, of
-from unit.core.test_upkeep import Site
+from unit.core.test_upkeep import PATCHING, Site
 
 ONE = {"uses": {"cpu": 1}}
 
@@ -36,48 +47,48 @@ class Shop(Site):
 )
 def test_groups_come_back_when_the_coordinator_dies_that_stopped_them_for_a_change(node, death):
     shop = Shop(db={"nodes": ["n2"]}, web={"after": ["db"]})
-    shop.ask("move", "web", "n2")
-    shop.ask("offline", "db", digest=node)
+    shop.ask(MoveGroup("web", "n2"))
+    shop.ask(OfflineGroup("db", restarter=node))
     assert shop.run(5.0).owners == ["db offline n2", "web offline n2"]
-    assert not shop.ask("suspend")[0]
+    assert not shop.ask(BeginMaintenance(PATCHING))[0]
     death(shop, node)
     assert shop.run(5.0).owners == ["db online n2", "web online n2"]
 
 
 @pytest.mark.parametrize(
-    "words, code", [(("offline", "web"), codes.OFFLINE_REQUESTED), ((whole.STOP,), codes.CLUSTER_STOPPED)]
+    "stop, code", [(OfflineGroup("web"), codes.OFFLINE_REQUESTED), (StopCluster(), codes.CLUSTER_STOPPED)]
 )
-def test_what_an_operator_stops_during_a_change_stays_offline(words, code):
+def test_what_an_operator_stops_during_a_change_stays_offline(stop, code):
     shop = Shop(web={})
-    shop.ask("offline", "web", digest="n3")
-    shop.ask(*words)
-    shop.ask("online", "web", "n1", digest="n3")
+    shop.ask(OfflineGroup("web", restarter="n3"))
+    shop.ask(stop)
+    shop.ask(OnlineGroup("web", "n1", restarter="n3"))
     assert (shop.dies("n3").entry().state, shop.entry().cause.code) == ("offline", code)
 
 
 def test_many_groups_stop_and_start_by_one_change_of_the_ledger_each():
     shop = Shop(db={}, web={"after": ["db"]}, mail={"nodes": ["n1", "n2"]})
-    assert shop.ask("offline-each", "db,mail,web", ",,", digest="n3")[0]
+    assert shop.ask(OfflineGroups(("db", "mail", "web"), restarter="n3"))[0]
     assert [shop.run(2.0).entry(name).restarter for name in ("db", "mail", "web")] == ["n3"] * 3
-    assert shop.ask("online-each", "db,mail,web", "n2,n3,n3", digest="n3")[0]
+    assert shop.ask(OnlineGroups({"db": "n2", "mail": "n3", "web": "n3"}, restarter="n3"))[0]
     assert shop.run(3.0).owners == ["db online n2", "mail offline n1", "web online n3"]
     assert len(shop.nodes["n2"].ledger.carried_out) == 2
 
 
 def test_a_group_keeps_its_room_during_a_restart():
     shop = Shop(1, db={"nodes": ["n1"], **ONE}, web={"nodes": ["n1"], **ONE})
-    shop.ask("offline", "db", digest="n3")
-    shop.run(2.0).ask("online", "db", "n1", digest="n3")
-    shop.ask("restart", "db")
+    shop.ask(OfflineGroup("db", restarter="n3"))
+    shop.run(2.0).ask(OnlineGroup("db", "n1", restarter="n3"))
+    shop.ask(RestartGroup("db"))
     assert shop.run(2.0).owners == ["db online n1", "web offline None"] and shop.entry("db").epoch == 3
 
 
 @pytest.mark.parametrize("in_use, epochs", [((), [2, 3]), (("db",), [1, 3]), (("web",), [1, 2])])
 def test_one_request_restarts_a_group_and_its_dependents_where_they_ran(in_use, epochs):
     shop = Shop(db={}, web={"after": ["db"]})
-    shop.ask("move", "web", "n3")
+    shop.ask(MoveGroup("web", "n3"))
     shop.in_use = in_use
-    assert shop.ask("restart", "db")[0]
+    assert shop.ask(RestartGroup("db"))[0]
     assert shop.run(3.0).owners == ["db online n1", "web online n3"]
     assert [shop.entry(name).epoch for name in ("db", "web")] == epochs
     with pytest.raises(Denied, match="also stops web"):
@@ -89,15 +100,15 @@ def test_one_request_restarts_a_group_and_its_dependents_where_they_ran(in_use, 
 @pytest.mark.parametrize("what", [{}, {"group": "web"}, {"node": "n1"}])
 def test_a_group_that_could_not_start_again_is_not_restarted(what):
     shop = Shop(web={"nodes": ["n1"]})
-    shop.ask("suspend", **what)
-    assert "would not start again" in shop.ask("restart", "web")[1] and not shop.stopped
+    shop.ask(BeginMaintenance(PATCHING, **what))
+    assert "would not start again" in shop.ask(RestartGroup("web"))[1] and not shop.stopped
 
 
 def test_a_drain_does_what_was_foretold():
     shop = Shop(3, a=ONE, b={**ONE, "together": ["a"]}, c=ONE, d={"nodes": ["n1"]}, e={"nodes": ["n2"], **ONE})
     targets, stays = drained(shop.cluster, Nodes(), shop.nodes["n2"].ledger, "n1")
     assert list(targets.items()) == [("c", "n2"), ("a", "n3"), ("b", "n3")] and stays == {"d": "n1: it is drained"}
-    shop.ask("suspend", node="n1")
+    shop.ask(BeginMaintenance(PATCHING, node="n1"))
     shop.run(4.0)
     assert {name: shop.entry(name).owner for name in shop.stopped} == targets
 
@@ -107,11 +118,11 @@ def test_the_leader_tells_at_once_which_groups_have_lost_their_standby(asker):
     shop = Shop(1, db={"nodes": ["n1", "n2"], **ONE}, web={"nodes": ["n3", "n2"], **ONE})
 
     def alone(ask):
-        shop.happen(asker, events.Requested(ask, "standbys", ""))
+        shop.happen(asker, events.Requested(ask, QueryStandbys()))
         return of(effects.AnswerRequest, shop.run(0.01).done[asker])[-1].findings.verdicts
 
     assert alone("first") == {}
-    shop.ask("move", "web", "n2")
+    shop.ask(MoveGroup("web", "n2"))
     shop.run(2.0)
     assert alone("second") == {"db": "n2: too little cpu is free"}
 
@@ -119,20 +130,20 @@ def test_the_leader_tells_at_once_which_groups_have_lost_their_standby(asker):
 def test_a_drain_spares_the_partner_of_a_group_in_use_until_it_is_asked_for_again():
     shop = Shop(db={}, web={"together": ["db"]})
     shop.in_use = ("db",)
-    shop.ask("suspend", node="n1")
+    shop.ask(BeginMaintenance(PATCHING, node="n1"))
     assert shop.run(5.0).owners == ["db online n1", "web online n1"] and shop.stopped.count("web") == 1
-    assert "partners would have to move" in shop.ask("restart", "web")[1]
+    assert "partners would have to move" in shop.ask(RestartGroup("web"))[1]
     shop.in_use = ()
-    shop.ask("suspend", node="n1")
+    shop.ask(BeginMaintenance(PATCHING, node="n1"))
     assert shop.run(3.0).owners == ["db online n2", "web online n2"]
 
 
 def test_resume_refuses_a_mistyped_name_and_names_what_is_left():
     shop = Shop(web={})
-    assert shop.ask("resume", node="n9") == (False, "there is no node n9")
-    shop.ask("suspend", node="n3")
-    shop.ask("suspend")
+    assert shop.ask(EndMaintenance(node="n9")) == (False, "there is no node n9")
+    shop.ask(BeginMaintenance(PATCHING, node="n3"))
+    shop.ask(BeginMaintenance(PATCHING))
     bobs = replace(shop.nodes["n2"].ledger.upkeep[""], by="bob")
-    assert shop.ask("suspend", entry=bobs)[1].endswith("this replaces: patching (ann on n1)")
-    assert shop.ask("resume", "web")[1].endswith("still in maintenance: the cluster")
-    assert shop.ask("resume")[1].endswith("still in maintenance: node n3")
+    assert shop.ask(BeginMaintenance(bobs))[1].endswith("this replaces: patching (ann on n1)")
+    assert shop.ask(EndMaintenance("web"))[1].endswith("still in maintenance: the cluster")
+    assert shop.ask(EndMaintenance())[1].endswith("still in maintenance: node n3")

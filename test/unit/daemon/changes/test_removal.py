@@ -8,6 +8,7 @@ from sundog.config import limits
 from sundog.config.edit import without_node
 from sundog.core.ledger import formats
 from sundog.daemon.changes import removal
+from unit.core.earlier_leader import forget_requests
 from unit.daemon.changes.test_commands import play  # noqa: F401
 
 pytestmark = pytest.mark.slow
@@ -63,7 +64,7 @@ def test_a_removal_that_cannot_finish_is_refused_before_anything_moves(play):  #
 @pytest.fixture
 def earlier_leader(monkeypatch):
     monkeypatch.setattr(formats, "NEWEST", formats.SECOND)
-    monkeypatch.setattr(removal.departure, "OPS", ())
+    forget_requests(monkeypatch, "depart", "stay")
 
 
 def test_under_an_earlier_leader_one_request_removes_a_node_although_its_client_has_gone(play, earlier_leader):  # noqa: F811

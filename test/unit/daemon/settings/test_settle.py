@@ -90,8 +90,8 @@ class Scene:
     def active(self) -> tuple[str, ...]:
         return self.running
 
-    async def ask(self, *words: Any) -> dict[str, Any]:
-        self.asked.append(words[3])
+    async def ask(self, request: Any) -> dict[str, Any]:
+        self.asked.append(getattr(request, "digest", ""))
         return {"ok": True, "text": ""}
 
     async def apply(self, source: str) -> dict[str, Any]:

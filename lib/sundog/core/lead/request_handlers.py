@@ -1,0 +1,308 @@
+"""The leader's table of requests: one handler for each request class. Pure.
+
+A handler returns the reply with the ledger after the request. It may also leave notes in the draft or the view, which
+later steps of the plan act on. QueryStandbys has no handler here, because it is answered without a plan.
+"""
+
+from dataclasses import dataclass
+from typing import Any, Callable, Mapping, Optional, Union
+
+from sundog.core.group import placement
+from sundog.core.lead import (
+    consent,
+    departure,
+    detaching,
+    fence_requests,
+    links,
+    parting,
+    probation,
+    repairs,
+    replacement,
+    requests,
+    retiming,
+    upkeep,
+    whole,
+)
+from sundog.core.lead.draft import Draft, View
+from sundog.core.lead.requests import Outcome
+from sundog.core.ledger import formats
+from sundog.core.ledger.findings import Findings
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.requests import (
+    AcceptDataLoss,
+    AcceptIdentity,
+    ApplyConfiguration,
+    AttachNode,
+    BatchRequest,
+    BeginMaintenance,
+    BeginProbation,
+    CancelRemoval,
+    ClearFailures,
+    ClearGroups,
+    ConfirmFence,
+    DetachNode,
+    EndMaintenance,
+    EndProbation,
+    FenceNode,
+    GroupRequest,
+    HandOverGroup,
+    MoveGroup,
+    OfflineGroup,
+    OfflineGroups,
+    OnlineGroup,
+    OnlineGroups,
+    OpenFailbackWindow,
+    PrepareRemoval,
+    QueryFitness,
+    QueryLinks,
+    QueryPlacement,
+    QueryQuorum,
+    QueryShutdown,
+    ReplaceNode,
+    RequestEnvelope,
+    ResetTimeouts,
+    RestartGroup,
+    StartCluster,
+    StopCluster,
+    StretchTimeouts,
+    UnknownRequest,
+    VacateNodes,
+)
+from sundog.core.member import join
+from sundog.core.vote import electorate
+
+
+@dataclass(frozen=True)
+class RequestContext:
+    """What a handler may use beside its request."""
+
+    view: View
+    draft: Draft
+    nodes: placement.Nodes
+    present: electorate.Present
+    base_digest: str  # as in RequestEnvelope
+
+    @property
+    def ledger(self) -> Ledger:
+        return self.draft.ledger
+
+
+def carry_out(
+    envelope: RequestEnvelope, view: View, draft: Draft, nodes: placement.Nodes, present: electorate.Present
+) -> Outcome:
+    """Run the handler of a request, unless the ledger shows that the request was carried out before."""
+    if envelope.id in draft.ledger.carried_out:
+        # It comes again where its answer is lost and the leader dies: what was asked after it is not undone.
+        return Outcome(draft.ledger, True, "it was carried out already")
+    context = RequestContext(view, draft, nodes, present, envelope.base_digest)
+    return _HANDLERS[type(envelope.request)](envelope.request, context)
+
+
+# ---- groups
+
+
+def _handle_group(request: GroupRequest, context: RequestContext) -> Outcome:
+    return requests.carry_out(request, context.ledger, context.view.cluster.groups.get(request.group), context.nodes)
+
+
+def _handle_batch(request: BatchRequest, context: RequestContext) -> Outcome:
+    return requests.for_each(request, context.ledger, context.view.cluster.groups, context.nodes)
+
+
+def _clear_group(request: ClearFailures, context: RequestContext) -> Outcome:
+    repairs.end_pauses((request.group,), context.view)
+    return _handle_group(request, context)
+
+
+def _clear_groups(request: ClearGroups, context: RequestContext) -> Outcome:
+    repairs.end_pauses(tuple(request.nodes), context.view)
+    return _handle_batch(request, context)
+
+
+def _accept_data_loss(request: AcceptDataLoss, context: RequestContext) -> Outcome:
+    return consent.carry_out(request, context.ledger, context.view.cluster.groups.get(request.group), context.nodes)
+
+
+def _stop_or_start_cluster(request: Union[StopCluster, StartCluster], context: RequestContext) -> Outcome:
+    return whole.carry_out(request, context.view.cluster, context.ledger)
+
+
+def _open_failback_window(request: OpenFailbackWindow, context: RequestContext) -> Outcome:
+    context.draft.windows.update(request.groups)
+    return Outcome(context.ledger, True, "")
+
+
+# ---- the configuration
+
+
+def _apply_configuration(request: ApplyConfiguration, context: RequestContext) -> Outcome:
+    refused = _check_new_members(request.nodes, context) if request.changes_members else None
+    return refused or requests.apply_configuration(request, context.base_digest, context.ledger, context.present)
+
+
+def _change_probation(request: Union[BeginProbation, EndProbation], context: RequestContext) -> Outcome:
+    return Outcome(probation.carried_out(request, context.ledger), True, "")
+
+
+def _check_new_members(nodes: tuple[str, ...], context: RequestContext) -> Optional[Outcome]:
+    """Return the refusal of a configuration with exactly these nodes, or None."""
+    return _too_early(context.view, context.ledger, nodes) or _not_clean(context.view, context.ledger, nodes)
+
+
+def _too_early(view: View, ledger: Ledger, nodes: tuple[str, ...]) -> Optional[Outcome]:
+    """The refusal where a node does not know that others come or go.
+
+    One that is away matters where one comes: back, and leading, it would not hear that, nor have it fenced.
+    """
+    if ledger.format >= formats.SECOND:
+        return None
+    gone = requests.gone(nodes, ledger)
+    comes = not nodes or any(name not in ledger.members for name in nodes)
+    old = [
+        node
+        for node, newest in view.shown_formats().items()
+        if newest < formats.SECOND
+        and node in ledger.members
+        and (ledger.members[node].joined or (comes and node not in gone))
+    ]
+    if not old:
+        return None
+    return Outcome(
+        ledger,
+        False,
+        f"{', '.join(old)}: not heard yet, or of an earlier version",
+        "sundog log tells it with FORMAT; a host that stays away is taken out first",
+    )
+
+
+def _not_clean(view: View, ledger: Ledger, nodes: tuple[str, ...]) -> Optional[Outcome]:
+    """The refusal of a configuration without a node that has something active without right.
+
+    Nobody listens to it once it is out, and what it has would start elsewhere.
+    """
+    timing = view.cluster.timing
+    for node in requests.gone(nodes, ledger):
+        peer = view.peers.peers.get(node)
+        beat = None if peer is None else peer.beat
+        silent = (
+            beat is None
+            or view.proofs.over(node, beat.boot_id)
+            or view.now >= view.peers.spoke_at(node, beat.boot_id) + timing.timeout_s
+        )
+        wrong = [] if beat is None or silent else join.unclean(node, beat, ledger)
+        if wrong or join.has_yet_to_say(view.now, node, ledger, view.peers, timing):
+            what = f"{', '.join(wrong)} active there without right" if wrong else "it has yet to say what is active"
+            return Outcome(
+                ledger,
+                False,
+                f"{node} cannot leave the cluster yet: {what}",
+                "do the same again when that has stopped, or the host is off: sundog log",
+            )
+    return None
+
+
+# ---- nodes
+
+
+def _vacate_nodes(request: VacateNodes, context: RequestContext) -> Outcome:
+    context.draft.vacated.update(request.nodes)
+    upkeep.try_soon(context.view, context.draft)
+    return Outcome(context.ledger, True, "")
+
+
+def _prepare_removal(request: PrepareRemoval, context: RequestContext) -> Outcome:
+    refused = _check_new_members(request.remaining, context)
+    return departure.carry_out(
+        request, context.base_digest, context.view, context.draft, context.nodes, context.present, refused
+    )
+
+
+def _cancel_removal(request: CancelRemoval, context: RequestContext) -> Outcome:
+    departure.cancel(request.nodes, context.view)
+    return Outcome(context.ledger, True, "")
+
+
+def _replace_node(request: ReplaceNode, context: RequestContext) -> Outcome:
+    return replacement.carry_out(request, context.base_digest, context.view, context.ledger)
+
+
+def _detach_or_attach(request: Union[DetachNode, AttachNode], context: RequestContext) -> Outcome:
+    return detaching.carry_out(request, context.ledger)
+
+
+def _fence_or_confirm(request: Union[FenceNode, ConfirmFence], context: RequestContext) -> Outcome:
+    return fence_requests.carry_out(request, context.view, context.draft)
+
+
+# ---- maintenance and timeouts
+
+
+def _begin_maintenance(request: BeginMaintenance, context: RequestContext) -> Outcome:
+    upkeep.try_again(request, context.view, context.ledger)
+    return upkeep.carry_out(request, context.view.cluster, context.ledger, context.nodes)
+
+
+def _end_maintenance(request: EndMaintenance, context: RequestContext) -> Outcome:
+    return upkeep.carry_out(request, context.view.cluster, context.ledger, context.nodes)
+
+
+def _change_timeouts(request: Union[StretchTimeouts, ResetTimeouts], context: RequestContext) -> Outcome:
+    return retiming.carry_out(request, context.view.cluster, context.ledger)
+
+
+# ---- queries
+
+
+def _report_quorum(request: QueryQuorum, context: RequestContext) -> Outcome:
+    return requests.answered(request, context.ledger, context.present.findings)
+
+
+def _report_links(request: QueryLinks, context: RequestContext) -> Outcome:
+    return requests.answered(request, context.ledger, links.findings(context.view))
+
+
+def _report_fitness(request: QueryFitness, context: RequestContext) -> Outcome:
+    return requests.answered(request, context.ledger, Findings(context.nodes.down, unfit=context.nodes.unfit))
+
+
+def _report_shutdown(request: QueryShutdown, context: RequestContext) -> Outcome:
+    return parting.answer(request, context.view, context.ledger, context.present)
+
+
+_HANDLERS: Mapping[type, Callable[[Any, RequestContext], Outcome]] = {
+    OnlineGroup: _handle_group,
+    OfflineGroup: _handle_group,
+    MoveGroup: _handle_group,
+    HandOverGroup: _handle_group,
+    RestartGroup: _handle_group,
+    AcceptIdentity: _handle_group,
+    ClearFailures: _clear_group,
+    AcceptDataLoss: _accept_data_loss,
+    OnlineGroups: _handle_batch,
+    OfflineGroups: _handle_batch,
+    ClearGroups: _clear_groups,
+    StopCluster: _stop_or_start_cluster,
+    StartCluster: _stop_or_start_cluster,
+    OpenFailbackWindow: _open_failback_window,
+    ApplyConfiguration: _apply_configuration,
+    BeginProbation: _change_probation,
+    EndProbation: _change_probation,
+    VacateNodes: _vacate_nodes,
+    PrepareRemoval: _prepare_removal,
+    CancelRemoval: _cancel_removal,
+    ReplaceNode: _replace_node,
+    DetachNode: _detach_or_attach,
+    AttachNode: _detach_or_attach,
+    FenceNode: _fence_or_confirm,
+    ConfirmFence: _fence_or_confirm,
+    BeginMaintenance: _begin_maintenance,
+    EndMaintenance: _end_maintenance,
+    StretchTimeouts: _change_timeouts,
+    ResetTimeouts: _change_timeouts,
+    QueryPlacement: _handle_group,
+    QueryQuorum: _report_quorum,
+    QueryLinks: _report_links,
+    QueryFitness: _report_fitness,
+    QueryShutdown: _report_shutdown,
+    UnknownRequest: _handle_group,
+}

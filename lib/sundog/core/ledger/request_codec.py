@@ -1,0 +1,261 @@
+"""Converts typed requests to and from `frames.Ask`, their form on the wire.
+
+`Ask` has the same few fields for all requests, and their meaning depends on `op`. Nodes of different versions exchange
+it, so the layouts in this module never change. No other module reads or fills these fields.
+
+Decoding never fails. An unknown `op` becomes UnknownRequest, an unreadable record becomes None, and an unreadable
+number becomes one that matches nothing in the ledger. The leader's handlers answer those without a change.
+"""
+
+import math
+from dataclasses import replace
+from typing import Any, Callable, Mapping, Optional
+
+from sundog.core.cause.cutting import shortened
+from sundog.core.ledger import requests
+from sundog.core.ledger.frames import Ask
+from sundog.core.ledger.requests import LeaderRequest, RequestEnvelope
+from sundog.core.ledger.timeouts import Stretch
+from sundog.core.ledger.upkeep import Upkeep
+
+_INVALID_NUMBER = -1  # no epoch, configuration version or end time has this value
+_MAX_REASON = 100  # characters
+_MAX_AUTHOR = 50
+
+
+def encode(envelope: RequestEnvelope) -> Ask:
+    """Return the wire form of a request."""
+    return replace(_encode_request(envelope.request), ask=envelope.id, base=envelope.base_digest)
+
+
+def decode(ask: Ask) -> RequestEnvelope:
+    """Return the typed form of a request from any version."""
+    decoder = _DECODERS.get(ask.op)
+    request = requests.UnknownRequest(ask.op, ask.group) if decoder is None else decoder(ask)
+    return RequestEnvelope(ask.ask, request, ask.base)
+
+
+def parse_command(name: str, group: str = "", node: str = "") -> LeaderRequest:
+    """Return the request for an operator's command, such as "move-anyway". Commands have the names of the wire."""
+    return decode(Ask("", name, group, node)).request
+
+
+def name_of(request: LeaderRequest) -> str:
+    """Return the name that the request has on the wire."""
+    return _encode_request(request).op
+
+
+def subject_of(request: LeaderRequest) -> dict[str, str]:
+    """Return the keys "group" and "node" with the names in the request, joined by commas. Omit an empty one."""
+    ask = _encode_request(request)
+    return {key: names for key, names in (("group", ask.group), ("node", ask.node)) if names}
+
+
+def _encode_request(request: LeaderRequest) -> Ask:
+    return _ENCODERS[type(request)](request)
+
+
+# ---- fields
+
+
+def _join(names: tuple[str, ...]) -> str:
+    return ",".join(names)
+
+
+def _split(names: str) -> tuple[str, ...]:
+    return tuple(names.split(",")) if names else ()
+
+
+def _decode_batch(ask: Ask) -> dict[str, str]:
+    """Return group -> node. `group` and `node` are lists of the same length, and a node may be empty."""
+    return dict(zip(ask.group.split(","), ask.node.split(",")))
+
+
+def _encode_batch(op: str, nodes: Mapping[str, str], restarter: str) -> Ask:
+    return Ask("", op, ",".join(nodes), ",".join(nodes.values()), restarter)
+
+
+def _decode_number(text: str) -> int:
+    """Accept only the spelling that `str` gives a number."""
+    try:
+        number = int(text)
+    except ValueError:
+        return _INVALID_NUMBER
+    return number if str(number) == text else _INVALID_NUMBER
+
+
+def _encode_expiry(expired_at: Optional[int]) -> str:
+    return "" if expired_at is None else str(expired_at)
+
+
+def _decode_expiry(text: str) -> Optional[int]:
+    return _decode_number(text) if text else None
+
+
+def encode_incarnation(incarnation: Optional[int]) -> tuple[str, ...]:
+    """Return a coordinator's incarnation as `Ask.voters` carries it."""
+    return () if incarnation is None else (str(incarnation),)
+
+
+def _decode_incarnation(values: tuple[str, ...]) -> Optional[int]:
+    try:
+        return int(values[0]) if values else None
+    except ValueError:
+        return None
+
+
+def encode_maintenance(record: Optional[Upkeep]) -> tuple[str, ...]:
+    """Return a maintenance record as `Ask.voters` carries it."""
+    if record is None:
+        return ()
+    return (record.reason, record.by, str(record.since), str(record.until), "fails-over" if record.fails_over else "")
+
+
+def _decode_maintenance(values: tuple[str, ...]) -> Optional[Upkeep]:
+    """The receiver shortens the texts of a maintenance record."""
+    try:
+        reason, by, since, until, fails_over = values
+        return Upkeep(
+            shortened(reason, _MAX_REASON), shortened(by, _MAX_AUTHOR), int(since), int(until), bool(fails_over)
+        )
+    except ValueError:
+        return None
+
+
+def encode_stretch(stretch: Optional[Stretch]) -> tuple[str, ...]:
+    """Return a timeout multiplier as `Ask.voters` carries it. The sender shortens its texts."""
+    if stretch is None:
+        return ()
+    return (
+        str(stretch.factor),
+        shortened(stretch.reason, _MAX_REASON),
+        shortened(stretch.by, _MAX_AUTHOR),
+        str(stretch.since),
+        str(stretch.until),
+    )
+
+
+def _decode_stretch(values: tuple[str, ...]) -> Optional[Stretch]:
+    try:
+        factor, reason, by, since, until = values
+        stretch = Stretch(float(factor), reason, by, int(since), int(until))
+    except ValueError:
+        return None
+    return stretch if math.isfinite(stretch.factor) else None  # a ledger with NaN or infinity cannot be stored
+
+
+def _decode_apply(ask: Ask, changes_members: bool) -> requests.ApplyConfiguration:
+    return requests.ApplyConfiguration(
+        ask.digest, _split(ask.group), _split(ask.node), ask.voters, ask.extends, changes_members
+    )
+
+
+# ---- layouts. The positional fields of Ask are: ask, op, group, node, digest, voters.
+
+_ENCODERS: Mapping[type, Callable[[Any], Ask]] = {
+    requests.OnlineGroup: lambda one: Ask("", "online", one.group, one.node, one.restarter),
+    requests.OfflineGroup: lambda one: Ask(
+        "", "offline-anyway" if one.force else "offline", one.group, digest=one.restarter
+    ),
+    requests.MoveGroup: lambda one: Ask("", "move-anyway" if one.force else "move", one.group, one.node),
+    requests.HandOverGroup: lambda one: Ask("", "leave" if one.force else "leave-gently", one.group, one.node),
+    requests.RestartGroup: lambda one: Ask("", "restart", one.group),
+    requests.ClearFailures: lambda one: Ask("", "clear", one.group, one.node),
+    requests.AcceptIdentity: lambda one: Ask("", "accept", one.group),
+    requests.AcceptDataLoss: lambda one: Ask(
+        "", "accept-loss", one.group, one.node, str(one.epoch), extends=one.device_tags
+    ),
+    requests.OnlineGroups: lambda one: _encode_batch("online-each", one.nodes, one.restarter),
+    requests.OfflineGroups: lambda one: _encode_batch("offline-each", dict.fromkeys(one.groups, ""), one.restarter),
+    requests.ClearGroups: lambda one: _encode_batch("clear-each", one.nodes, one.restarter),
+    requests.StopCluster: lambda one: Ask("", "stop-cluster-anyway" if one.force else "stop-cluster"),
+    requests.StartCluster: lambda one: Ask("", "start-cluster"),
+    requests.OpenFailbackWindow: lambda one: Ask("", "failback-window", _join(one.groups)),
+    requests.ApplyConfiguration: lambda one: Ask(
+        "",
+        "apply-members" if one.changes_members else "apply",
+        _join(one.changed_groups),
+        _join(one.nodes),
+        one.digest,
+        one.voters,
+        extends=one.live_groups,
+    ),
+    requests.BeginProbation: lambda one: Ask("", "probation-begin", _join(one.groups), digest=one.mark),
+    requests.EndProbation: lambda one: Ask("", "probation-end", _join(one.groups), digest=one.mark),
+    requests.VacateNodes: lambda one: Ask("", "vacate", node=_join(one.nodes)),
+    requests.PrepareRemoval: lambda one: Ask(
+        "", "depart", _join(one.stopped_groups), _join(one.remaining), _join(one.leaving), one.voters
+    ),
+    requests.CancelRemoval: lambda one: Ask("", "stay", digest=_join(one.nodes)),
+    requests.ReplaceNode: lambda one: Ask(
+        "", "replace-node-check" if one.dry_run else "replace-node", node=one.node, digest=str(one.config_version)
+    ),
+    requests.DetachNode: lambda one: Ask("", "detach", "", one.node, one.boot_id, encode_incarnation(one.incarnation)),
+    requests.AttachNode: lambda one: Ask("", "attach", "", one.node, one.boot_id, encode_incarnation(one.incarnation)),
+    requests.FenceNode: lambda one: Ask("", "fence-forced" if one.force else "fence", "", one.node, one.boot_id),
+    requests.ConfirmFence: lambda one: Ask("", "fence-confirm", "", one.node, one.boot_id),
+    requests.BeginMaintenance: lambda one: Ask(
+        "", "suspend", one.group, one.node, voters=encode_maintenance(one.record)
+    ),
+    requests.EndMaintenance: lambda one: Ask(
+        "", "resume", one.group, one.node, _encode_expiry(one.expired_at), encode_maintenance(one.record)
+    ),
+    requests.StretchTimeouts: lambda one: Ask("", "stretch", one.group, voters=encode_stretch(one.stretch)),
+    requests.ResetTimeouts: lambda one: Ask("", "unstretch", one.group, digest=_encode_expiry(one.expired_at)),
+    requests.QueryPlacement: lambda one: Ask("", "explain", one.group),
+    requests.QueryQuorum: lambda one: Ask("", "quorum"),
+    requests.QueryLinks: lambda one: Ask("", "links"),
+    requests.QueryFitness: lambda one: Ask("", "fitness"),
+    requests.QueryStandbys: lambda one: Ask("", "standbys"),
+    requests.QueryShutdown: lambda one: Ask("", "retire", node=one.node),
+    requests.UnknownRequest: lambda one: Ask("", one.name, one.group),
+}
+
+_DECODERS: Mapping[str, Callable[[Ask], LeaderRequest]] = {
+    "online": lambda ask: requests.OnlineGroup(ask.group, ask.node, restarter=ask.digest),
+    "offline": lambda ask: requests.OfflineGroup(ask.group, restarter=ask.digest),
+    "offline-anyway": lambda ask: requests.OfflineGroup(ask.group, force=True, restarter=ask.digest),
+    "move": lambda ask: requests.MoveGroup(ask.group, ask.node),
+    "move-anyway": lambda ask: requests.MoveGroup(ask.group, ask.node, force=True),
+    "leave-gently": lambda ask: requests.HandOverGroup(ask.group, ask.node),
+    "leave": lambda ask: requests.HandOverGroup(ask.group, ask.node, force=True),
+    "restart": lambda ask: requests.RestartGroup(ask.group),
+    "clear": lambda ask: requests.ClearFailures(ask.group, ask.node),
+    "accept": lambda ask: requests.AcceptIdentity(ask.group),
+    "accept-loss": lambda ask: requests.AcceptDataLoss(ask.group, ask.node, _decode_number(ask.digest), ask.extends),
+    "online-each": lambda ask: requests.OnlineGroups(_decode_batch(ask), restarter=ask.digest),
+    "offline-each": lambda ask: requests.OfflineGroups(tuple(_decode_batch(ask)), restarter=ask.digest),
+    "clear-each": lambda ask: requests.ClearGroups(_decode_batch(ask), restarter=ask.digest),
+    "stop-cluster": lambda ask: requests.StopCluster(),
+    "stop-cluster-anyway": lambda ask: requests.StopCluster(force=True),
+    "start-cluster": lambda ask: requests.StartCluster(),
+    "failback-window": lambda ask: requests.OpenFailbackWindow(_split(ask.group)),
+    "apply": lambda ask: _decode_apply(ask, changes_members=False),
+    "apply-members": lambda ask: _decode_apply(ask, changes_members=True),
+    "probation-begin": lambda ask: requests.BeginProbation(_split(ask.group), mark=ask.digest),
+    "probation-end": lambda ask: requests.EndProbation(_split(ask.group), mark=ask.digest),
+    "vacate": lambda ask: requests.VacateNodes(_split(ask.node)),
+    "depart": lambda ask: requests.PrepareRemoval(
+        leaving=_split(ask.digest), remaining=_split(ask.node), voters=ask.voters, stopped_groups=_split(ask.group)
+    ),
+    "stay": lambda ask: requests.CancelRemoval(_split(ask.digest)),
+    "replace-node": lambda ask: requests.ReplaceNode(ask.node, _decode_number(ask.digest)),
+    "replace-node-check": lambda ask: requests.ReplaceNode(ask.node, _decode_number(ask.digest), dry_run=True),
+    "detach": lambda ask: requests.DetachNode(ask.node, ask.digest, _decode_incarnation(ask.voters)),
+    "attach": lambda ask: requests.AttachNode(ask.node, ask.digest, _decode_incarnation(ask.voters)),
+    "fence": lambda ask: requests.FenceNode(ask.node, boot_id=ask.digest),
+    "fence-forced": lambda ask: requests.FenceNode(ask.node, boot_id=ask.digest, force=True),
+    "fence-confirm": lambda ask: requests.ConfirmFence(ask.node, boot_id=ask.digest),
+    "suspend": lambda ask: requests.BeginMaintenance(_decode_maintenance(ask.voters), ask.group, ask.node),
+    "resume": lambda ask: requests.EndMaintenance(
+        ask.group, ask.node, _decode_expiry(ask.digest), _decode_maintenance(ask.voters)
+    ),
+    "stretch": lambda ask: requests.StretchTimeouts(_decode_stretch(ask.voters), ask.group),
+    "unstretch": lambda ask: requests.ResetTimeouts(ask.group, _decode_expiry(ask.digest)),
+    "explain": lambda ask: requests.QueryPlacement(ask.group),
+    "quorum": lambda ask: requests.QueryQuorum(),
+    "links": lambda ask: requests.QueryLinks(),
+    "fitness": lambda ask: requests.QueryFitness(),
+    "standbys": lambda ask: requests.QueryStandbys(),
+    "retire": lambda ask: requests.QueryShutdown(ask.node),
+}

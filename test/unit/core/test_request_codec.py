@@ -1,0 +1,196 @@
+"""Typed requests have the bytes that earlier versions send and read, and a bad request never stops the leader."""
+
+from typing import get_args
+
+import pytest
+
+from sundog.core.cause import codes
+from sundog.core.ledger import effects, request_codec, requests
+from sundog.core.ledger.events import Heard
+from sundog.core.ledger.frames import Ask, Told
+from sundog.core.ledger.requests import RequestEnvelope
+from sundog.core.ledger.timeouts import Stretch
+from sundog.core.ledger.upkeep import Upkeep
+from sundog.link.codec import pack_body, unpack_body
+from unit.core.core_cell import CLUSTER, Cell, of
+
+RECORD = Upkeep("patch", "ann", 10, 70, True)
+#: Recorded from the code before requests had classes. Nodes of different versions exchange these: never change one.
+WIRE = [
+    (requests.OnlineGroup("web"), b'j["Ask",["n1:1","online","web","","",[],"old"]]'),
+    (requests.OnlineGroup("web", "n2", restarter="n3"), b'j["Ask",["n1:1","online","web","n2","n3",[],"old"]]'),
+    (requests.OfflineGroup("web", restarter="n3"), b'j["Ask",["n1:1","offline","web","","n3",[],"old"]]'),
+    (requests.OfflineGroup("web", force=True), b'j["Ask",["n1:1","offline-anyway","web","","",[],"old"]]'),
+    (requests.MoveGroup("web", "n2"), b'j["Ask",["n1:1","move","web","n2","",[],"old"]]'),
+    (requests.MoveGroup("web", force=True), b'j["Ask",["n1:1","move-anyway","web","","",[],"old"]]'),
+    (requests.HandOverGroup("web"), b'j["Ask",["n1:1","leave-gently","web","","",[],"old"]]'),
+    (requests.HandOverGroup("web", "n2", force=True), b'j["Ask",["n1:1","leave","web","n2","",[],"old"]]'),
+    (requests.RestartGroup("web"), b'j["Ask",["n1:1","restart","web","","",[],"old"]]'),
+    (requests.ClearFailures("web", "n2"), b'j["Ask",["n1:1","clear","web","n2","",[],"old"]]'),
+    (requests.AcceptIdentity("web"), b'j["Ask",["n1:1","accept","web","","",[],"old"]]'),
+    (
+        requests.AcceptDataLoss("web", "n2", 3, {"pool tank": ("a", "b")}),
+        b'j["Ask",["n1:1","accept-loss","web","n2","3",[],"old",{"pool tank":["a","b"]}]]',
+    ),
+    (
+        requests.OnlineGroups({"db": "", "web": "n2"}, "n3"),
+        b'j["Ask",["n1:1","online-each","db,web",",n2","n3",[],"old"]]',
+    ),
+    (requests.OfflineGroups(("db", "web"), "n3"), b'j["Ask",["n1:1","offline-each","db,web",",","n3",[],"old"]]'),
+    (requests.ClearGroups({"db": "", "web": ""}, "n3"), b'j["Ask",["n1:1","clear-each","db,web",",","n3",[],"old"]]'),
+    (requests.StopCluster(), b'j["Ask",["n1:1","stop-cluster","","","",[],"old"]]'),
+    (requests.StopCluster(force=True), b'j["Ask",["n1:1","stop-cluster-anyway","","","",[],"old"]]'),
+    (requests.StartCluster(), b'j["Ask",["n1:1","start-cluster","","","",[],"old"]]'),
+    (requests.OpenFailbackWindow(("db", "web")), b'j["Ask",["n1:1","failback-window","db,web","","",[],"old"]]'),
+    (
+        requests.ApplyConfiguration("new", ("db", "web"), live_groups={"web": ("pool tank",)}),
+        b'j["Ask",["n1:1","apply","db,web","","new",[],"old",{"web":["pool tank"]}]]',
+    ),
+    (
+        requests.ApplyConfiguration("new", nodes=("n1", "n2"), voters=("n1", "disk1"), changes_members=True),
+        b'j["Ask",["n1:1","apply-members","","n1,n2","new",["n1","disk1"],"old"]]',
+    ),
+    (
+        requests.BeginProbation(("db", "web"), "n3/7"),
+        b'j["Ask",["n1:1","probation-begin","db,web","","n3/7",[],"old"]]',
+    ),
+    (requests.EndProbation(("web",), "n3/7"), b'j["Ask",["n1:1","probation-end","web","","n3/7",[],"old"]]'),
+    (requests.VacateNodes(("n2", "n3")), b'j["Ask",["n1:1","vacate","","n2,n3","",[],"old"]]'),
+    (
+        requests.PrepareRemoval(("n3", "n4"), ("n1", "n2"), ("n1", "disk1"), ("db", "web")),
+        b'j["Ask",["n1:1","depart","db,web","n1,n2","n3,n4",["n1","disk1"],"old"]]',
+    ),
+    (requests.CancelRemoval(("n3", "n4")), b'j["Ask",["n1:1","stay","","","n3,n4",[],"old"]]'),
+    (requests.CancelRemoval(), b'j["Ask",["n1:1","stay","","","",[],"old"]]'),
+    (requests.ReplaceNode("n2", 7), b'j["Ask",["n1:1","replace-node","","n2","7",[],"old"]]'),
+    (requests.ReplaceNode("n2", 7, dry_run=True), b'j["Ask",["n1:1","replace-node-check","","n2","7",[],"old"]]'),
+    (requests.DetachNode("n2", "b1", 4096), b'j["Ask",["n1:1","detach","","n2","b1",["4096"],"old"]]'),
+    (requests.AttachNode("n2", "b1", 4097), b'j["Ask",["n1:1","attach","","n2","b1",["4097"],"old"]]'),
+    (requests.FenceNode("n2", "b1"), b'j["Ask",["n1:1","fence","","n2","b1",[],"old"]]'),
+    (requests.FenceNode("n2", "b1", force=True), b'j["Ask",["n1:1","fence-forced","","n2","b1",[],"old"]]'),
+    (requests.ConfirmFence("n2", "b1"), b'j["Ask",["n1:1","fence-confirm","","n2","b1",[],"old"]]'),
+    (
+        requests.BeginMaintenance(RECORD, "web"),
+        b'j["Ask",["n1:1","suspend","web","","",["patch","ann","10","70","fails-over"],"old"]]',
+    ),
+    (
+        requests.BeginMaintenance(Upkeep("patch", "ann", 10), node="n2"),
+        b'j["Ask",["n1:1","suspend","","n2","",["patch","ann","10","0",""],"old"]]',
+    ),
+    (
+        requests.EndMaintenance("web", record=RECORD),
+        b'j["Ask",["n1:1","resume","web","","",["patch","ann","10","70","fails-over"],"old"]]',
+    ),
+    (requests.EndMaintenance(node="n2", expired_at=70), b'j["Ask",["n1:1","resume","","n2","70",[],"old"]]'),
+    (
+        requests.StretchTimeouts(Stretch(2.5, "backup", "ann", 10, 70), "web"),
+        b'j["Ask",["n1:1","stretch","web","","",["2.5","backup","ann","10","70"],"old"]]',
+    ),
+    (requests.ResetTimeouts(), b'j["Ask",["n1:1","unstretch","","","",[],"old"]]'),
+    (requests.ResetTimeouts("web", expired_at=0), b'j["Ask",["n1:1","unstretch","web","","0",[],"old"]]'),
+    (requests.QueryPlacement("web"), b'j["Ask",["n1:1","explain","web","","",[],"old"]]'),
+    (requests.QueryQuorum(), b'j["Ask",["n1:1","quorum","","","",[],"old"]]'),
+    (requests.QueryLinks(), b'j["Ask",["n1:1","links","","","",[],"old"]]'),
+    (requests.QueryFitness(), b'j["Ask",["n1:1","fitness","","","",[],"old"]]'),
+    (requests.QueryStandbys(), b'j["Ask",["n1:1","standbys","","","",[],"old"]]'),
+    (requests.QueryShutdown("n2"), b'j["Ask",["n1:1","retire","","n2","",[],"old"]]'),
+    (requests.UnknownRequest("promote", "web"), b'j["Ask",["n1:1","promote","web","","",[],"old"]]'),
+]
+
+
+@pytest.mark.parametrize(("typed", "wire"), WIRE, ids=[request_codec.name_of(typed) for typed, _ in WIRE])
+def test_a_request_has_its_recorded_bytes_in_both_directions(typed, wire):
+    envelope = RequestEnvelope("n1:1", typed, "old")
+    assert pack_body(request_codec.encode(envelope)) == wire
+    assert request_codec.decode(unpack_body(wire)) == envelope
+
+
+def test_every_request_class_and_wire_name_is_recorded():
+    assert {type(typed) for typed, _ in WIRE} == set(get_args(requests.LeaderRequest))
+    assert {unpack_body(wire).op for _, wire in WIRE} == {*request_codec._DECODERS, "promote"}
+
+
+def test_long_texts_are_shortened_on_the_same_side_as_in_earlier_versions():
+    text = "word " * 40
+    stretch = request_codec.encode(RequestEnvelope("", requests.StretchTimeouts(Stretch(2.0, text, text, 1, 2))))
+    assert len(stretch.voters[1]) <= 100 and len(stretch.voters[2]) <= 50
+    suspend = request_codec.encode(RequestEnvelope("", requests.BeginMaintenance(Upkeep(text, text, 1))))
+    assert suspend.voters[:2] == (text, text)
+    record = request_codec.decode(suspend).request.record
+    assert len(record.reason) <= 100 and len(record.by) <= 50
+
+
+class Leader(Cell):
+    """A cluster whose leader n1 gets raw requests from n2."""
+
+    @property
+    def ledger(self):
+        return self.nodes["n1"].ledger
+
+    def reply_to(self, op, **fields):
+        ask = Ask(f"n2:{self.now}", op, base=CLUSTER.digest, **fields)
+        boot = self.nodes["n2"].boot
+        self.happen("n1", Heard("lan", "n2", boot.boot_id, boot.incarnation, unpack_body(pack_body(ask))))
+        sent = [one.body for one in of(effects.Send, self.run(0.1).done["n1"])]
+        [reply] = [body for body in sent if isinstance(body, Told) and body.ask == ask.ask]
+        return reply
+
+
+@pytest.fixture
+def leader():
+    return Leader().settled()
+
+
+@pytest.mark.parametrize(
+    ("group", "code", "text"),
+    [
+        ("web", codes.UNKNOWN_REQUEST, "promote is no request"),
+        ("", codes.UNKNOWN_GROUP, "there is no group "),
+        ("db,web", codes.UNKNOWN_GROUP, "there is no group db,web"),
+    ],
+)
+def test_an_unknown_request_is_refused_as_in_earlier_versions(leader, group, code, text):
+    before = leader.ledger
+    reply = leader.reply_to("promote", group=group, node="n2", digest="x", voters=("y",), extends={"z": ()})
+    assert (reply.ok, reply.code, reply.text) == (False, code, text)
+    assert leader.ledger == before
+
+
+@pytest.mark.parametrize(
+    ("op", "fields", "text"),
+    [
+        ("suspend", {}, "no valid maintenance record"),
+        ("suspend", {"voters": ("patch", "ann", "soon", "0", "")}, "no valid maintenance record"),
+        ("suspend", {"voters": ("patch", "ann", "1", "0", "", "more")}, "no valid maintenance record"),
+        ("stretch", {}, "names no factor"),
+        ("stretch", {"voters": ("2.0",)}, "names no factor"),
+        ("stretch", {"voters": ("nan", "backup", "ann", "1", "2")}, "names no factor"),
+        ("detach", {"node": "n2", "digest": "boot-n2"}, "only the coordinator of a member can detach"),
+        (
+            "attach",
+            {"node": "n2", "digest": "boot-n2", "voters": ("x",)},
+            "only the coordinator of a member can attach",
+        ),
+        ("accept-loss", {"group": "web", "node": "n2", "digest": "x"}, "no loss was accepted"),
+    ],
+)
+def test_a_malformed_request_is_refused_and_changes_nothing(leader, op, fields, text):
+    before = leader.ledger
+    reply = leader.reply_to(op, **fields)
+    assert not reply.ok and text in reply.text
+    assert leader.ledger == before
+
+
+@pytest.mark.parametrize("expiry", ["soon", "070", " 70", "7_0"])
+def test_an_unreadable_expiry_ends_nothing(leader, expiry):
+    assert leader.reply_to("suspend", voters=request_codec.encode_maintenance(RECORD)).ok
+    assert leader.reply_to("stretch", group="web", voters=("2.0", "backup", "ann", "10", "70")).ok
+    leader.reply_to("resume", digest=expiry)
+    leader.reply_to("unstretch", group="web", digest=expiry)
+    assert leader.ledger.upkeep and leader.ledger.stretches
+
+
+@pytest.mark.parametrize("junk", ["", ",", "n9,,web"])
+def test_the_leader_answers_every_request_whatever_its_fields_hold(leader, junk):
+    for op in request_codec._DECODERS:
+        leader.reply_to(op, group=junk, node=junk, digest=junk, voters=(junk,), extends={junk: (junk,)})
