@@ -253,6 +253,8 @@ def decoder(kind: Any) -> Decode:
     args = typing.get_args(kind)
     if origin is typing.Union and len(args) == 2 and type(None) in args:
         return _optional(decoder(next(arg for arg in args if arg is not type(None))))
+    if origin is typing.Literal:
+        return _exactly(type(args[0]))  # a later version may send a value that is not listed
     if origin is tuple:
         return _sequence(decoder(args[0])) if args[-1] is Ellipsis else _fixed(tuple(decoder(arg) for arg in args))
     if origin is not None and issubclass(origin, collections.abc.Mapping):

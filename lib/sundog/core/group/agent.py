@@ -5,7 +5,7 @@ What of an online group is ill is restarted here, and told to the leader where t
 """
 
 from dataclasses import dataclass, field, replace
-from typing import Mapping, Optional
+from typing import Final, Literal, Mapping, Optional, Union
 
 from sundog.config.diff import affected
 from sundog.config.model import Cluster
@@ -27,15 +27,16 @@ from sundog.core.ledger.events import (
     RestartAsked,
     Restarted,
 )
-from sundog.core.ledger.frames import GroupReport
+from sundog.core.ledger.frames import GroupReport, ReportedState
 from sundog.core.ledger.ledger import NEW, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.upkeep import parts, suspended
 from sundog.kinds import RESET
 
 #: Adopted, not started by this daemon: part of it runs.
-PARTIAL = "partial"
+PARTIAL: Final = "partial"
 #: As in GroupReport, until the ledger has it online again.
-KEPT = "kept"
+KEPT: Final = "kept"
+LocalState = Union[ReportedState, Literal["partial"]]
 _UP = ("starting", "online", PARTIAL, KEPT)
 _ADOPTED = ("online", PARTIAL, "stop-failed")
 _FOUND = Cause(codes.ADOPTED, detail="found so when the daemon started")
@@ -47,7 +48,7 @@ _OTHERWISE = Cause(
 @dataclass(frozen=True)
 class Local:
     epoch: int
-    state: str  # as in GroupReport, or PARTIAL
+    state: LocalState
     finding: Cause = NO_CAUSE  # as in GroupReport
     blocked: bool = False  # stop-failed, and the ledger knows
     cure: str = ""  # as in GroupReport
@@ -56,14 +57,15 @@ class Local:
     cause: str = ""  # as in GroupReport
 
     def report(self, group: str) -> GroupReport:
-        state = "starting" if self.state == PARTIAL else self.state
+        state: ReportedState = "starting" if self.state == "partial" else self.state
         finding = None if self.finding == NO_CAUSE else fitted((self.finding,))[0]
         return GroupReport(group, self.epoch, state, "", self.cure, self.known, finding, self.cause).with_sentence()
 
 
-def adopted_state(found: str) -> str:
+def adopted_state(found: str) -> LocalState:
     """Rule 8: what SMF says runs here already is kept; what does not stop is stopped again."""
-    return {"online": "online", "partial": PARTIAL}.get(found, "stop-failed")
+    states: dict[str, LocalState] = {"online": "online", "partial": PARTIAL}
+    return states.get(found, "stop-failed")
 
 
 def _lacks(entry: Optional[GroupEntry], known: Mapping[str, str]) -> bool:

@@ -5,17 +5,17 @@ any version that is not ONLINE: nothing is placed. `start` brings back just thes
 """
 
 from dataclasses import replace
-from typing import Union
+from typing import Final, Union
 
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause
 from sundog.core.group import moves
 from sundog.core.lead.requests import Outcome
-from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger, WantedState
 from sundog.core.ledger.requests import StartCluster, StopCluster
 
-STOPPED = "stopped"
+STOPPED: Final = "stopped"
 
 
 def carry_out(request: Union[StopCluster, StartCluster], cluster: Cluster, ledger: Ledger) -> Outcome:
@@ -26,7 +26,7 @@ def is_stopped(ledger: Ledger) -> bool:
     return any(entry.wanted == STOPPED for entry in ledger.groups.values())
 
 
-def wanted(ledger: Ledger) -> str:
+def wanted(ledger: Ledger) -> WantedState:
     """What is wanted of a group that the cluster has not had yet."""
     return STOPPED if is_stopped(ledger) else ONLINE
 

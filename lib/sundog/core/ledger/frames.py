@@ -5,7 +5,7 @@ except to come back as they were sent.
 """
 
 from dataclasses import dataclass, field, replace
-from typing import Mapping, Optional, Union
+from typing import Literal, Mapping, Optional, Union
 
 from sundog.core.cause import legacy, sentences
 from sundog.core.cause.codes import Cause
@@ -17,6 +17,8 @@ from sundog.core.ledger.ledger import Ledger
 
 Ballot = tuple[int, str]  # (number, node and life): ordered, and never shared by two
 NO_BALLOT: Ballot = (0, "")
+#: "kept": the group was to stop gently, and is online for the report's `reason`.
+ReportedState = Literal["starting", "online", "stopping", "stopped", "failed", "stop-failed", "kept"]
 
 
 @dataclass(frozen=True)
@@ -58,8 +60,7 @@ class GroupReport:
 
     group: str
     epoch: int
-    state: str  # "starting" | "online" | "stopping" | "stopped" | "failed" | "stop-failed",
-    #                                     or "kept": it was to stop gently, and is online for the `reason`
+    state: ReportedState
     reason: str = ""  # `finding` as a sentence, for people only
     # The kinds.RecoveryAction that the owner proposes: RESTART while its restarts go on, MOVE, RESET or WAIT.
     cure: str = field(default="", metadata=formats.IN_SECOND)

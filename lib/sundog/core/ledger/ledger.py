@@ -4,7 +4,7 @@ A group's entry moves only along LEGAL; every activation has a new epoch. Nothin
 """
 
 from dataclasses import dataclass, field, replace
-from typing import Mapping, Optional
+from typing import Final, Literal, Mapping, Optional
 
 from sundog.config.model import Cluster, Timing
 from sundog.core.cause import codes, legacy, sentences
@@ -17,14 +17,20 @@ from sundog.core.ledger.generations import Forced
 from sundog.core.ledger.timeouts import Stretch, Timeouts
 from sundog.core.ledger.upkeep import Upkeep
 
-OFFLINE = "offline"
-STARTING = "starting"
-ONLINE = "online"
-STOPPING = "stopping"
-STOP_FAILED = "stop-failed"
+#: States are plain strings, so that they are stored and sent as they are, and a state of a later version passes
+#: through.
+GroupState = Literal["offline", "starting", "online", "stopping", "stop-failed"]
+#: "stopped": offline until the cluster is started again (core/lead/whole.py).
+WantedState = Literal["online", "offline", "stopped"]
+
+OFFLINE: Final = "offline"
+STARTING: Final = "starting"
+ONLINE: Final = "online"
+STOPPING: Final = "stopping"
+STOP_FAILED: Final = "stop-failed"
 
 #: From each state, the states that one change may lead to. Takeover is any state -> OFFLINE, with the reason.
-LEGAL: Mapping[str, frozenset[str]] = {
+LEGAL: Mapping[GroupState, frozenset[GroupState]] = {
     OFFLINE: frozenset({STARTING, OFFLINE}),
     STARTING: frozenset({ONLINE, STOPPING, OFFLINE}),
     ONLINE: frozenset({STOPPING, OFFLINE, ONLINE}),
@@ -90,13 +96,13 @@ class Stray:
 
 @dataclass(frozen=True)
 class GroupEntry:
-    state: str = OFFLINE
+    state: GroupState = OFFLINE
     owner: Optional[str] = None  # the node it is assigned to; kept while OFFLINE only as "last owner"
     epoch: int = 0  # grows by one with every STARTING
     boot_id: str = ""  # the owner's boot that this epoch was given to
     force: bool = False  # zpool import -f is allowed: the previous owner was fenced or its lease ran out
     why: str = ""  # `causes` as a sentence, for people only. Set both with `because`
-    wanted: str = ONLINE  # what the operator wants: ONLINE or OFFLINE
+    wanted: WantedState = ONLINE  # what the operator wants
     target: Optional[str] = None  # the node an orderly move goes to
     failures: tuple[Failure, ...] = ()
     holds: tuple[str, ...] = ()  # pools, zones, addresses, … that it was started with (Group.holds)

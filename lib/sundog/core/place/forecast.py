@@ -5,10 +5,10 @@ from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.group.objections import Nodes
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, STOPPING, Ledger, Member
+from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, STOPPING, GroupState, Ledger, Member
 from sundog.core.place import decide, manual
 
-_DONE = {STARTING: ONLINE, STOPPING: OFFLINE}
+_DONE: dict[GroupState, GroupState] = {STARTING: ONLINE, STOPPING: OFFLINE}
 
 
 def settled(cluster: Cluster, ledger: Optional[Ledger] = None, down: Optional[Mapping[str, str]] = None) -> Ledger:
