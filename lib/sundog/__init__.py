@@ -1,1 +1,5 @@
 """Sundog: high availability for Solaris 11.4 and illumos."""
+
+from sundog import aliases
+
+aliases.install()

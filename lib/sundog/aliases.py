@@ -1,0 +1,142 @@
+"""Keeps the module paths and top-level names of earlier releases importable.
+
+The table is the file aliases.txt beside this module. It is read only when a module or name is not found, so programs
+that use the present names never read it. Each line has one of these forms:
+
+    old.module -> new.module                the old path gives the same module object as the new one
+    module:old -> new                       a name was changed within the module
+    module:old -> other.module:new          a name has moved to another module
+
+A package that no longer exists is replaced by an empty one if the table has an entry below it.
+
+lib/sunlab links to this file and has a table of its own. Every process imports this file, so it imports nothing but
+`sys`, and its annotations avoid `typing`.
+"""
+
+import sys
+
+_PACKAGE = __name__.partition(".")[0]
+_TABLE = __file__.rpartition("/")[0] + "/aliases.txt"
+_Module = type(sys)
+
+#: Modules that test whether an attribute exists, such as a submodule or an optional hook of a type. They never ask
+#: for an old name, so their misses do not read the table.
+_PROBING_MODULES = (
+    "_frozen_importlib",
+    "importlib._bootstrap",
+    "sundog.config.schema",
+    "sundog.config.sections.monitors",
+    "sundog.kinds",
+    "sundog.method",
+    "sundog.monitord.look",
+)
+
+
+def install() -> None:
+    """Make the aliases available for all modules of the package that are imported from now on."""
+    if _FINDER not in sys.meta_path:
+        sys.meta_path.insert(0, _FINDER)  # type: ignore[arg-type]
+
+
+def forward(old_path: str) -> None:
+    """Load the successor of a module into a process that still runs an earlier release.
+
+    A daemon imports a few modules only when it needs them, which can be after pkg(1) has replaced its files.
+    The package has pkg/forward.py at those paths. The successor may use present names of modules that the daemon has
+    loaded in their earlier form, so these modules get the present names first.
+    """
+    if _FINDER not in sys.meta_path:
+        for old, new in read_table().items():
+            path, _, name = old.partition(":")
+            if name and ":" not in new and path in sys.modules:
+                namespace = vars(sys.modules[path])
+                if name in namespace:
+                    namespace.setdefault(new, namespace[name])
+        install()
+    sys.modules[old_path] = _import(read_table()[old_path])
+
+
+def read_table() -> dict[str, str]:
+    """Return the table as a mapping from old to new. It is read once."""
+    if not _entries:
+        with open(_TABLE, encoding="utf-8") as file:
+            rows = [line.split() for line in file if line.strip() and not line.startswith("#")]
+        _entries.update({old: new for old, _, new in rows})
+    return _entries
+
+
+def _import(path: str) -> _Module:  # type: ignore[valid-type]
+    __import__(path)
+    return sys.modules[path]
+
+
+def _create_module(spec):  # type: ignore[no-untyped-def]
+    """Create an empty module that resolves its old names through the table (PEP 562)."""
+    module = _Module(spec.name)
+
+    def find_old_name(name: str) -> object:
+        if not name.startswith("__") and sys._getframe(1).f_globals.get("__name__") not in _PROBING_MODULES:
+            new = read_table().get(f"{spec.name}:{name}")
+            if new:
+                path, _, new_name = new.rpartition(":")
+                return getattr(_import(path) if path else module, new_name)
+        raise AttributeError(f"module {spec.name!r} has no attribute {name!r}")
+
+    vars(module)["__getattr__"] = find_old_name
+    return module
+
+
+class _OldPathLoader:
+    """Loads an old module path: as the module at `new_path`, or as an empty package if there is none."""
+
+    def __init__(self, new_path: str) -> None:
+        self._new_path = new_path
+
+    def create_module(self, spec):  # type: ignore[no-untyped-def]
+        return _create_module(spec)
+
+    def exec_module(self, module):  # type: ignore[no-untyped-def]
+        if self._new_path:
+            sys.modules[module.__name__] = _import(self._new_path)
+
+    def get_code(self, name: str) -> object:
+        """Return the code that `python -m OLD_PATH` runs."""
+        from importlib.util import find_spec
+
+        spec = find_spec(self._new_path)
+        return spec.loader.get_code(self._new_path)  # type: ignore[union-attr]
+
+
+class _Finder:
+    """The first finder of `sys.meta_path`. It asks the other finders, and the table if they find no file."""
+
+    def find_spec(self, name, path, target=None):  # type: ignore[no-untyped-def]
+        if not name.startswith(_PACKAGE + "."):
+            return None
+        specs = (finder.find_spec(name, path, target) for finder in sys.meta_path if _is_other_finder(finder))
+        spec = next(filter(None, specs), None)
+        # A directory without `__init__.py` has no origin. It may be all that is left of a package that has moved.
+        if spec is None or spec.origin is None:
+            return self._find_old_path(name) or spec
+        if spec.origin.endswith(".py"):
+            spec.loader.create_module = _create_module
+        return spec
+
+    def _find_old_path(self, name: str) -> object:
+        from importlib.machinery import ModuleSpec
+
+        table = read_table()
+        if name in table:
+            origin = f"{_TABLE.rpartition('/')[0]}/{table[name].partition('.')[2].replace('.', '/')}.py"
+            return ModuleSpec(name, _OldPathLoader(table[name]), origin=origin)  # type: ignore[arg-type]
+        if not any(old.startswith((f"{name}.", f"{name}:")) for old in table):
+            return None
+        return ModuleSpec(name, _OldPathLoader(""), is_package=True)  # type: ignore[arg-type]
+
+
+def _is_other_finder(finder: object) -> bool:
+    return finder is not _FINDER and hasattr(finder, "find_spec")
+
+
+_FINDER = _Finder()
+_entries: dict[str, str] = {}

@@ -1,0 +1,1 @@
+../sundog/aliases.py

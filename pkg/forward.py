@@ -1,0 +1,8 @@
+"""Forwards an old module path to its successor, for a daemon of the release before that is still running.
+
+The package delivers this file at each path in `FORWARDED` of pkg/generate. All other processes use sundog/aliases.txt.
+"""
+
+from sundog import aliases
+
+aliases.forward(__name__)
