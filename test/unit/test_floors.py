@@ -113,6 +113,7 @@ FLOORS = {
     "language": set(),
     "codes": set(),
     "control": set(),
+    "aliases": set(),
     "errors": set(),
     "folders": set(),
     "fmris": set(),

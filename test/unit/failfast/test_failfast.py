@@ -259,6 +259,7 @@ def test_it_is_made_of_the_standard_library_and_a_few_files(tmp_path):
     )
     assert done.stdout.split() == [
         "sundog",
+        "sundog.aliases",
         "sundog.failfast",
         "sundog.failfast.ending",
         "sundog.failfast.main",

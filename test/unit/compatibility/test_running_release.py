@@ -1,0 +1,58 @@
+"""A daemon of release f176ad1 can still load the modules that it imports late, after pkg(1) has replaced its files."""
+
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+pytestmark = pytest.mark.slow
+
+HERE = Path(__file__).parent
+TOP = HERE.parents[2]
+
+
+@pytest.fixture(scope="module")
+def released_library(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("released")
+    git = ["git", "-c", f"safe.directory={TOP}", "-C", TOP]
+    archive = subprocess.run([*git, "archive", "f176ad1", "lib/sundog"], capture_output=True, check=False)
+    if archive.returncode and (TOP / ".git/shallow").exists():
+        pytest.skip("this clone is shallow and lacks the release: git fetch --unshallow")
+    assert archive.returncode == 0, archive.stderr
+    subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)
+    return directory / "lib"
+
+
+@pytest.fixture(scope="module")
+def packaged_library(tmp_path_factory):
+    """The Python library as the package delivers it, with the forwarding modules."""
+    directory = tmp_path_factory.mktemp("packaged")
+    manifest = (TOP / "pkg/sundog.p5m").read_text(encoding="utf-8")
+    for source, path in re.findall(r"(?m)^file (\S+) path=usr/lib/sundog/lib/(\S+)", manifest):
+        (directory / path).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(TOP / source, directory / path)
+    return directory
+
+
+@pytest.mark.parametrize("daemon", ["sundog.daemon.main", "sundog.monitord.rounds", "sundog.alertd.main"])
+def test_late_imports_succeed_after_the_upgrade(daemon, released_library, packaged_library):
+    done = subprocess.run(
+        [sys.executable, "-I", HERE / "late_imports.py", released_library, packaged_library, daemon],
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert (done.returncode, done.stderr) == (0, "")
+    assert "sundog.resource.parts.holding" in done.stdout.split()
+
+
+def test_forwarding_modules_are_plain_aliases_for_new_processes(packaged_library):
+    program = (
+        "import sys; sys.path.insert(0, sys.argv[1]); import sundog.link.zookeeper as old; "
+        "print(old is sys.modules[old.__name__], old.__name__)"
+    )
+    done = subprocess.run([sys.executable, "-I", "-c", program, packaged_library], capture_output=True, text=True)
+    assert done.stdout == "True sundog.quorum.zookeeper\n", done.stderr
