@@ -285,7 +285,7 @@ FENCES = Family("sundog.fence", "fence device", {"BARS": False, "BY_HAND": False
 
 def _imported(path: str) -> Any:
     """Import a module like importlib.import_module, without the cost of importing importlib in every method."""
-    return __import__(path, fromlist=["Params"])
+    return __import__(path, fromlist=["__name__"])
 
 
 class CommandStatus(SundogError):
