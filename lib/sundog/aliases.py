@@ -10,14 +10,19 @@ that use the present names never read it. Each line has one of these forms:
 A package that no longer exists is replaced by an empty one if the table has an entry below it.
 
 lib/sunlab links to this file and has a table of its own. Every process imports this file, so it imports nothing but
-`sys`, and its annotations avoid `typing`.
+`sys` at run time.
 """
 
 import sys
 
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from importlib.machinery import ModuleSpec
+    from types import ModuleType
+    from typing import Any, Optional, Sequence
+
 _PACKAGE = __name__.partition(".")[0]
 _TABLE = __file__.rpartition("/")[0] + "/aliases.txt"
-_Module = type(sys)
 
 #: Modules that test whether an attribute exists, such as a submodule or an optional hook of a type. They never ask
 #: for an old name, so their misses do not read the table.
@@ -35,7 +40,7 @@ _PROBING_MODULES = (
 def install() -> None:
     """Make the aliases available for all modules of the package that are imported from now on."""
     if _FINDER not in sys.meta_path:
-        sys.meta_path.insert(0, _FINDER)  # type: ignore[arg-type]
+        sys.meta_path.insert(0, _FINDER)
 
 
 def forward(old_path: str) -> None:
@@ -65,14 +70,14 @@ def read_table() -> dict[str, str]:
     return _entries
 
 
-def _import(path: str) -> _Module:  # type: ignore[valid-type]
+def _import(path: str) -> "ModuleType":
     __import__(path)
     return sys.modules[path]
 
 
-def _create_module(spec):  # type: ignore[no-untyped-def]
+def _create_module(spec: "ModuleSpec") -> "ModuleType":
     """Create an empty module that resolves its old names through the table (PEP 562)."""
-    module = _Module(spec.name)
+    module = type(sys)(spec.name)
 
     def find_old_name(name: str) -> object:
         if not name.startswith("__") and sys._getframe(1).f_globals.get("__name__") not in _PROBING_MODULES:
@@ -92,10 +97,10 @@ class _OldPathLoader:
     def __init__(self, new_path: str) -> None:
         self._new_path = new_path
 
-    def create_module(self, spec):  # type: ignore[no-untyped-def]
+    def create_module(self, spec: "ModuleSpec") -> "ModuleType":
         return _create_module(spec)
 
-    def exec_module(self, module):  # type: ignore[no-untyped-def]
+    def exec_module(self, module: "ModuleType") -> None:
         if self._new_path:
             sys.modules[module.__name__] = _import(self._new_path)
 
@@ -110,7 +115,7 @@ class _OldPathLoader:
 class _Finder:
     """The first finder of `sys.meta_path`. It asks the other finders, and the table if they find no file."""
 
-    def find_spec(self, name, path, target=None):  # type: ignore[no-untyped-def]
+    def find_spec(self, name: str, path: "Optional[Sequence[str]]", target: "Any" = None) -> "Optional[ModuleSpec]":
         if not name.startswith(_PACKAGE + "."):
             return None
         specs = (finder.find_spec(name, path, target) for finder in sys.meta_path if _is_other_finder(finder))
@@ -119,10 +124,10 @@ class _Finder:
         if spec is None or spec.origin is None:
             return self._find_old_path(name) or spec
         if spec.origin.endswith(".py"):
-            spec.loader.create_module = _create_module
+            vars(spec.loader)["create_module"] = _create_module
         return spec
 
-    def _find_old_path(self, name: str) -> object:
+    def _find_old_path(self, name: str) -> "Optional[ModuleSpec]":
         from importlib.machinery import ModuleSpec
 
         table = read_table()
