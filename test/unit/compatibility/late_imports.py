@@ -33,9 +33,9 @@ def run_imports(module):
         shadowed = {node.arg for node in nodes if isinstance(node, ast.arg)}
         shadowed |= {node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)}
         for node in nodes:
-            if isinstance(node, ast.Attribute) and isinstance(node.value, ast.Name) and node.value.id not in shadowed:
-                if isinstance(namespace.get(node.value.id), ModuleType):
-                    getattr(namespace[node.value.id], node.attr)
+            name = getattr(node.value, "id", None) if isinstance(node, ast.Attribute) else None
+            if name not in shadowed and isinstance(namespace.get(name), ModuleType):
+                getattr(namespace[name], node.attr)
 
 
 def main(old_library, new_library, daemon):
@@ -52,7 +52,7 @@ def main(old_library, new_library, daemon):
     for name, module in late.items():
         if name != module.__name__:
             run_imports(module)
-    print(*late)
+    sys.stdout.write(" ".join(late))
 
 
 if __name__ == "__main__":
