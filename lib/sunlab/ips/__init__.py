@@ -1,1 +1,1 @@
-"""The Image Packaging System, as far as building, installing and upgrading a package needs it. After pkg5."""
+"""The parts of the Image Packaging System that are needed to build, install and upgrade a package, modelled on pkg5."""

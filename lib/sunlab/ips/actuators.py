@@ -1,4 +1,4 @@
-"""What pkg does to services before and after it changes files (pkg5, client/actuator.py and smf.py)."""
+"""Actuators: the SMF actions that pkg takes before and after it changes files (pkg5, client/actuator.py and smf.py)."""
 
 import subprocess
 from typing import Iterable
@@ -8,9 +8,11 @@ from sunlab.ips.manifest import Action, PkgError
 
 
 def _enabled(fmri: str) -> str:
-    """ "permanently", "temporarily", or "" for an instance that is disabled, in maintenance or unknown."""
-    done = subprocess.run(["/usr/bin/svcprop", "-c", fmri], capture_output=True, text=True, check=False)
-    values = {line.split()[0]: line.split()[-1] for line in done.stdout.splitlines() if line.strip()}
+    """Return how an instance is enabled: "permanently", "temporarily", or "" if it is disabled, in maintenance or
+    unknown.
+    """
+    result = subprocess.run(["/usr/bin/svcprop", "-c", fmri], capture_output=True, text=True, check=False)
+    values = {line.split()[0]: line.split()[-1] for line in result.stdout.splitlines() if line.strip()}
     if values.get("restarter/state") == "maintenance":
         return ""
     if "general_ovr/enabled" in values:
@@ -19,19 +21,23 @@ def _enabled(fmri: str) -> str:
 
 
 def _named(actions: Iterable[Action], actuator: str) -> list[str]:
-    """The enabled instances that these actions name."""
+    """Return the enabled instances that these actions name in this actuator."""
     return [fmri for fmri in sorted({fmri for action in actions for fmri in action.values(actuator)}) if _enabled(fmri)]
 
 
-def _svcadm(words: str, fmris: list[str]) -> None:
-    argv = ["/usr/sbin/svcadm", *words.split(), *fmris]
+def _svcadm(subcommand: str, fmris: list[str]) -> None:
+    argv = ["/usr/sbin/svcadm", *subcommand.split(), *fmris]
     status = subprocess.run(argv, check=False).returncode if fmris else 0
     if status:
         raise PkgError(f"Cmd {argv} exited with status {status}")
 
 
 class Actuators:
-    """Of an updated action both versions count, so the installed package has a say in what an upgrade restarts."""
+    """The actuators of one change.
+
+    Both versions of an updated action count, so the installed package also determines which services an upgrade
+    restarts.
+    """
 
     def __init__(self, difference: Difference) -> None:
         self._removed = difference.removed

@@ -1,4 +1,4 @@
-"""What the commands of IPS share: their options, and how they fail."""
+"""Option parsing and error handling that the IPS commands share."""
 
 import getopt
 import sys
@@ -11,10 +11,10 @@ USAGE = 2
 Options = dict[str, list[str]]
 
 
-def parse(argv: Sequence[str], letters: str, words: Sequence[str] = ()) -> tuple[Options, list[str]]:
-    """Options end at the first operand, as in pkg5."""
+def parse(argv: Sequence[str], letters: str, long_options: Sequence[str] = ()) -> tuple[Options, list[str]]:
+    """Return the options and the operands. Options end at the first operand, as in pkg5."""
     try:
-        pairs, operands = getopt.getopt(list(argv), letters, list(words))
+        pairs, operands = getopt.getopt(list(argv), letters, list(long_options))
     except getopt.GetoptError as error:
         raise PkgError(f"illegal option, or one that is not modelled in this lab -- {error.opt}", USAGE) from None
     options: Options = {}

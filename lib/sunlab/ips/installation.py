@@ -1,4 +1,4 @@
-"""The installed packages of a host, and the changes to its files (pkg5 calls this an image)."""
+"""The installed packages of a host, which pkg5 calls an image, and the changes that they make to its files."""
 
 import grp
 import json
@@ -12,17 +12,17 @@ from urllib.parse import quote
 
 from sunlab.ips.manifest import Action, Manifest
 
-#: The group of illumos that Debian has not.
+#: The gid of illumos's group noaccess, which Debian lacks.
 NOACCESS = 60002
 
 
 def merged(path: str) -> str:
-    """Debian has /usr merged: lib/svc is usr/lib/svc there."""
+    """Map a path to Debian's merged /usr, where lib/svc is usr/lib/svc."""
     return f"usr/{path}" if path.split("/")[0] in ("lib", "bin", "sbin") else path
 
 
 class Difference(NamedTuple):
-    """The actions that a change touches. An action that is the same in both versions is in none of the lists."""
+    """The actions that a change affects. An action that is the same in both versions is in none of the lists."""
 
     removed: list[Action]
     added: list[Action]
@@ -31,7 +31,7 @@ class Difference(NamedTuple):
 
 class Installation:
     def __init__(self, root: Path = Path("/")) -> None:
-        """`root` is that of a node, or a layer that will lie over this machine's root."""
+        """Load the image at `root`, which is a node's root or a layer that will be mounted over this machine's root."""
         self.root = root
         self.folder = root / "var/pkg"
         manifests = (Manifest.parse(path.read_text(encoding="utf-8")) for path in self.folder.glob("installed/*"))
@@ -39,7 +39,7 @@ class Installation:
         state = json.loads((self.folder / "state").read_text()) if (self.folder / "state").exists() else {}
         #: Name -> its "origins" and "properties". The publisher of the operating system is not among them.
         self.publishers: dict[str, dict[str, Any]] = state.get("publishers", {})
-        #: The folders that exist only for these packages. All others count as those of the operating system.
+        #: The directories that exist only for these packages. All others belong to the operating system.
         self._own_folders: set[str] = set(state.get("folders", ()))
 
     def save(self) -> None:
@@ -60,7 +60,7 @@ class Installation:
     def change(
         self, install: Sequence[Manifest], remove: Sequence[str], payload: Callable[[str], bytes]
     ) -> list[tuple[str, Path]]:
-        """Install or replace some packages and remove others. Returns what was salvaged, and where it is now."""
+        """Install or replace some packages and remove others. Return each salvaged directory with its new location."""
         difference = self.difference(install, remove)
         for action in difference.removed:
             self._remove(action)
@@ -75,7 +75,7 @@ class Installation:
         for manifest in install:
             self.packages[manifest.fmri.name] = manifest
             (self.folder / "installed" / quote(manifest.fmri.name, safe="")).write_text(str(manifest), encoding="utf-8")
-            if manifest.fmri.publisher:  # that of a temporary origin stays, without the origin (client/image.py)
+            if manifest.fmri.publisher:  # a temporary origin's publisher is kept, without the origin (client/image.py)
                 self.publishers.setdefault(manifest.fmri.publisher, {"origins": [], "properties": {}})
         salvaged = self._remove_unused_folders() if difference.removed else []
         self.save()
@@ -93,7 +93,7 @@ class Installation:
             target.unlink(missing_ok=True)
             target.symlink_to(action.get("target"))
             return
-        # A file is replaced by renaming: a process that has the old one open keeps it.
+        # A file is replaced by a rename, so that a process that has the old file open keeps it.
         written = target if action.kind == "dir" else target.with_name(f".pkg-{target.name}")
         if action.kind == "file":
             written.write_bytes(payload(action.payload))
@@ -110,21 +110,24 @@ class Installation:
             (self.root / merged(action.get("path"))).unlink(missing_ok=True)
 
     def _make_folder(self, path: str) -> None:
-        folder = self.root / path
+        directory = self.root / path
         parent = os.path.dirname(path)
-        if path in self._own_folders and folder.is_dir():
+        if path in self._own_folders and directory.is_dir():
             return
         if path:
             self._make_folder(parent)
-        is_new = not folder.is_dir()
+        is_new = not directory.is_dir()
         if parent in self._own_folders or is_new and not Path("/", path).exists():
             self._own_folders.add(path)
         if is_new:
-            folder.mkdir(parents=True)
-            folder.chmod(0o755)
+            directory.mkdir(parents=True)
+            directory.chmod(0o755)
 
     def _remove_unused_folders(self) -> list[tuple[str, Path]]:
-        """A folder that no package needs goes. With unpackaged content it goes to lost+found (actions/directory.py)."""
+        """Remove the directories that no package needs.
+
+        One with unpackaged content is moved to lost+found (actions/directory.py).
+        """
         needed: set[str] = set()
         for action in _by_key(self.packages.values()).values():
             path = merged(action.get("path"))
@@ -134,16 +137,16 @@ class Installation:
         salvaged = []
         for path in sorted(self._own_folders - needed, reverse=True):
             self._own_folders.remove(path)
-            folder = self.root / path
-            if not folder.is_dir() or folder.is_mount():
+            directory = self.root / path
+            if not directory.is_dir() or directory.is_mount():
                 continue
-            if any(folder.iterdir()):
-                place = self.folder / "lost+found" / f"{path}-{time.strftime('%Y%m%dT%H%M%SZ')}"
-                place.parent.mkdir(parents=True, exist_ok=True)
-                shutil.move(str(folder), place)
-                salvaged.append((path, place))
+            if any(directory.iterdir()):
+                destination = self.folder / "lost+found" / f"{path}-{time.strftime('%Y%m%dT%H%M%SZ')}"
+                destination.parent.mkdir(parents=True, exist_ok=True)
+                shutil.move(str(directory), destination)
+                salvaged.append((path, destination))
             else:
-                folder.rmdir()
+                directory.rmdir()
         return salvaged
 
     def _accounts_without(self, name: str) -> list[str]:
@@ -156,7 +159,7 @@ class Installation:
         (self.root / "etc/passwd").write_text("".join(f"{line}\n" for line in lines), encoding="utf-8")
 
     def _add_user(self, action: Action) -> None:
-        """Without a uid the user gets the first free one below 100."""
+        """Add a user. If the action has no uid, the user gets the first free one below 100."""
         lines = self._accounts_without(action.get("username"))
         taken = {line.split(":")[2] for line in lines if line.count(":") > 2}
         uid = action.get("uid") or next(str(uid) for uid in range(1, 100) if str(uid) not in taken)

@@ -7,7 +7,7 @@ from typing import Iterable, NamedTuple
 _WORD = re.compile(r'(?:[^\s"]+|"[^"]*")+')
 _NUMBERS = r"(?:0|[1-9]\d*)(?:\.(?:0|[1-9]\d*))*"
 _VERSION = re.compile(rf"({_NUMBERS})(?:,{_NUMBERS})?(?:-({_NUMBERS}))?(?::(\d{{8}}T\d{{6}}Z))?")
-#: What an action cannot do without.
+#: The required attributes of each action type.
 _REQUIRED = {
     "set": ("name", "value"),
     "file": ("path", "mode", "owner", "group"),
@@ -20,7 +20,7 @@ _REQUIRED = {
 
 
 class PkgError(Exception):
-    """A command fails with this text and exit status (pkg5, client/pkgdefs.py)."""
+    """A command fails with this message and exit status (pkg5, client/pkgdefs.py)."""
 
     def __init__(self, text: str, status: int = 1) -> None:
         super().__init__(text)
@@ -40,7 +40,7 @@ class Action(NamedTuple):
 
     @property
     def key(self) -> tuple[str, str]:
-        """What makes it the same action in another version of the package."""
+        """The key that identifies the same action in another version of the package."""
         return self.kind, self.get(_REQUIRED[self.kind][0])
 
     def __str__(self) -> str:
@@ -66,7 +66,7 @@ class Fmri(NamedTuple):
 
     @property
     def order(self) -> tuple[tuple[int, ...], tuple[int, ...], str]:
-        """Release, branch and time stamp: a later version compares greater."""
+        """The sort key: release, branch and timestamp. A later version compares greater."""
         match = _VERSION.fullmatch(self.version)
         if not match:
             raise PkgError(f"Illegal FMRI '{self}': Bad Version: {self.version}")
@@ -74,7 +74,11 @@ class Fmri(NamedTuple):
         return tuple(map(int, release.split("."))), tuple(map(int, branch.split(".") if branch else ())), stamp
 
     def matches(self, pattern: str) -> bool:
-        """A name may lack its leading components unless it is rooted, and a version its trailing ones."""
+        """Return whether this FMRI matches a pattern.
+
+        The pattern may omit leading components of the name, unless it is rooted, and trailing components of the
+        version.
+        """
         wanted = Fmri.parse(pattern)
         is_rooted = pattern.startswith(("pkg:", "/"))
         if not (fnmatchcase(self.name, wanted.name) or not is_rooted and fnmatchcase(self.name, f"*/{wanted.name}")):
@@ -89,7 +93,7 @@ class Fmri(NamedTuple):
 class Manifest:
     def __init__(self, actions: Iterable[Action]) -> None:
         self.actions = list(actions)
-        self.settings: dict[str, str] = {one.get("name"): one.get("value") for one in self.of("set")}
+        self.settings: dict[str, str] = {action.get("name"): action.get("value") for action in self.of("set")}
         if "pkg.fmri" not in self.settings:
             raise PkgError("Manifest does not set pkg.fmri")
         self.fmri = Fmri.parse(self.settings["pkg.fmri"])

@@ -1,4 +1,4 @@
-"""Which packages an install, update or uninstall changes, and when pkg refuses it."""
+"""Plans an install, update or uninstall: decides which packages change, and when pkg refuses the operation."""
 
 import glob
 import subprocess
@@ -15,20 +15,24 @@ INSTALLED_STATES = ("installed", "ready", "mounted", "running", "shutting_down",
 
 
 def linked_zones() -> list[str]:
-    listed = subprocess.run(["/usr/sbin/zoneadm", "list", "-cp"], capture_output=True, text=True, check=False).stdout
-    rows = (line.replace("\\:", "").split(":") for line in listed.splitlines())
+    output = subprocess.run(["/usr/sbin/zoneadm", "list", "-cp"], capture_output=True, text=True, check=False).stdout
+    rows = (line.replace("\\:", "").split(":") for line in output.splitlines())
     return [row[1] for row in rows if row[1] != "global" and row[2] in INSTALLED_STATES and row[5] in LINKED_BRANDS]
 
 
 def check_children(installation: Installation, has_temporary_origins: bool) -> None:
-    """The refusals that -I avoids (client/linkedimage/common.py: api_recurse_init, pubcheck)."""
+    """Raise `PkgError` if linked zones prevent the operation.
+
+    The option -I skips this check (client/linkedimage/common.py: api_recurse_init, pubcheck).
+    """
     zones = linked_zones()
     if zones and has_temporary_origins:
         raise PkgError(
             "The proposed operation on this parent image can not be performed because\n"
             "temporary origins were specified and this image has children."
         )
-    # A zone of Solaris gets its publishers from the system repository. One of illumos has only the system's own.
+    # A Solaris zone gets its publishers from the system repository. An illumos zone has only the operating system's
+    # publisher.
     missing = [
         name
         for name, publisher in installation.publishers.items()
@@ -42,7 +46,7 @@ def check_children(installation: Installation, has_temporary_origins: bool) -> N
 
 
 def system_packages() -> list[str]:
-    """The node's Pythons, under the names of their packages."""
+    """Return the package names of the node's Python versions."""
     paths = glob.glob("/usr/bin/python3.[0-9]") + glob.glob("/usr/bin/python3.[0-9][0-9]")
     return [f"runtime/python-3{path.rpartition('.')[2]}" for path in paths]
 
@@ -64,12 +68,15 @@ class Planner:
 
     def install(self, pattern: str) -> None:
         known = [*self.sources, *(manifest.fmri for manifest in self.installation.packages.values())]
-        found = newest(known, pattern)
-        if not found:
+        candidates = newest(known, pattern)
+        if not candidates:
             raise PkgError(f"The following pattern(s) did not match any allowable packages:\n\t{pattern}")
-        if len(found) > 1 and "*" not in pattern:
-            raise PkgError(f"'{pattern}' matches multiple packages\n" + "\n".join(f"\t{one.name}" for one in found))
-        for fmri in found:
+        if len(candidates) > 1 and "*" not in pattern:
+            raise PkgError(
+                f"'{pattern}' matches multiple packages\n"
+                + "\n".join(f"\t{candidate.name}" for candidate in candidates)
+            )
+        for fmri in candidates:
             installed = self.installation.packages.get(fmri.name)
             if installed and fmri.order < installed.fmri.order:
                 raise PkgError(
@@ -79,16 +86,16 @@ class Planner:
             self._choose(fmri)
 
     def update(self, pattern: str) -> None:
-        """Only a pattern with a version goes back to an earlier one."""
+        """Plan an update. Only a pattern with a version can select an earlier one."""
         name, _, version = pattern.partition("@")
         installed = installed_matching(self.installation, name)
         if not installed and pattern != "*":
             raise PkgError(f"'{pattern}' matches no installed packages")
         for fmri in installed:
-            found = newest([*self.sources, fmri], f"/{fmri.name}@{version}")
-            if not found:
+            candidates = newest([*self.sources, fmri], f"/{fmri.name}@{version}")
+            if not candidates:
                 raise PkgError(f"The following pattern(s) did not match any allowable packages:\n\t{pattern}")
-            self._choose(found[0])
+            self._choose(candidates[0])
 
     def _choose(self, fmri: Fmri) -> None:
         installed = self.installation.packages.get(fmri.name)
@@ -101,14 +108,14 @@ class Planner:
             names = [Fmri.parse(value).name for value in dependency.values("fmri")]
             if set(names) & {*self.installation.packages, *self.chosen, *system_packages()}:
                 continue
-            found = [one for name in names for one in newest(self.sources, f"/{name}")]
-            if not found:
+            candidates = [candidate for name in names for candidate in newest(self.sources, f"/{name}")]
+            if not candidates:
                 raise PkgError(
                     f"No matching version of {fmri.name} can be installed:\n  Reject:  {fmri}\n"
                     f"  Reason:  No version for '{dependency.get('type')}' dependency on "
                     f"{', '.join(names)} can be found"
                 )
-            self._choose(found[0])
+            self._choose(candidates[0])
 
     def payload(self, digest: str) -> bytes:
         for manifest in self.chosen.values():
@@ -122,12 +129,16 @@ class Planner:
 def to_uninstall(installation: Installation, patterns: Sequence[str]) -> list[str]:
     names: set[str] = set()
     for pattern in patterns:
-        found = installed_matching(installation, pattern)
-        if not found:
+        matching = installed_matching(installation, pattern)
+        if not matching:
             raise PkgError(f"'{pattern}' matches no installed packages")
-        names.update(fmri.name for fmri in found)
+        names.update(fmri.name for fmri in matching)
     for name, manifest in installation.packages.items():
-        required = {Fmri.parse(one.get("fmri")).name for one in manifest.of("depend") if one.get("type") == "require"}
+        required = {
+            Fmri.parse(dependency.get("fmri")).name
+            for dependency in manifest.of("depend")
+            if dependency.get("type") == "require"
+        }
         if name not in names and required & names:
             raise PkgError(
                 f"Unable to remove '{min(required & names)}' due to the following packages that depend "

@@ -1,4 +1,4 @@
-"""Package repositories: a folder, or an archive of one (p5p). The format inside is the lab's own."""
+"""Package repositories, as a directory or as an archive (p5p). The internal format is the lab's own."""
 
 import hashlib
 import io
@@ -19,7 +19,7 @@ def _manifest_name(fmri: Fmri) -> str:
 
 class Repository:
     def __init__(self, location: str) -> None:
-        """Raises PkgError if there is no repository or archive."""
+        """Open a repository or archive. Raise `PkgError` if there is none at `location`."""
         if "://" in location and not location.startswith("file://"):
             raise PkgError(f"sunlab: only repositories in files are modelled in this lab, not {location}")
         self.path = Path(location.removeprefix("file://")).absolute()
@@ -37,8 +37,8 @@ class Repository:
         path = Path(location.removeprefix("file://"))
         if path.exists() and (path.is_file() or any(path.iterdir())):
             raise PkgError(f"A package repository (or a directory with content) already exists at '{path}'.")
-        for folder in ("pkg", "file"):
-            (path / folder).mkdir(parents=True)
+        for directory in ("pkg", "file"):
+            (path / directory).mkdir(parents=True)
         (path / CONFIGURATION).write_text("")
 
     def _read(self, name: str) -> bytes:
@@ -57,8 +57,10 @@ class Repository:
     def payload(self, digest: str) -> bytes:
         return self._read(f"file/{digest}")
 
-    def publish(self, manifest: Manifest, folders: Sequence[Path]) -> Fmri:
-        """Store the package with a time stamp. Each payload comes from the first of `folders` that has it."""
+    def publish(self, manifest: Manifest, directories: Sequence[Path]) -> Fmri:
+        """Store the package with a timestamp, and return its FMRI. Each payload comes from the first of `directories`
+        that has it.
+        """
         publisher = manifest.fmri.publisher or self._read(CONFIGURATION).decode()
         if not publisher:
             raise PkgError(
@@ -72,19 +74,21 @@ class Repository:
         if len(set(paths)) < len(paths):
             raise PkgError(f"{fmri} delivers a path twice")
         actions = [Action("set", "", (("name", "pkg.fmri"), ("value", str(fmri))))]
-        actions += [self._store(action, folders) for action in manifest.actions if action.key != ("set", "pkg.fmri")]
+        actions += [
+            self._store(action, directories) for action in manifest.actions if action.key != ("set", "pkg.fmri")
+        ]
         (self.path / _manifest_name(fmri)).write_text(str(Manifest(actions)), encoding="utf-8")
         return fmri
 
-    def _store(self, action: Action, folders: Sequence[Path]) -> Action:
+    def _store(self, action: Action, directories: Sequence[Path]) -> Action:
         if action.kind not in ("file", "license"):
             return action
         name = action.payload or action.get("path")
-        source = next((folder / name for folder in folders if (folder / name).is_file()), None)
+        source = next((directory / name for directory in directories if (directory / name).is_file()), None)
         if source is None:
             raise PkgError(
                 f"Action payload '{name}' was not found in any of the provided locations:\n"
-                + "\n".join(map(str, folders))
+                + "\n".join(map(str, directories))
             )
         content = source.read_bytes()
         digest = hashlib.sha1(content).hexdigest()
@@ -107,6 +111,6 @@ class Repository:
 
 
 def newest(fmris: Iterable[Fmri], pattern: str) -> list[Fmri]:
-    """The latest version of each package that matches."""
+    """Return the latest version of each package that matches."""
     matching = sorted((fmri for fmri in fmris if fmri.matches(pattern)), key=lambda fmri: fmri.order)
     return list({fmri.name: fmri for fmri in matching}.values())

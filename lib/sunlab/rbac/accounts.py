@@ -1,4 +1,4 @@
-"""useradd, usermod, roleadd and rolemod: lines of /etc/passwd, /etc/shadow and /etc/user_attr."""
+"""useradd, usermod, roleadd and rolemod, which edit /etc/passwd, /etc/shadow and /etc/user_attr."""
 
 import getopt
 import os
@@ -13,7 +13,7 @@ OPTIONS = "A:P:R:K:u:g:c:d:s:m"
 FIRST_UID = 100
 BAD_ARGUMENT = 3
 ID_EXISTS = 4
-#: Of -K on illumos (oamuser/user/funcs.c); Solaris 11.4 has more.
+#: The keys that -K accepts on illumos (oamuser/user/funcs.c). Solaris 11.4 has more.
 KEYS = (
     "type",
     "auths",
@@ -31,7 +31,7 @@ KEYS = (
 
 
 def attribute_line(lines: list[str], user: str, changes: dict[str, str]) -> list[str]:
-    """user_attr with the user's attributes changed; an empty value takes one away. Pure."""
+    """Return the lines of user_attr with the user's attributes changed. An empty value removes an attribute."""
     old = records.names(lines).get(user, {})
     new = {key: value for key, value in {**old, **changes}.items() if value}
     text = ";".join(f"{key}={value}" for key, value in new.items())
@@ -39,14 +39,16 @@ def attribute_line(lines: list[str], user: str, changes: dict[str, str]) -> list
     return [*kept, f"{user}::::{text}\n"] if new else kept
 
 
-def combined(old: str, asked: str) -> str:
-    """-A and -P: a list replaces; +list adds to it, -list takes from it (usermod(8) of Solaris 11). Pure."""
-    names = records.listed(asked.lstrip("+-"))
-    had = records.listed(old)
-    if asked.startswith("+"):
-        return ",".join(dict.fromkeys(had + names))
-    if asked.startswith("-"):
-        return ",".join(name for name in had if name not in names)
+def combined(old: str, argument: str) -> str:
+    """Apply the argument of -A or -P. A list replaces the old one, +list adds to it, and -list removes from it
+    (usermod(8) of Solaris 11).
+    """
+    names = records.listed(argument.lstrip("+-"))
+    old_names = records.listed(old)
+    if argument.startswith("+"):
+        return ",".join(dict.fromkeys(old_names + names))
+    if argument.startswith("-"):
+        return ",".join(name for name in old_names if name not in names)
     return ",".join(names)
 
 
@@ -57,39 +59,41 @@ def free_uid(lines: list[str]) -> int:
 
 def changes_of(options: dict[str, str], pairs: list[str], old: dict[str, str]) -> dict[str, str]:
     keys = {"-A": "auths", "-P": "profiles", "-R": "roles"}
-    found = {key: combined(old.get(key, ""), options[letter]) for letter, key in keys.items() if letter in options}
+    changes = {key: combined(old.get(key, ""), options[letter]) for letter, key in keys.items() if letter in options}
     for pair in pairs:
         key, _, value = pair.partition("=")
-        found[key] = combined(old.get(key, ""), value) if key in keys.values() else value
-    return found
+        changes[key] = combined(old.get(key, ""), value) if key in keys.values() else value
+    return changes
 
 
 def run(command: str, argv: list[str]) -> int:
     try:
-        listed, operands = getopt.getopt(argv, OPTIONS)
-    except getopt.GetoptError as wrong:
-        sys.stderr.write(f"UX: {command}: ERROR: {wrong}.\n")
+        option_pairs, operands = getopt.getopt(argv, OPTIONS)
+    except getopt.GetoptError as error:
+        sys.stderr.write(f"UX: {command}: ERROR: {error}.\n")
         return 2
-    options = dict(listed)
-    pairs = [value for letter, value in listed if letter == "-K"]
+    options = dict(option_pairs)
+    pairs = [value for letter, value in option_pairs if letter == "-K"]
     adds = command.endswith("add")
-    wrong_text = ""
+    message = ""
     if len(operands) != 1:
         sys.stderr.write(f"usage: {command} [-A auths] [-P profiles] [-R roles] [-K key=value] name\n")
         return 2
     user = operands[0]
     if os.getuid() != 0:
-        wrong_text = "Permission denied."
+        message = "Permission denied."
     elif has_account(user) is adds:
-        wrong_text = f"{user} is already in use.  Choose another." if adds else f"{user} does not exist."
+        message = f"{user} is already in use.  Choose another." if adds else f"{user} does not exist."
     elif not adds and set(options) & {"-u", "-g", "-c", "-d", "-s", "-m"}:
-        wrong_text = "only -A -P -R -K are modelled in this lab."
-    if wrong_text:
-        sys.stderr.write(f"UX: {command}: ERROR: {wrong_text}\n")
-        return 9 if "already" in wrong_text else 6 if "exist" in wrong_text else 1
-    wrong_text = invalid_argument(options, pairs)
-    if wrong_text:
-        sys.stderr.write(f"UX: {command}: ERROR: {wrong_text}\n")
+        message = "only -A -P -R -K are modelled in this lab."
+    if message:
+        sys.stderr.write(f"UX: {command}: ERROR: {message}\n")
+        if "already" in message:
+            return 9
+        return 6 if "exist" in message else 1
+    message = invalid_argument(options, pairs)
+    if message:
+        sys.stderr.write(f"UX: {command}: ERROR: {message}\n")
         return BAD_ARGUMENT
     if any(line.split(":")[2:3] == [options.get("-u")] for line in lines_of("/etc/passwd")):
         sys.stderr.write(f"UX: {command}: ERROR: uid {options['-u']} is already in use.  Choose another.\n")
@@ -99,7 +103,10 @@ def run(command: str, argv: list[str]) -> int:
 
 
 def invalid_argument(options: dict[str, str], pairs: list[str]) -> str:
-    """What is wrong with the attributes; "" if nothing is. To illumos a leading + or - is part of a name."""
+    """Return the error message for invalid attributes, or "" if they are valid.
+
+    On illumos a leading + or - is part of the name.
+    """
     is_strict = not platform.here().edits_lists
     given = {
         "auths": options.get("-A", ""),

@@ -1,6 +1,7 @@
-"""Reading the databases of a node: /etc/security and /etc/user_attr, and the fragments where the system reads them.
+"""Reads a node's RBAC databases: /etc/security, /etc/user_attr and, where the platform does so, their fragments.
 
-illumos reads the files alone: svc:/system/rbac merges the fragments into them. Solaris 11.4 reads the fragments too.
+illumos reads only the main files, into which svc:/system/rbac merges the fragments. Solaris 11.4 also reads the
+fragments.
 """
 
 from sunlab.platform import here
@@ -10,12 +11,15 @@ from sunlab.rbac.rights import Database
 
 
 def load(root: str = "/", direct: "bool | None" = None) -> Database:
-    """What counts now. `direct`: fragments are read directly (else as this node's system does)."""
+    """Load the databases in effect.
+
+    `direct` says whether fragments are read too; the default depends on the node's platform.
+    """
     if direct is None:
         direct = here().rbac_reads_fragments
 
     def lines(kind: str) -> list[str]:
-        found = lines_of(root + FILES[kind])  # local lines first: they win
+        found = lines_of(root + FILES[kind])  # local lines come first and take precedence
         for path in fragments(root, kind) if direct else ():
             found += lines_of(path)
         return found
@@ -29,7 +33,7 @@ def load(root: str = "/", direct: "bool | None" = None) -> Database:
 
 
 def user_named(uid: int) -> str:
-    """The account's name; its number where /etc/passwd has none."""
+    """Return the account name of a uid, or the uid as text if it is not in /etc/passwd."""
     for line in lines_of("/etc/passwd"):
         parts = line.split(":")
         if len(parts) > 2 and parts[2] == str(uid):

@@ -1,4 +1,6 @@
-"""The door of pfexecd. Each host and zone opens it and few are asked, so pfexecd.py waits for the first caller."""
+"""The door of pfexecd. Every host and zone opens it but few use it, so rbac/pfexecd.py is imported only for the first
+caller.
+"""
 
 import _signal  # type: ignore[import-not-found]
 import _socket
@@ -16,7 +18,7 @@ def main() -> None:
     os.chmod(DOOR, 0o666)
     listener.listen(16)
     if os.fork():
-        os._exit(0)  # the start method is done: requests are taken
+        os._exit(0)  # the door accepts requests, so the start method is done
     _signal.signal(_signal.SIGCHLD, _signal.SIG_IGN)
     while True:
         descriptor = listener._accept()[0]  # type: ignore[attr-defined]

@@ -1,9 +1,9 @@
-"""Where the databases of rights and their fragments are. Each boot of a host or zone imports this."""
+"""Locations of the RBAC databases and their fragments. Every boot of a host or zone imports this module."""
 
 import os
 
 SECURITY = "etc/security"
-#: Each database's file; its fragments are in the folder of that name with .d.
+#: The file of each database. Its fragments are in the directory of the same name with the suffix .d.
 FILES = {
     "auth": f"{SECURITY}/auth_attr",
     "prof": f"{SECURITY}/prof_attr",
@@ -21,9 +21,9 @@ def lines_of(path: str) -> list[str]:
 
 
 def fragments(root: str, kind: str) -> list[str]:
-    """The paths of a database's fragments, in the order of their names."""
-    folder = f"{root}{FILES[kind]}.d"
+    """Return the paths of a database's fragments, sorted by name."""
+    directory = f"{root}{FILES[kind]}.d"
     try:
-        return [f"{folder}/{name}" for name in sorted(os.listdir(folder)) if not name.startswith(".")]
+        return [f"{directory}/{name}" for name in sorted(os.listdir(directory)) if not name.startswith(".")]
     except FileNotFoundError:
         return []

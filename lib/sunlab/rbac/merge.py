@@ -1,6 +1,7 @@
-"""The method of svc:/system/rbac on illumos: the fragments' lines into the databases. Solaris 11.4 has no need of it.
+"""The method of svc:/system/rbac on illumos, which merges the fragments into the databases. Solaris 11.4 does not need
+it.
 
-Lines above the mark are the administrator's and stay; those below it are made anew.
+The lines above the mark belong to the administrator and are kept. Those below it are regenerated.
 """
 
 import os
@@ -12,15 +13,15 @@ MARK = "# Below: merged from the fragments by svc:/system/rbac; changes here are
 
 
 def merged(local: list[str], pieces: list[list[str]]) -> list[str]:
-    """The whole file: the local lines, the mark, and every fragment's line that is not there yet. Pure."""
+    """Return the new file: the local lines, the mark, and each fragment line that is not already present."""
     kept: list[str] = []
     for line in local:
         if line == MARK:
             break
         kept.append(line if line.endswith("\n") else line + "\n")
-    found = [line.rstrip("\n") + "\n" for piece in pieces for line in piece if line.strip() and line[0] != "#"]
-    fresh = [line for line in dict.fromkeys(found) if line not in kept]
-    return [*kept, MARK, *fresh] if fresh else kept
+    fragment_lines = [line.rstrip("\n") + "\n" for piece in pieces for line in piece if line.strip() and line[0] != "#"]
+    new_lines = [line for line in dict.fromkeys(fragment_lines) if line not in kept]
+    return [*kept, MARK, *new_lines] if new_lines else kept
 
 
 def main(root: str = "/") -> None:

@@ -1,9 +1,11 @@
-"""pfexecd: starts a command for pfexec(1) with the ids that the caller's profiles name for it.
+"""pfexecd: runs a command for pfexec(1) with the ids that the caller's profiles specify.
 
-The kernel tells who calls (SO_PEERCRED), the caller passes his standard descriptors, and the command's end is told him.
-On Solaris the kernel asks pfexecd within exec(2); here the command is a child of pfexecd, in the caller's own contract.
-Request: 4 bytes of length, JSON {"path", "argv", "env", "folder"}, with descriptors 0, 1, 2 beside it.
-Answer: JSON {"error": TEXT} or {"exit": STATUS}. Ending the caller ends the command with SIGHUP.
+The kernel identifies the caller (SO_PEERCRED). The caller passes its standard descriptors, and receives the command's
+exit status. On Solaris the kernel consults pfexecd within exec(2); here the command is a child of pfexecd, in the
+caller's contract.
+
+The request is a 4-byte length and the JSON object {"path", "argv", "env", "folder"}, with descriptors 0, 1 and 2
+attached. The reply is {"error": TEXT} or {"exit": STATUS}. If the caller exits first, the command gets SIGHUP.
 """
 
 import array
@@ -29,11 +31,11 @@ class Ids(NamedTuple):
 
 
 class Refused(Exception):
-    """The command is not started; the text is for the caller."""
+    """The command is not started. The message is sent to the caller."""
 
 
 def number(text: str, path: str) -> int:
-    """A uid or gid: a number, or a name in that file. Raises Refused."""
+    """Resolve a uid or gid, given as a number or as a name in the file `path`. Raise `Refused` for an unknown name."""
     if text.isdigit():
         return int(text)
     for line in lines_of(path):
@@ -44,35 +46,38 @@ def number(text: str, path: str) -> int:
 
 
 def ids(attributes: dict[str, str], uid: int, gid: int) -> Ids:
-    """What exec_attr asks for, over the caller's own. Raises Refused for what the lab has not."""
-    beyond = [key for key in attributes if key not in MODELLED]
-    if beyond:
-        raise Refused(f"{beyond[0]}={attributes[beyond[0]]}: not modelled in this lab")
-    got = {
+    """Return the caller's ids, overridden by the attributes of exec_attr.
+
+    Raise `Refused` for an attribute that the lab does not model.
+    """
+    unmodelled = [key for key in attributes if key not in MODELLED]
+    if unmodelled:
+        raise Refused(f"{unmodelled[0]}={attributes[unmodelled[0]]}: not modelled in this lab")
+    overrides = {
         key: number(value, "/etc/passwd" if key.endswith("uid") else "/etc/group") for key, value in attributes.items()
     }
-    real_uid = got.get("uid", uid)
-    real_gid = got.get("gid", gid)
-    return Ids(real_uid, got.get("euid", real_uid), real_gid, got.get("egid", real_gid))
+    real_uid = overrides.get("uid", uid)
+    real_gid = overrides.get("gid", gid)
+    return Ids(real_uid, overrides.get("euid", real_uid), real_gid, overrides.get("egid", real_gid))
 
 
-def start(asked: dict[str, object], files: list[int], who: "tuple[int, int, int]") -> int:
-    """The pid of the started command. Raises Refused, OSError."""
-    pid, uid, gid = who
-    path, argv = str(asked["path"]), [str(word) for word in asked["argv"]]  # type: ignore[attr-defined]
-    found = execution_of(load(), user_named(uid), path)
-    if found is None:
+def start(request: dict[str, object], files: list[int], peer: "tuple[int, int, int]") -> int:
+    """Start the command and return its pid. Raise `Refused` or OSError if it cannot be started."""
+    pid, uid, gid = peer
+    path, argv = str(request["path"]), [str(word) for word in request["argv"]]  # type: ignore[attr-defined]
+    execution = execution_of(load(), user_named(uid), path)
+    if execution is None:
         raise Refused(f"{path}: Permission denied")
-    wanted = ids(found.attributes, uid, gid)
+    wanted = ids(execution.attributes, uid, gid)
     own_groups = [
         int(g) for line in lines_of(f"/proc/{pid}/status") if line.startswith("Groups:") for g in line.split()[1:]
     ]
-    home = next((line.strip().partition("::")[2] for line in lines_of(f"/proc/{pid}/cgroup")), "")
+    cgroup = next((line.strip().partition("::")[2] for line in lines_of(f"/proc/{pid}/cgroup")), "")
     child = os.fork()
     if child:
         return child
     try:
-        join(home)
+        join(cgroup)
         for place, descriptor in enumerate(files):
             os.dup2(descriptor, place)
         os.closerange(3, 4096)
@@ -81,17 +86,17 @@ def start(asked: dict[str, object], files: list[int], who: "tuple[int, int, int]
         os.setgroups(own_groups)
         os.setresgid(wanted.gid, wanted.egid, wanted.egid)
         os.setresuid(wanted.uid, wanted.euid, wanted.euid)
-        os.chdir(str(asked["folder"]))
-        os.execve(path, argv, dict(asked["env"]))  # type: ignore[call-overload]
-    except OSError as failed:
-        os.write(2, f"pfexec: {path}: {failed.strerror}\n".encode())
+        os.chdir(str(request["folder"]))
+        os.execve(path, argv, dict(request["env"]))  # type: ignore[call-overload]
+    except OSError as error:
+        os.write(2, f"pfexec: {path}: {error.strerror}\n".encode())
     finally:
         os._exit(1)
 
 
-def join(home: str) -> None:
-    """The caller's contract: what he starts belongs to his service."""
-    contract = home.rstrip("/").rpartition("/")[2]
+def join(cgroup: str) -> None:
+    """Join the caller's contract, so that the command belongs to the caller's service."""
+    contract = cgroup.rstrip("/").rpartition("/")[2]
     if contract.isdigit():
         with open(f"/system/contract/{contract}/cgroup.procs", "w", encoding="ascii") as procs:
             procs.write("0")
@@ -99,9 +104,9 @@ def join(home: str) -> None:
 
 def receive(caller: socket.socket) -> "tuple[dict[str, object], list[int]]":
     size = struct.calcsize("3i")
-    head, beside, _, _ = caller.recvmsg(4, socket.CMSG_SPACE(size))
+    head, ancillary, _, _ = caller.recvmsg(4, socket.CMSG_SPACE(size))
     files = array.array("i")
-    for level, kind, data in beside:
+    for level, kind, data in ancillary:
         if (level, kind) == (socket.SOL_SOCKET, socket.SCM_RIGHTS):
             files.frombytes(data[: len(data) - len(data) % files.itemsize])
     body = b""
@@ -115,15 +120,15 @@ def receive(caller: socket.socket) -> "tuple[dict[str, object], list[int]]":
 
 
 def attend(caller: socket.socket) -> None:
-    """One request, in a process of its own, to the end of the command."""
-    who = struct.unpack("3i", caller.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+    """Serve one request until its command has ended. This runs in a process of its own."""
+    peer = struct.unpack("3i", caller.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
     try:
-        asked, files = receive(caller)
+        request, files = receive(caller)
         if len(files) != 3:
             raise Refused("three descriptors are needed")
-        pid = start(asked, files, who)
-    except (Refused, OSError, ValueError, KeyError, TypeError) as failed:
-        caller.sendall(json.dumps({"error": str(failed)}).encode())
+        pid = start(request, files, peer)
+    except (Refused, OSError, ValueError, KeyError, TypeError) as error:
+        caller.sendall(json.dumps({"error": str(error)}).encode())
         return
     for descriptor in files:
         os.close(descriptor)
@@ -135,7 +140,10 @@ def attend(caller: socket.socket) -> None:
 
 
 def wait(pid: int, caller: socket.socket) -> int:
-    """Until the command ends; it hears SIGHUP when its caller goes before it."""
+    """Wait for the command and return its exit code.
+
+    Forward the caller's signals, and send SIGHUP if the caller exits first.
+    """
     import select
 
     handle = os.pidfd_open(pid)
@@ -144,7 +152,7 @@ def wait(pid: int, caller: socket.socket) -> int:
         ready = select.select(waiting, [], [])[0]
         if handle in ready:
             return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
-        for byte in caller.recv(64) or b"\x01":  # the signals that the caller got, a byte each
+        for byte in caller.recv(64) or b"\x01":  # each byte is a signal that the caller received
             signal.pidfd_send_signal(handle, byte)
         if ready and not _connected(caller):
             waiting.remove(caller)

@@ -1,4 +1,6 @@
-"""project(5): a user's default project (getdefaultproj), and the one resource control that has an effect in the lab."""
+"""project(5): finds a user's default project (getdefaultproj), and the only resource control that has an effect in the
+lab.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +24,7 @@ def load() -> dict[str, Project]:
 
 
 def default_of(user: str, group: str, assigned: str) -> Project | None:
-    """`assigned`: the project that user_attr names, or ""."""
+    """Return the user's default project, or None. `assigned` is the project that user_attr names, or ""."""
     projects = load()
     return next(
         (projects[name] for name in (assigned, f"user.{user}", f"group.{group}", "default") if name in projects), None
@@ -30,6 +32,6 @@ def default_of(user: str, group: str, assigned: str) -> Project | None:
 
 
 def descriptor_limits(project: Project) -> tuple[int, int]:
-    """The soft limit (basic) and the hard one (privileged); 0 where the project sets none."""
+    """Return the soft (basic) and hard (privileged) descriptor limits. A limit that the project does not set is 0."""
     values = dict(re.findall(r"\((basic|priv)\w*,(\d+),deny\)", project.attributes.get(DESCRIPTORS, "")))
     return int(values.get("basic", 0)), int(values.get("priv", 0))

@@ -1,6 +1,6 @@
-"""The lines of auth_attr(5), prof_attr(5), exec_attr(5), user_attr(5) and policy.conf(5). Pure.
+"""Parses auth_attr(5), prof_attr(5), exec_attr(5), user_attr(5) and policy.conf(5). No I/O.
 
-Of svc.startd and of commands that are to be quick, so it imports nothing but re.
+svc.startd and commands that must start quickly use this module, so it imports little besides re.
 """
 
 import re
@@ -14,7 +14,7 @@ Attributes = dict[str, str]
 
 
 class Execution(NamedTuple):
-    """A command of a profile, and what it is run with."""
+    """A command in a profile, and the attributes with which it runs."""
 
     profile: str
     policy: str
@@ -23,41 +23,41 @@ class Execution(NamedTuple):
 
 
 def attributes(text: str) -> Attributes:
-    """`key=value;key=value`."""
+    """Parse `key=value;key=value`."""
     pairs = (pair.split("=", 1) for pair in _SEMICOLON.split(text.strip()) if "=" in pair)
     return {key.strip(): _ESCAPED.sub(r"\1", value.strip()) for key, value in pairs}
 
 
 def listed(value: str) -> list[str]:
-    """`a,b`: names in their order."""
+    """Parse `a,b` into a list of names."""
     return [name.strip() for name in value.split(",") if name.strip()]
 
 
 def fields(lines: Iterable[str], least: int) -> Iterator[list[str]]:
-    """The fields of each line that is neither empty nor a comment; a line with fewer than `least` is passed over."""
+    """Yield the fields of each line, skipping empty lines, comments and lines with fewer than `least` fields."""
     for line in lines:
         if line.strip() and not line.startswith("#"):
-            found = _COLON.split(line.rstrip("\n"))
-            if len(found) >= least:
-                yield found
+            parts = _COLON.split(line.rstrip("\n"))
+            if len(parts) >= least:
+                yield parts
 
 
 def names(lines: Iterable[str]) -> dict[str, Attributes]:
-    """auth_attr, prof_attr, user_attr: name -> attributes. A name's first line counts."""
-    found: dict[str, Attributes] = {}
+    """Parse auth_attr, prof_attr or user_attr into name -> attributes. The first line for a name takes precedence."""
+    entries: dict[str, Attributes] = {}
     for parts in fields(lines, 5):
-        found.setdefault(parts[0], attributes(parts[-1]))
-    return found
+        entries.setdefault(parts[0], attributes(parts[-1]))
+    return entries
 
 
 def executions(lines: Iterable[str]) -> tuple[Execution, ...]:
-    """exec_attr: the commands, in the order of the file."""
+    """Parse the commands of exec_attr, in file order."""
     return tuple(
         Execution(parts[0], parts[1], parts[5], attributes(parts[6])) for parts in fields(lines, 7) if parts[2] == "cmd"
     )
 
 
 def policy(lines: Iterable[str]) -> Attributes:
-    """policy.conf: KEY=value lines."""
+    """Parse the KEY=value lines of policy.conf."""
     pairs = (line.split("=", 1) for line in lines if "=" in line and not line.startswith("#"))
     return {key.strip(): value.strip() for key, value in pairs}

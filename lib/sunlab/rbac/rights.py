@@ -1,10 +1,10 @@
-"""What a user may do: his authorisations, profiles and the commands that pfexec(1) runs for him otherwise. Pure."""
+"""Computes a user's rights: authorisations, profiles, and the commands that pfexec(1) runs with other ids. No I/O."""
 
 from typing import Iterable, NamedTuple, Optional
 
 from sunlab.rbac.records import Attributes, Execution, listed
 
-STOP = "Stop"  # a profile after which none counts, nor policy.conf (prof_attr(5))
+STOP = "Stop"  # later profiles and policy.conf are ignored after this profile (prof_attr(5))
 
 
 class Database(NamedTuple):
@@ -15,9 +15,10 @@ class Database(NamedTuple):
 
 
 def matches(pattern: str, name: str) -> bool:
-    """Does holding `pattern` give `name`? A `*` counts at the end only, and gives no right to grant (chkauthattr).
+    """Return whether the authorisation `pattern` implies `name` (chkauthattr).
 
-    A pattern without `/OBJECT` holds for every object.
+    A `*` is a wildcard only at the end, and does not imply the right to grant. A pattern without `/OBJECT` applies to
+    every object.
     """
     if "/" not in pattern:
         name = name.partition("/")[0]
@@ -31,44 +32,54 @@ def holds(patterns: Iterable[str], name: str) -> bool:
 
 
 def profiles_of(database: Database, user: str) -> list[str]:
-    """The user's own, those that they name, then policy.conf's; each once, in the order in which pfexec asks them."""
-    found: list[str] = []
+    """Return the user's profiles with those that they include, then those of policy.conf.
+
+    Each appears once, in pfexec's search order.
+    """
+    profiles: list[str] = []
 
     def add(name: str) -> bool:
-        """False when Stop was met."""
-        if name in found:
-            return STOP not in found
-        found.append(name)
+        """Add a profile and those that it includes. Return False once Stop has been reached."""
+        if name in profiles:
+            return STOP not in profiles
+        profiles.append(name)
         return name != STOP and all(add(n) for n in listed(database.profiles.get(name, {}).get("profiles", "")))
 
     own = database.users.get(user, {}).get("profiles", "")
     all(add(name) for name in listed(own) + listed(database.policy.get("PROFS_GRANTED", "")))
-    return found
+    return profiles
 
 
 def auths_of(database: Database, user: str) -> list[str]:
-    """The user's own, his profiles' and policy.conf's authorisations, each once."""
+    """Return the authorisations of the user, of the user's profiles and of policy.conf, each once."""
     profiles = profiles_of(database, user)
-    found = listed(database.users.get(user, {}).get("auths", ""))
+    auths = listed(database.users.get(user, {}).get("auths", ""))
     for profile in profiles:
-        found += listed(database.profiles.get(profile, {}).get("auths", ""))
+        auths += listed(database.profiles.get(profile, {}).get("auths", ""))
     if STOP not in profiles:
-        found += listed(database.policy.get("AUTHS_GRANTED", ""))
-    return list(dict.fromkeys(found))
+        auths += listed(database.policy.get("AUTHS_GRANTED", ""))
+    return list(dict.fromkeys(auths))
 
 
 def commands_of(database: Database, user: str) -> list[Execution]:
-    """The commands of his profiles, in the order of the profiles."""
-    return [one for profile in profiles_of(database, user) for one in database.executions if one.profile == profile]
+    """Return the commands of the user's profiles, in profile order."""
+    return [
+        execution
+        for profile in profiles_of(database, user)
+        for execution in database.executions
+        if execution.profile == profile
+    ]
 
 
 def plain(path: str) -> str:
-    """/usr/sbin/x and /sbin/x are one file in the lab, as /usr is merged there."""
+    """Normalise a path. The lab has a merged /usr, so /usr/sbin/x and /sbin/x are the same file."""
     return path[4:] if path.startswith(("/usr/bin/", "/usr/sbin/", "/usr/lib/")) else path
 
 
 def execution_of(database: Database, user: str, path: str) -> Optional[Execution]:
-    """The first entry of his profiles that means the command: its path, its folder's `/*`, or `*`."""
+    """Return the first entry of the user's profiles that matches the command by its path, its directory's
+    `/*`, or `*`.
+    """
     wanted = plain(path)
-    meant = {wanted, wanted.rpartition("/")[0] + "/*", "*"}
-    return next((one for one in commands_of(database, user) if plain(one.path) in meant), None)
+    patterns = {wanted, wanted.rpartition("/")[0] + "/*", "*"}
+    return next((execution for execution in commands_of(database, user) if plain(execution.path) in patterns), None)

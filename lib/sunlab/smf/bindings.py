@@ -1,7 +1,10 @@
-"""The connections of delegated restarters to svc.startd: events go out, states come in, a JSON line each (librestart).
+"""Connections between delegated restarters and svc.startd, in place of librestart.
 
-A restarter asks at the door for `restarter` with its own FMRI, and keeps the connection.
-Out: {"event": …, "fmri": …, "enabled": …, "state": …, "detail": …}. In: {"fmri": …, "state": …, "next": …, "aux": …}.
+A restarter sends the request `restarter` with its own FMRI to the door, and keeps the connection open. svc.startd then
+sends events and receives state reports, each as one JSON line:
+
+* event: {"event": …, "fmri": …, "enabled": …, "state": …, "detail": …}
+* report: {"fmri": …, "state": …, "next": …, "aux": …}
 """
 
 import json
@@ -18,13 +21,18 @@ STATES = ("uninitialized", "disabled", "offline", "online", "degraded", "mainten
 
 
 class Bindings:
+    """The delegated restarters that are connected to the door."""
+
     def __init__(self, startd: "Startd", send: Callable[[int, bytes], None]) -> None:
         self.startd = startd
         self.send = send
         self.at: dict[int, str] = {}  # descriptor -> the restarter's FMRI
 
     def bind(self, descriptor: int, request: "Request") -> bool:
-        """False where the caller may not be that restarter, or another is already."""
+        """Register a connection as a restarter's.
+
+        Return False if the caller may not be that restarter, or if the restarter is already connected.
+        """
         name = parse(request.args[0]) if len(request.args) == 1 else None
         if (
             request.uid != 0
@@ -38,12 +46,15 @@ class Bindings:
         return True
 
     def heard(self, descriptor: int, lines: bytes) -> None:
-        """Whole lines. Raises ValueError, KeyError for what is no report."""
+        """Queue the state reports in `lines`, which must be complete lines.
+
+        Raise ValueError or KeyError for an invalid report.
+        """
         for line in lines.splitlines():
-            told = json.loads(line)
-            if told["state"] not in STATES or told["next"] not in (*STATES, "none"):
+            report = json.loads(line)
+            if report["state"] not in STATES or report["next"] not in (*STATES, "none"):
                 raise ValueError(f"no state: {line!r}")
-            self.startd.queue.append(Reported(told["fmri"], told["state"], told["next"], told["aux"]))
+            self.startd.queue.append(Reported(report["fmri"], report["state"], report["next"], report["aux"]))
 
     def closed(self, descriptor: int) -> None:
         restarter = self.at.pop(descriptor, None)

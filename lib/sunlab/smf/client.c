@@ -1,5 +1,5 @@
-/* svcs, svcprop and svcadm in their plain form: one question at the door of svc.startd (door.py), and its answer.
- * They spare a start of Python. All else is left to client.py: zones, waiting, words beyond ASCII. */
+/* svcs, svcprop and svcadm for simple cases: send one request to svc.startd (door.py) and print the reply.
+ * This avoids starting Python. client.py handles the other cases: zones, waiting and non-ASCII arguments. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <limits.h>
@@ -50,7 +50,7 @@ static FILE *asked(const char *command, char **words, const char *folder)
     return fdopen(door, "r");
 }
 
-/* Python keeps a byte that is no UTF-8 as a lone surrogate. */
+/* Python represents a byte that is invalid in UTF-8 as a lone surrogate. */
 static void put_character(unsigned code, FILE *to)
 {
     static const unsigned char lead[] = {0, 0xc0, 0xe0, 0xf0};
@@ -60,7 +60,7 @@ static void put_character(unsigned code, FILE *to)
         putc(0x80 | (code >> 6 * more & 0x3f), to);
 }
 
-/* `text`: behind the opening quote of a string as json.dumps writes it. */
+/* `text` points just after the opening quote of a string that json.dumps has written. */
 static void put_string(const char *text, FILE *to)
 {
     static const char escapes[] = "bfnrt", meant[] = "\b\f\n\r\t";

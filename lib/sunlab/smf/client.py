@@ -1,40 +1,45 @@
-"""The commands' side of the door: ask svc.startd and print the answer. Imports next to nothing, to start at once."""
+"""Client of the door: sends a command to svc.startd and prints the reply.
+
+It imports almost nothing, so that commands start quickly.
+"""
 
 import _socket
 import posix
 import sys
-from _json import encode_basestring_ascii, scanstring  # the C parts of json: the package itself costs milliseconds
+from _json import encode_basestring_ascii, scanstring  # the C parts of json; importing the package takes milliseconds
 
 DOOR = "/var/run/svc/door"
 
 
 def call(command: str, args: list[str], text: str = "", door: str = DOOR) -> "list[tuple[str, str]] | None":
-    """Ask; the answer is a list of ("out"|"err"|"exit", text). None: there is no svc.startd."""
-    caller = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
+    """Send a request. Return the reply as a list of ("out"|"err"|"exit", text), or None if svc.startd is
+    not running.
+    """
+    connection = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
     try:
-        caller.connect(door)
+        connection.connect(door)
     except OSError:
         return None
     terminal = "true" if posix.isatty(0) else "false"
-    listed = ",".join(encode_basestring_ascii(a) for a in args)
-    caller.sendall(
+    encoded_args = ",".join(encode_basestring_ascii(a) for a in args)
+    connection.sendall(
         (
-            f'{{"command":"{command}","args":[{listed}],"folder":{encode_basestring_ascii(posix.getcwd())},'
+            f'{{"command":"{command}","args":[{encoded_args}],"folder":{encode_basestring_ascii(posix.getcwd())},'
             f'"terminal":{terminal},"input":{encode_basestring_ascii(text)}}}\n'
         ).encode()
     )
     pieces = []
     while True:
-        piece = caller.recv(1 << 16)
+        piece = connection.recv(1 << 16)
         if not piece:
             break
         pieces.append(piece)
-    caller.close()
+    connection.close()
     return [_parse(line) for line in b"".join(pieces).decode().splitlines()]
 
 
 def _parse(line: str) -> tuple[str, str]:
-    """{"key": "text"} or {"exit": N}."""
+    """Parse {"key": "text"} or {"exit": N} into its key and value."""
     key, at = scanstring(line, 2, True)
     rest = line[at:].lstrip(": ")
     return key, rest.rstrip("} ") if key == "exit" else scanstring(rest, 1, True)[0]
@@ -44,7 +49,7 @@ VALUED = {"svcs": "osSRz", "svcprop": "psz", "svcadm": "zS", "svccfg": "sfz"}  #
 
 
 def zone_of(command: str, args: list[str]) -> "str | None":
-    """What -z names, among the options before the first operand."""
+    """Return the value of -z among the options before the first operand, or None."""
     at = int(args[:1] == ["SVCCFG_CHECKHASH=1"])
     while at < len(args) and args[at][:1] == "-" and len(args[at]) > 1:
         for number, letter in enumerate(args[at][1:], 2):
@@ -52,14 +57,18 @@ def zone_of(command: str, args: list[str]) -> "str | None":
                 inline = args[at][number:]
                 at += not inline
                 if letter == "z":
-                    return (inline or args[at]) if inline or at < len(args) else None  # None: usage is the door's
+                    # None: svc.startd prints the usage
+                    return (inline or args[at]) if inline or at < len(args) else None
                 break
         at += 1
     return None
 
 
 def door_of(command: str, args: list[str]) -> str:
-    """The door of the zone that -z names, else our own. Raises LookupError for a zone that does not run."""
+    """Return the door of the zone that -z names, or else the local door.
+
+    Raise LookupError if the zone is not running.
+    """
     zone = zone_of(command, args)
     if zone is None:
         return DOOR
@@ -76,24 +85,24 @@ def door_of(command: str, args: list[str]) -> str:
         if inside():
             raise LookupError(f"{command} -z may only be used from the global zone")
         return DOOR if zone == "global" else str(door(zone))
-    except (ImportError, KeyError) as none:
-        raise LookupError(f"invalid zone '{zone}'") from none
+    except (ImportError, KeyError) as error:
+        raise LookupError(f"invalid zone '{zone}'") from error
 
 
 def ask(command: str, args: list[str], text: str = "", door: str = "") -> int:
-    """Ask, print, and return the exit status."""
+    """Send a command to svc.startd, print the reply, and return the exit status."""
     try:
-        answer = call(command, args, text, door or door_of(command, args))
-    except LookupError as wrong:
-        sys.stderr.write(f"{command}: {wrong}\n")
+        reply = call(command, args, text, door or door_of(command, args))
+    except LookupError as error:
+        sys.stderr.write(f"{command}: {error}\n")
         return 1
-    if answer is None:
+    if reply is None:
         sys.stderr.write(f"{command}: Could not bind to repository: server not responding\n")
         return 1
     status = 1
-    for key, said in answer:
+    for key, value in reply:
         if key == "exit":
-            status = int(said)
+            status = int(value)
         else:
-            (sys.stdout if key == "out" else sys.stderr).write(said)
+            (sys.stdout if key == "out" else sys.stderr).write(value)
     return status

@@ -1,4 +1,6 @@
-"""The host comes down: services stop, dependents first, then the power state changes (startd/graph.c, halting)."""
+"""Run level changes and host shutdown: services stop, dependents first, and then the power state changes
+(startd/graph.c, halting).
+"""
 
 from typing import TYPE_CHECKING
 
@@ -9,7 +11,7 @@ if TYPE_CHECKING:
     from sunlab.smf.interface import Startd
     from sunlab.smf.request import Reply, Request
 
-#: Run levels that end this boot, and what then happens.
+#: The run levels that end this boot, and the final action of each.
 ENDS = {"0": "halt", "5": "power off", "6": "reboot"}
 LEVELS = {
     "s": "svc:/milestone/single-user:default",
@@ -21,7 +23,7 @@ LEVELS = {
 
 
 class ComingDown:
-    """What is under way since somebody said init 0, 5 or 6."""
+    """A shutdown in progress, started by init 0, 5 or 6."""
 
     def __init__(self, startd: "Startd", level: str) -> None:
         self.startd = startd
@@ -34,7 +36,10 @@ class ComingDown:
         return [f for f, u in self.startd.machine.units.items() if f != MASTER and (u.running or u.moving)]
 
     def look(self) -> None:
-        """At the end of every turn: is everything down? Then the power goes off or the host resets; no return."""
+        """Halt, power off or reboot the host if all services have stopped; the call then does not return.
+
+        It is made at the end of every turn of the event loop.
+        """
         if self.up() or self.startd.queue:
             return
         self.startd.store.commit(self.startd.repository)
@@ -46,7 +51,10 @@ class ComingDown:
 
 
 def go(startd: "Startd", name: str) -> None:
-    """As for init: who asks while services stop is told where the host goes (dgraph_set_runlevel)."""
+    """Go to a milestone as init does.
+
+    The target is recorded first, so that it can be read while services stop (dgraph_set_runlevel).
+    """
     restarter = milestone.master(startd.repository)
     if restarter is not None:
         milestone.note(startd.repository, restarter, name)
@@ -54,7 +62,7 @@ def go(startd: "Startd", name: str) -> None:
 
 
 def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
-    """init(8) over the door: one argument, a run level."""
+    """Handle an init(8) request, whose only argument is a run level. Return the exit status."""
     level = request.args[0] if len(request.args) == 1 else ""
     if request.uid != 0:
         reply.err("Must be super-user")

@@ -1,7 +1,10 @@
-"""The door: a unix stream socket over which svcs, svcadm, svccfg and svcprop are answered, one request a connection.
+"""The door of svc.startd: a Unix stream socket that serves svcs, svcadm, svccfg and svcprop, one request per
+connection.
 
-Request, one JSON line: {"command": NAME, "args": [...], "folder": TEXT, "terminal": BOOL, "input": TEXT}.
-Answer, JSON lines: {"out": TEXT} and {"err": TEXT} as they come, at last {"exit": STATUS}.
+The request is one JSON line: {"command": NAME, "args": [...], "folder": TEXT, "terminal": BOOL, "input": TEXT}.
+
+The reply is a series of JSON lines: {"out": TEXT} and {"err": TEXT} in the order of output, and finally {"exit":
+STATUS}.
 """
 
 import json
@@ -18,7 +21,7 @@ from sunlab.smf.request import Reply, Request, Waiting
 if TYPE_CHECKING:
     from sunlab.smf.interface import Startd
 
-LONGEST = 8 << 20  # bytes of a request
+LONGEST = 8 << 20
 
 
 class Door:
@@ -36,7 +39,7 @@ class Door:
             os.unlink(self.path)
         self.listener = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
         self.listener.bind(self.path)
-        os.chmod(self.path, 0o666)  # who may change what is decided by the caller's uid
+        os.chmod(self.path, 0o666)  # access is checked for each request, by the caller's uid
         self.listener.listen(64)
         self.startd.epoll.register(self.listener.fileno(), select.EPOLLIN)
 
@@ -48,7 +51,7 @@ class Door:
             self.callers[caller.fileno()] = caller
             self.heard[caller.fileno()] = b""
             self.startd.epoll.register(caller.fileno(), select.EPOLLIN)
-            descriptor = caller.fileno()  # the request is usually there already
+            descriptor = caller.fileno()  # the request has usually arrived already
         if descriptor in self.callers:
             self.read(descriptor)
 
@@ -79,7 +82,7 @@ class Door:
             self.close(descriptor)
 
     def send(self, descriptor: int, line: bytes) -> None:
-        """To a restarter; one that does not read is let go."""
+        """Send a line to a restarter. Close the connection if the restarter does not read."""
         caller = self.callers[descriptor]
         caller.settimeout(5.0)
         try:
@@ -100,8 +103,10 @@ class Door:
         caller = self.callers[descriptor]
         uid = struct.unpack("3i", caller.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))[1]
         try:
-            asked = json.loads(self.heard[descriptor])
-            request = Request(asked["command"], asked["args"], asked["folder"], asked["terminal"], asked["input"], uid)
+            fields = json.loads(self.heard[descriptor])
+            request = Request(
+                fields["command"], fields["args"], fields["folder"], fields["terminal"], fields["input"], uid
+            )
         except (ValueError, KeyError, TypeError):
             self.close(descriptor)
             return
@@ -119,18 +124,21 @@ class Door:
         self.answer_waiting()
 
     def carry_out(self, request: Request, reply: Reply) -> int:
-        """A command's own bug is told its caller and the console; it does not take the node down."""
+        """Run a command and return its exit status.
+
+        A bug in the command is reported to the caller and on the console, and does not take the node down.
+        """
         try:
             return serve(self.startd, request, reply)
         except Exception as bug:  # noqa: BLE001 - pid 1 must outlive a command
-            import traceback  # a dear one, and a zone waits for this module at its boot
+            import traceback  # slow to import, and this module is loaded at every zone boot
 
             self.startd.say(traceback.format_exc())
             reply.err(f"svc.startd: {request.command} failed inside the lab: {bug!r}")
             return 1
 
     def finish(self, descriptor: int, reply: Reply, status: int) -> None:
-        """Send the answer; what was changed is durable and under way by then."""
+        """Commit the repository and send the reply, so that changes are durable before the command returns."""
         self.startd.store.commit(self.startd.repository)
         text = "\n".join([*reply.lines, json.dumps({"exit": status})]) + "\n"
         caller = self.callers[descriptor]
@@ -139,11 +147,11 @@ class Door:
         try:
             caller.sendall(text.encode())
         except OSError:
-            pass  # the caller has gone; its request was carried out all the same
+            pass  # the caller has gone; its request was executed anyway
         self.close(descriptor)
 
     def group_written(self, name: Fmri, group: str) -> None:
-        """svc.startd has written it; what commands write is seen when they have been answered."""
+        """Handle a write by svc.startd itself. Writes by commands are noticed after their reply has been sent."""
         self.answer_waiting()
 
     def answer_waiting(self) -> None:
@@ -154,7 +162,7 @@ class Door:
 
 
 def serve(startd: "Startd", request: Request, reply: Reply) -> int:
-    """Carry out one command; returns its exit status. The modules are imported when first asked for."""
+    """Run one command and return its exit status. Each command's module is imported at its first use."""
     if request.command == "svcs":
         from sunlab.smf.tools import svcs
 
@@ -180,7 +188,7 @@ def serve(startd: "Startd", request: Request, reply: Reply) -> int:
 
         return comedown.run(startd, request, reply)
     if request.command == "ending" and request.uid == 0:
-        startd.machine.ending = True  # halt(8) ends svc.startd first, so that it starts nothing again
+        startd.machine.ending = True  # halt(8) ends svc.startd first, so that nothing is restarted
         return 0
     reply.err(f"svc.startd: {request.command}: not modelled in this lab")
     return 1

@@ -1,4 +1,4 @@
-"""What commands and the door may use of svc.startd. Imported for type checks only."""
+"""The interface of svc.startd that the commands and the door may use. It is imported only for type checks."""
 
 import select
 from collections import deque
@@ -25,7 +25,7 @@ class Startd(Protocol):
     methods: Methods
     machine: Machine
     epoll: select.epoll
-    coming_down: Any  # comedown.py's own
+    coming_down: Any  # used only by smf/comedown.py
     outside: set[str]
 
     def say(self, text: str) -> None: ...

@@ -1,4 +1,6 @@
-"""Milestones: what a boot or `svcadm milestone` leaves enabled (smf(7), startd/graph.c dgraph_set_milestone)."""
+"""Milestones: decides which instances a boot or `svcadm milestone` leaves enabled (smf(7), startd/graph.c
+dgraph_set_milestone).
+"""
 
 from typing import TYPE_CHECKING, Collection, Optional
 
@@ -24,7 +26,10 @@ INSTALLED_GOALS = ("svc:/milestone/multi-user-server:default",)
 
 
 def named(text: str) -> Optional[str]:
-    """The milestone that a full or partial FMRI means: it begins at a slash and ends at the instance, or whole."""
+    """Return the milestone that a full or partial FMRI names, or None.
+
+    A partial FMRI begins after a slash, and ends before the instance name or at the end.
+    """
     for name in NAMES:
         at = name.find(text)
         if text == name or (at >= 0 and (at == 0 or name[at - 1] == "/") and name[at + len(text) :][:1] in ("", ":")):
@@ -43,21 +48,24 @@ def goals(repository: Repository) -> Optional[Instance]:
 
 
 def kept(graph: Graph, milestone: str) -> Optional[set[str]]:
-    """The instances of the milestone's subgraph: itself and all it depends on. None: every one."""
+    """Return the milestone's subgraph, which is the milestone and all that it depends on. None means every instance."""
     if milestone == "all":
         return None
-    found = {MASTER}
-    ahead = [milestone] if milestone in graph.vertices else []
-    while ahead:
-        fmri = ahead.pop()
-        if fmri not in found:
-            found.add(fmri)
-            ahead += graph.requires(fmri)
-    return found
+    subgraph = {MASTER}
+    pending = [milestone] if milestone in graph.vertices else []
+    while pending:
+        fmri = pending.pop()
+        if fmri not in subgraph:
+            subgraph.add(fmri)
+            pending += graph.requires(fmri)
+    return subgraph
 
 
 def without_override(instance: Instance) -> bool:
-    """The properties go, the group stays; has that changed anything?"""
+    """Remove the temporary enabled state and its comment, but keep the group.
+
+    Return whether the group had any properties.
+    """
     old = instance.groups.get("general_ovr")
     if old is None or not old.props:
         return False
@@ -68,7 +76,10 @@ def without_override(instance: Instance) -> bool:
 
 
 def set_override(instance: Instance, keep: bool) -> bool:
-    """Take the temporary setting away, or make it false (a comment stays); has that changed anything?"""
+    """Remove the temporary enabled state if `keep` is set; otherwise set it to false and keep any comment.
+
+    Return whether anything changed.
+    """
     old = instance.groups.get("general_ovr")
     if keep:
         return without_override(instance)
@@ -79,14 +90,19 @@ def set_override(instance: Instance, keep: bool) -> bool:
 
 
 def note(repository: Repository, restarter: Instance, milestone: str, group: str = "options_ovr") -> None:
-    """Where the host is to go, or with the group `options` each boot: written before anything is done for it."""
+    """Record the target milestone, before any instance is changed for it.
+
+    In the group `options` it applies to every boot.
+    """
     if group not in restarter.groups:
         repository.put_group(restarter, group, Group("framework", {}, persistent=group == "options"))
     repository.put(restarter, group, "milestone", Prop("astring", (milestone,)))
 
 
 def go(startd: "Startd", milestone: str) -> None:
-    """Enable what belongs to the milestone as it is configured; the rest goes down, leaves first (disable_leaves)."""
+    """Give the milestone's instances their configured enabled state, and disable the others, leaves first
+    (`disable_leaves`).
+    """
     keep = kept(startd.machine.graph, milestone)
     units = set(startd.machine.units) - {MASTER}
     startd.outside = set() if keep is None else units - keep
@@ -95,9 +111,10 @@ def go(startd: "Startd", milestone: str) -> None:
 
 
 def disable_leaves(startd: "Startd") -> None:
-    """Disable, until the next boot or milestone, what does not belong to it and has nobody above it that is up.
+    """Temporarily disable the instances outside the milestone that have no dependent that is up.
 
-    Until the last one is down, that is also done to one that somebody enables again.
+    They stay disabled until the next boot or milestone. Until the last of them is down, an instance that somebody
+    enables is disabled again.
     """
     graph = startd.machine.graph
     startd.outside.intersection_update(graph.vertices)
@@ -107,7 +124,9 @@ def disable_leaves(startd: "Startd") -> None:
 
 
 def leaves(graph: Graph, outside: Collection[str]) -> list[str]:
-    """Those without a dependent that is up, or waits to be (is_nonsubgraph_leaf); exclude_all is no such edge."""
+    """Return the instances in `outside` that have no dependent that is up or waiting to start (is_nonsubgraph_leaf).
+    exclude_all dependencies do not count.
+    """
     return [
         fmri
         for fmri in sorted(outside)
@@ -126,14 +145,17 @@ def override(startd: "Startd", fmris: Collection[str], keep: bool) -> None:
 
 
 def at_boot(startd: "Startd") -> None:
-    """Before anything is started: the boot argument -m milestone= holds, else options/milestone of the restarter."""
+    """Apply the boot milestone before anything starts.
+
+    The boot argument `-m milestone=` overrides the restarter's options/milestone.
+    """
     restarter = master(startd.repository)
     milestone = first(restarter.current(), "options", "milestone", "all") if restarter is not None else "all"
     if startd.milestone:
-        asked = named(startd.milestone)
-        if asked is None:
+        requested = named(startd.milestone)
+        if requested is None:
             startd.say(f'svc.startd: ignoring unknown milestone "{startd.milestone}"')
-        milestone = asked or milestone
+        milestone = requested or milestone
     if milestone == "all":
         return
     graph = Graph(lambda path: False)
@@ -145,6 +167,6 @@ def at_boot(startd: "Startd") -> None:
 
 
 def enabled(instance: Instance) -> bool:
-    """general_ovr over general (smf(7))."""
+    """Return whether the instance is enabled; general_ovr overrides general (smf(7))."""
     general = first(instance.groups, "general", "enabled", "false")
     return first(instance.groups, "general_ovr", "enabled", general) == "true"

@@ -1,4 +1,4 @@
-"""Operands of the commands: which instances a pattern means, and options in the manner of getopt(3C)."""
+"""Command lines of the SMF commands: parses options like getopt(3C), and resolves operands to instances."""
 
 import getopt
 from typing import TYPE_CHECKING, Callable, Optional
@@ -11,26 +11,28 @@ if TYPE_CHECKING:
 
 
 class Usage(Exception):
-    """A command line that is not understood; the text is getopt's, or empty."""
+    """A command line is invalid. The message is getopt's, or empty."""
 
 
 def split(args: list[str], letters: str) -> tuple[list[tuple[str, str]], list[str]]:
-    """Options and operands. Raises Usage."""
+    """Return the options and the operands. Raise `Usage` for an invalid option."""
     try:
         return getopt.getopt(args, letters)
-    except getopt.GetoptError as wrong:
-        raise Usage(str(wrong)) from wrong
+    except getopt.GetoptError as error:
+        raise Usage(str(error)) from error
 
 
-def flags(found: list[tuple[str, str]]) -> dict[str, str]:
-    return {name[1:]: value for name, value in found}
+def flags(pairs: list[tuple[str, str]]) -> dict[str, str]:
+    return {name[1:]: value for name, value in pairs}
 
 
 def find(repository: Repository, pattern: str) -> list[Instance]:
     exact = None if is_glob(pattern) else parse(pattern)
     if exact is not None:
-        found = repository.find(exact)
-        return [] if found is None else [found] if isinstance(found, Instance) else list(found.instances.values())
+        entity = repository.find(exact)
+        if entity is None:
+            return []
+        return [entity] if isinstance(entity, Instance) else list(entity.instances.values())
     if is_glob(pattern):
         fits = glob(pattern)
         return [i for i in repository.instances() if fits(i.text)]
@@ -38,39 +40,42 @@ def find(repository: Repository, pattern: str) -> list[Instance]:
 
 
 def each(repository: Repository, operands: list[str], reply: "Reply", command: str) -> tuple[list[Instance], bool]:
-    """The instances of all operands, each once; and whether every operand meant something (svcs)."""
-    found: dict[str, Instance] = {}
-    good = True
+    """Resolve operands as svcs does. Return the matching instances, each once, and whether every operand matched."""
+    instances: dict[str, Instance] = {}
+    all_matched = True
     for pattern in operands:
-        here = find(repository, pattern)
-        if not here:
+        matching = find(repository, pattern)
+        if not matching:
             reply.err(f"{command}: Pattern '{pattern}' doesn't match any instances")
-            good = False
-        found.update((i.text, i) for i in here)
-    return list(found.values()), good
+            all_matched = False
+        instances.update((i.text, i) for i in matching)
+    return list(instances.values()), all_matched
 
 
 def act_on(
     repository: Repository, operands: list[str], reply: "Reply", command: str, act: Callable[[Instance], Optional[int]]
 ) -> int:
-    """Do it to what each operand means; an abbreviation that means several instances is refused (svcadm)."""
+    """Call `act` for each matching instance as svcadm does, and return the exit status.
+
+    An abbreviation that matches several instances is refused.
+    """
     status = 0
     for pattern in operands:
-        found = find(repository, pattern)
-        if not found:
+        instances = find(repository, pattern)
+        if not instances:
             reply.err(f"{command}: Pattern '{pattern}' doesn't match any instances")
             status = 1
-        elif len(found) > 1 and not is_glob(pattern) and parse(pattern) is None:
+        elif len(instances) > 1 and not is_glob(pattern) and parse(pattern) is None:
             reply.err(
                 "\n".join(
                     [
                         f"{command}: Partial FMRI '{pattern}' matches multiple instances:",
-                        *(f"    {i.fmri}" for i in found),
+                        *(f"    {i.fmri}" for i in instances),
                     ]
                 )
             )
             status = 1
         else:
-            for instance in found:
+            for instance in instances:
                 status = act(instance) or status
     return status

@@ -1,4 +1,4 @@
-"""A command's request at the door of svc.startd, and the reply that it gets."""
+"""A command's request to the door of svc.startd, and its reply."""
 
 import json
 from typing import TYPE_CHECKING, Callable, NamedTuple, Optional
@@ -19,7 +19,10 @@ class Request(NamedTuple):
 
 
 class Waiting(NamedTuple):
-    """An answer that is held until a group is written or gone (svcprop -w); groups are never changed in place."""
+    """A reply that is held back until a group is written or deleted (svcprop -w).
+
+    Groups are never changed in place, so a write is detected by identity.
+    """
 
     entity: "Entity"
     group: str
@@ -27,12 +30,12 @@ class Waiting(NamedTuple):
     answer: "Callable[[Reply], int]"
 
     def over(self, startd: "Startd") -> bool:
-        there = startd.repository.find(self.entity.fmri) is self.entity
-        return not there or self.entity.groups.get(self.group) is not self.seen
+        exists = startd.repository.find(self.entity.fmri) is self.entity
+        return not exists or self.entity.groups.get(self.group) is not self.seen
 
 
 class Reply:
-    """What a command prints and exits with."""
+    """The output of a command."""
 
     def __init__(self) -> None:
         self.lines: list[str] = []

@@ -1,4 +1,6 @@
-"""svc.startd and svc.configd of a node or zone, pid 1: the loop that joins machine, methods, contracts and door."""
+"""svc.startd and svc.configd as pid 1 of a node or zone: the event loop that connects the state machine, methods,
+contracts and door.
+"""
 
 import heapq
 import os
@@ -42,19 +44,19 @@ from sunlab.smf.restarter.orders import (
 if TYPE_CHECKING:
     from sunlab.smf.comedown import ComingDown
 
-#: Manifests of packages that only the global zone has; a zone of the lab shares its node's files.
+#: Manifests of packages that only the global zone has. A lab zone shares its node's files, so it must skip these.
 GLOBAL_ONLY = ("/system/zones.xml", "/system/stmf.xml")
-LAST_RITES_S = 0.005  # between a contract becoming empty and its last member's death being reported
+LAST_RITES_S = 0.005  # from a contract becoming empty until its last member's death is reported
 
 
 class Startd:
     def __init__(self, paths: Paths, zone: str = "global", system: platform.Platform = platform.ILLUMOS) -> None:
-        for folder in (os.path.dirname(paths.repository), os.path.dirname(paths.door), paths.logs):
-            os.makedirs(folder, exist_ok=True)
+        for directory in (os.path.dirname(paths.repository), os.path.dirname(paths.door), paths.logs):
+            os.makedirs(directory, exist_ok=True)
         self.paths = paths
         self.platform = system
         self.zone = zone
-        self.milestone = ""  # of this boot, by a boot argument
+        self.milestone = ""  # from this boot's arguments
         self.store = Store(paths.repository)
         self.repository = self.store.load()
         self.contracts = Contracts(paths.contracts)
@@ -63,16 +65,16 @@ class Startd:
         self.machine = Machine(throttle.of(system), system.exits, os.path.exists, self.methods.deserted)
         self.timers: list[tuple[float, int, Callable[[], None]]] = []
         self.watched: dict[int, int] = {}  # descriptor of cgroup.events -> contract
-        self.gone: list[int] = []  # empty contracts that the kernel did not let go yet
+        self.gone: list[int] = []  # empty contracts that the kernel has not released yet
         self.epoll = select.epoll()
         self.door = Door(paths.door, self)
         self.coming_down: "Optional[ComingDown]" = None
-        self.outside: set[str] = set()  # not part of the milestone, while any of them is up
+        self.outside: set[str] = set()  # instances outside the milestone, while any of them is up
 
     # --- boot
 
     def boot(self) -> None:
-        """Import what is new among the manifests, then start what is enabled."""
+        """Import new and changed manifests, then start the enabled instances."""
         for path in sorted(self.manifest_files()):
             self.import_file(path)
         for instance in self.repository.instances():
@@ -84,57 +86,60 @@ class Startd:
         self.pump()
 
     def manifest_files(self) -> list[str]:
-        found = [
-            os.path.join(folder, name)
+        paths = [
+            os.path.join(directory, name)
             for top in self.paths.manifests
-            for folder, _, names in os.walk(top)
+            for directory, _, names in os.walk(top)
             for name in names
             if name.endswith(".xml")
         ]
-        return found if self.zone == "global" else [path for path in found if not path.endswith(GLOBAL_ONLY)]
+        return paths if self.zone == "global" else [path for path in paths if not path.endswith(GLOBAL_ONLY)]
 
     def import_file(self, path: str) -> None:
-        """Import one manifest unless it is what was imported last. A broken one is said on the console, not fatal."""
+        """Import a manifest unless it is unchanged since its last import.
+
+        An invalid manifest is reported on the console and skipped.
+        """
         with open(path, encoding="utf-8") as file:
             text = file.read()
-        print_of = fingerprint(text)
-        if self.repository.manifests.get(path) == print_of:
+        checksum = fingerprint(text)
+        if self.repository.manifests.get(path) == checksum:
             return
-        # Not at the top: a zone that has nothing new to import comes up sooner without.
+        # Imported here, so that a zone without new manifests boots faster.
         from sunlab.smf.configd import manifest, upgrade
 
         try:
             services = manifest.read(text, path)
             manifest.check_names(services, self.platform.dotted_names)
-            done = upgrade.apply(self.repository, services, path)
-        except manifest.ManifestInvalid as wrong:
-            self.say("\n".join([*wrong.details, f"svccfg: {path}: {wrong}"]))
+            result = upgrade.apply(self.repository, services, path)
+        except manifest.ManifestInvalid as error:
+            self.say("\n".join([*error.details, f"svccfg: {path}: {error}"]))
             return
-        for name in done.touched:
+        for name in result.touched:
             instance = self.repository.instance(name)
             if instance is not None:
                 self.repository.take(instance, "running")
-        self.repository.manifests[path] = print_of
+        self.repository.manifests[path] = checksum
         self.repository.changed = True
 
     def say(self, text: str) -> None:
         os.write(2, f"{text}\n".encode())
 
-    # --- what the door's commands do
+    # --- operations for the door's commands
 
     def load(self, names: Iterable[Fmri]) -> None:
-        """Tell the machine about new or refreshed instances, except those that are not finished."""
-        told = []
+        """Pass new or refreshed instances to the state machine, except those that are incomplete."""
+        configs = []
         for name in names:
             instance = self.repository.instance(name)
             if instance is not None and complete.can_be_taken_up(self.platform, instance):
                 if "running" not in instance.snapshots:
                     self.repository.take(instance, "running")
-                told.append(Configured(str(name), spec.read(instance.running()), milestone.enabled(instance)))
-        self.queue.append(Loaded(tuple(told)))
+                configs.append(Configured(str(name), spec.read(instance.running()), milestone.enabled(instance)))
+        self.queue.append(Loaded(tuple(configs)))
 
     def refresh(self, names: Iterable[Fmri]) -> None:
-        """Copy the current values into the running snapshot and act on them (no method)."""
+        """Copy the current values into the running snapshots and load them. No refresh method is run."""
         names = list(names)
         for name in names:
             instance = self.repository.instance(name)
@@ -148,7 +153,7 @@ class Startd:
     # --- orders
 
     def pump(self) -> None:
-        """Feed the machine until nothing is left to say."""
+        """Pass queued events to the state machine and execute its orders, until the queue is empty."""
         while self.queue:
             event = self.queue.popleft()
             for order in self.step(event):
@@ -162,7 +167,10 @@ class Startd:
         return orders
 
     def careful(self, fmri: str, act: Callable[[], None]) -> None:
-        """Pid 1 must outlive what it does not understand in one instance: that one goes to maintenance."""
+        """Run an action for an instance.
+
+        If it raises an exception, the instance goes to maintenance, because pid 1 must not die.
+        """
         try:
             act()
         except Exception as bug:  # noqa: BLE001
@@ -216,10 +224,10 @@ class Startd:
         self.door.group_written(instance.fmri, "restarter")
 
     def announce(self, order: State) -> None:
-        """An instance that goes to maintenance is told of in syslog; what was to be told before syslogd ran, now."""
-        why = notices.in_maintenance(order.aux, self.methods.ended.get(order.fmri))
-        if order.state == "maintenance" and why is not None:
-            self.methods.notices.tell("err", "%s %s", order.fmri.removeprefix("svc:/"), why)
+        """Log to syslog that an instance enters maintenance. When syslogd comes online, send it the queued messages."""
+        message = notices.in_maintenance(order.aux, self.methods.ended.get(order.fmri))
+        if order.state == "maintenance" and message is not None:
+            self.methods.notices.tell("err", "%s %s", order.fmri.removeprefix("svc:/"), message)
         elif order.state == "online" and order.fmri == "svc:/system/system-log:default":
             self.methods.notices.flush()
 
@@ -230,25 +238,29 @@ class Startd:
             self.door.group_written(instance.fmri, "general_ovr")
 
     def write_contract(self, fmri: str) -> None:
-        """The contracts and the start method, for svcs -p and the restarter group (libscf_write_method_status)."""
+        """Write the contracts and the start method's status to the restarter group, which svcs -p reads
+        (libscf_write_method_status).
+        """
         instance = self.methods.instance(fmri)
         if instance is None or "restarter" not in instance.groups:
             return
-        held = {"contract": self.methods.primary.get(fmri), "transient_contract": self.methods.transient.get(fmri)}
-        told = {name: Prop("count", (str(number),) if number is not None else ()) for name, number in held.items()}
+        contracts = {"contract": self.methods.primary.get(fmri), "transient_contract": self.methods.transient.get(fmri)}
+        props = {
+            name: Prop("count", (str(number),) if number is not None else ()) for name, number in contracts.items()
+        }
         start = self.methods.starts.get(fmri)
         if start is not None and start.pid:
-            told["start_pid"] = Prop("count", (str(start.pid),))
+            props["start_pid"] = Prop("count", (str(start.pid),))
         if start is not None and start.status is not None:
-            told["start_method_timestamp"] = Prop("time", (f"{start.at // 10**9}.{start.at % 10**9:09d}",))
-            told["start_method_waitstatus"] = Prop("integer", (str(start.status),))
+            props["start_method_timestamp"] = Prop("time", (f"{start.at // 10**9}.{start.at % 10**9:09d}",))
+            props["start_method_waitstatus"] = Prop("integer", (str(start.status),))
         group = instance.groups["restarter"]
-        instance.groups["restarter"] = group._replace(props={**group.props, **told})
+        instance.groups["restarter"] = group._replace(props={**group.props, **props})
 
-    # --- the loop
+    # --- the event loop
 
     def watch(self) -> None:
-        """Have the kernel tell when a new contract becomes empty."""
+        """Register new contracts with epoll, which reports when they become empty."""
         for contract, descriptor in self.contracts.events.items():
             if descriptor not in self.watched:
                 self.watched[descriptor] = contract
@@ -258,7 +270,9 @@ class Startd:
         heapq.heappush(self.timers, (time.monotonic() + seconds, len(self.timers), act))
 
     def reap(self) -> None:
-        """Collect the dead. A zombie still names its contract, so that a death from outside is told from an exit."""
+        """Reap dead children. A zombie still names its contract, so a kill from outside can be distinguished from an
+        exit.
+        """
         while True:
             try:
                 dead = os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
@@ -277,9 +291,10 @@ class Startd:
                 self.look_at(contract)
 
     def fault(self, contract: int, kind: str, group: int) -> None:
-        """A member was killed by a signal: an event for the service, unless a method in hand did it.
+        """Handle a member that a signal has killed. This is an event for the service, unless one of its methods is
+        running.
 
-        For a child service it is the end of the member's process group (CT_PR_PGRPONLY; method.c, process.c).
+        For a child service, the member's process group is killed (CT_PR_PGRPONLY; method.c, process.c).
         """
         for fmri, primary in self.methods.primary.items():
             if primary != contract or fmri in self.methods.running:
@@ -290,11 +305,15 @@ class Startd:
                 self.contracts.kill_group(contract, group)
 
     def emptying(self, contract: int) -> None:
-        """The kernel says that something changed. How the last one died is told by reaping it, a moment later."""
+        """Handle a change of cgroup.events.
+
+        An empty contract is checked a moment later, when reaping has shown how its last member died.
+        """
         if not self.contracts.populated(contract):
             self.after(LAST_RITES_S, lambda: self.look_at(contract))
 
     def look_at(self, contract: int) -> None:
+        """Remove the contract if it is empty, and queue an exit event if that was unexpected."""
         if contract not in self.contracts.events or self.contracts.populated(contract):
             return
         descriptor = self.contracts.events[contract]
@@ -308,7 +327,7 @@ class Startd:
             self.queue.append(Fault(fmri, "exit"))
 
     def patience(self) -> float:
-        """Seconds until something is due by itself; -1 where nothing is."""
+        """Return the seconds until the next timer or deadline, or -1 if there is none."""
         now = time.monotonic()
         method = self.methods.next_deadline()
         due = [method] if method is not None else []
@@ -317,7 +336,7 @@ class Startd:
         return max(0.0, min(due) - now) if due else -1
 
     def turn(self) -> None:
-        """Wait for something to happen, and deal with it."""
+        """Run one turn of the event loop: wait for events and handle them."""
         self.pump()
         for descriptor, _ in self.epoll.poll(self.patience()):
             if descriptor in self.watched:
@@ -338,10 +357,10 @@ class Startd:
             self.coming_down.look()
 
     def serve(self) -> None:
-        """Boot, then never return."""
-        self.wakeup, told = os.pipe2(os.O_CLOEXEC | os.O_NONBLOCK)
+        """Boot, then run the event loop forever."""
+        self.wakeup, wakeup_writer = os.pipe2(os.O_CLOEXEC | os.O_NONBLOCK)
         signal.signal(signal.SIGCHLD, lambda *_: None)
-        signal.set_wakeup_fd(told)
+        signal.set_wakeup_fd(wakeup_writer)
         self.epoll.register(self.wakeup, select.EPOLLIN)
         self.door.open()
         self.boot()
@@ -350,7 +369,7 @@ class Startd:
 
 
 def run(zone: str = "global", milestone: str = "") -> None:
-    """What pid 1 of a node (or of `zone`) calls last: never returns. `milestone`: where this boot stops."""
+    """Run svc.startd as pid 1 of a node or of `zone`; never return. `milestone` is the target of this boot."""
     startd = Startd(Paths(), zone, platform.here())
     startd.milestone = milestone
     startd.serve()

@@ -18,7 +18,7 @@ def facts() -> list[Fact]:
 
 
 def assertions(rows: list[Fact]) -> str:
-    """C source that compiles only if the host's headers agree with every row."""
+    """Return C source that compiles only if the host's headers agree with every row."""
     headers = dict.fromkeys(["stddef.h", "sys/types.h", *(row.header for row in rows)])
     lines = [f"#include <{header}>" for header in headers]
     lines += [f'_Static_assert(({row.expression}) == {row.value}, "{row.expression}");' for row in rows]

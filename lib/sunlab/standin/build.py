@@ -10,14 +10,14 @@ LIBRARIES = {
     "libdlpi.so.1": ("libdlpi.c",),
     "libpam.so.1": ("libpam.c", "pamcred.c"),
 }
-#: Headers of Solaris that Linux lacks, or has with other numbers. solaris.h stands for each of them.
+#: Solaris headers that Linux lacks, or has with other numbers. solaris.h is installed in place of each.
 HEADERS = ("sys/uadmin.h", "sys/dlpi.h", "libdlpi.h", "zone.h", "security/pam_appl.h")
 
 
 def install(image: Path) -> None:
-    """Raises CalledProcessError."""
-    folder = image / "usr/lib"
-    folder.mkdir(parents=True, exist_ok=True)
+    """Compile the libraries, and install them and their headers in `image`. Raise CalledProcessError if gcc fails."""
+    directory = image / "usr/lib"
+    directory.mkdir(parents=True, exist_ok=True)
     for name, sources in LIBRARIES.items():
         subprocess.run(
             [
@@ -27,13 +27,13 @@ def install(image: Path) -> None:
                 "-Wall",
                 f"-Wl,-soname,{name}",
                 "-o",
-                str(folder / name),
+                str(directory / name),
                 *(str(HERE / source) for source in sources),
                 "-ldl",
             ],
             check=True,
         )
-    (folder / "libsocket.so.1").symlink_to("libc.so.1")
+    (directory / "libsocket.so.1").symlink_to("libc.so.1")
     for header in HEADERS:
         target = image / "usr/include" / header
         target.parent.mkdir(parents=True, exist_ok=True)

@@ -1,4 +1,7 @@
-"""A wall clock that a test can set, for the product's Python processes on one node. Linux has only one for all."""
+"""A wall clock that a test can set for the product's Python processes on one node.
+
+On Linux all nodes share the real one.
+"""
 
 import datetime
 import time
@@ -6,6 +9,7 @@ from typing import Any, Optional
 
 
 def follow_offset(path: str) -> None:
+    """Make `time` and `datetime` run ahead by the number of seconds in the file `path`."""
     host_time = time.time
 
     def node_time() -> float:

@@ -73,7 +73,7 @@ void ucred_free(ucred_t *credentials)
 }
 
 /* The errno with which the kernel refuses a uadmin call, or 0 (uadmin.c, kadmin; zone.c, zone_kadmin).
- * The lab's uadmin command asks here too. */
+ * The lab's uadmin command calls this too. */
 int sunlab_uadmin_refusal(int command, int function)
 {
     int ends = command == A_REBOOT || command == A_SHUTDOWN;
@@ -90,7 +90,7 @@ int sunlab_uadmin_refusal(int command, int function)
     return geteuid() == 0 ? 0 : EPERM;
 }
 
-/* What failfast calls needs no new process and no memory, as in the kernel. The rest is left to the lab's command. */
+/* As in the kernel, the calls that failfast makes need no new process or memory. The lab's command does the rest. */
 int uadmin(int command, int function, uintptr_t mdep)
 {
     char words[2][12];

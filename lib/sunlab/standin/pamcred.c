@@ -1,6 +1,6 @@
 /* Part of libpam.so.1: pam_setcred, which gives a process the user's project and default privileges.
  *
- * /usr/lib/sunlab/credentials tells what those are. A project's limit on descriptors becomes RLIMIT_NOFILE, and
+ * /usr/lib/sunlab/credentials reports them. A project's limit on descriptors becomes RLIMIT_NOFILE, and
  * net_privaddr becomes an ambient capability that outlasts setuid(2) and exec(2).
  */
 #define _GNU_SOURCE
@@ -24,7 +24,7 @@ static const void *item(void *handle, int number)
     return value;
 }
 
-/* Through the caller's own conversation function, which pam_start has put behind that of libpam.c. */
+/* Uses the caller's conversation function, which pam_start has wrapped in that of libpam.c. */
 static void display_error(void *handle, char *text)
 {
     const struct pam_conv *callers = ((const struct pam_conv *)item(handle, PAM_CONV))->appdata_ptr;

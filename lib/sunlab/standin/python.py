@@ -1,4 +1,4 @@
-"""How the Python of OmniOS and of Solaris differs from Debian's. python.c calls `adapt` before a program runs."""
+"""Makes Debian's Python behave like that of OmniOS or Solaris. python.c calls `adapt` before a program runs."""
 
 import _socket
 import fcntl
@@ -10,13 +10,15 @@ import time
 from sunlab import platform
 
 LINUX_ONLY = ((select, "epoll"), (time, "CLOCK_BOOTTIME"), (_socket, "AF_PACKET"), (_socket, "SO_PEERCRED"))
-#: The seconds by which the node's clock is ahead. Only a process that finds this file at its start obeys it.
+#: This file holds the seconds by which the node's clock is ahead. It affects only processes that start while it exists.
 CLOCK_OFFSET = "/var/tmp/sunlab-clock"
 _makedirs = os.makedirs
 
 
 def makedirs(name: str, mode: int = 0o777, exist_ok: bool = False) -> None:
-    """Both systems patch os.makedirs so that the parents that it creates get `mode` too."""
+    """Create directories like the patched os.makedirs of both systems, which also gives `mode` to the parents that it
+    creates.
+    """
     parent = os.path.dirname(os.path.normpath(name))
     if parent and not os.path.exists(parent):
         makedirs(parent, mode, True)

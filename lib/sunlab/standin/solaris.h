@@ -1,4 +1,4 @@
-/* What the stand-in libraries offer, with the numbers and layouts of illumos. abi.txt lists them with their headers. */
+/* The stand-in libraries' interface, with the numbers and layouts of illumos. abi.txt lists the real headers. */
 #ifndef SUNLAB_SOLARIS_H
 #define SUNLAB_SOLARIS_H
 #include <stddef.h>

@@ -1,1 +1,1 @@
-"""syslogd(8) of a node: /dev/log to the files and hosts that /etc/syslog.conf names."""
+"""A node's syslogd(8), which forwards messages from /dev/log to the files and hosts in /etc/syslog.conf."""

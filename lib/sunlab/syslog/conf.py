@@ -1,4 +1,4 @@
-"""syslog.conf(5): `SELECTOR[;SELECTOR…] TAB ACTION`. Pure."""
+"""Parses syslog.conf(5), whose lines have the form `SELECTOR[;SELECTOR…] TAB ACTION`. No I/O."""
 
 from __future__ import annotations
 
@@ -9,7 +9,10 @@ NONE = -1
 
 
 class Rule:
-    """`wants`: facility -> the least urgent level that is logged; `action`: a file's path or @HOST."""
+    """One line of syslog.conf.
+
+    `wants` maps each facility to the least urgent level that is logged, and `action` is a path or @HOST.
+    """
 
     def __init__(self, wants: dict[int, int], action: str) -> None:
         self.wants = wants
@@ -20,8 +23,8 @@ class Rule:
 
 
 def rules(text: str) -> tuple[list[Rule], list[str]]:
-    """The rules, and what syslogd says of the lines that it leaves out."""
-    found: list[Rule] = []
+    """Return the rules, and syslogd's error message for each line that it ignores."""
+    parsed: list[Rule] = []
     problems: list[str] = []
     for number, line in enumerate(text.splitlines(), 1):
         if not line.strip() or line.startswith("#"):
@@ -35,10 +38,10 @@ def rules(text: str) -> tuple[list[Rule], list[str]]:
                     if action
                     else "no action: selectors and action are separated by TABs"
                 )
-            found.append(Rule(_wanted(selectors.strip()), action))
+            parsed.append(Rule(_wanted(selectors.strip()), action))
         except ValueError as problem:
             problems.append(f"syslogd: line {number}: {problem}")
-    return found, problems
+    return parsed, problems
 
 
 def _wanted(selectors: str) -> dict[int, int]:
@@ -51,7 +54,11 @@ def _wanted(selectors: str) -> dict[int, int]:
         for name in names.split(","):
             if name != "*" and name not in FACILITIES and name != "mark":
                 raise ValueError(f'unknown facility name "{name}"')
-            # mark is no facility of *; nothing sends it here
-            chosen = list(FACILITIES.values()) if name == "*" else [FACILITIES[name]] if name in FACILITIES else []
+            if name == "*":
+                chosen = list(FACILITIES.values())  # * does not include mark
+            elif name in FACILITIES:
+                chosen = [FACILITIES[name]]
+            else:
+                chosen = []  # mark, which nothing sends in the lab
             wants.update(dict.fromkeys(chosen, NONE if level == "none" else LEVELS.index(level)))
     return wants

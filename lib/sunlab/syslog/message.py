@@ -1,11 +1,11 @@
-"""A message to syslogd, and how a line of /var/adm/messages shows it (syslog(3C), log(4D)). Pure."""
+"""Parses a syslog message, and formats it as a line of /var/adm/messages (syslog(3C), log(4D)). No I/O."""
 
 from __future__ import annotations
 
 LEVELS = ("emerg", "alert", "crit", "err", "warning", "notice", "info", "debug")
-#: As log(4D) writes them between the brackets.
+#: The level names that log(4D) spells differently between the brackets.
 LONG = {"err": "error"}
-#: Numbers of Solaris; those of Linux are the same but for cron's, whose messages arrive as 9.
+#: The facility numbers of Solaris. Linux uses the same ones except for cron, whose messages arrive as 9.
 FACILITIES = {
     "kern": 0,
     "user": 1,
@@ -32,7 +32,7 @@ _FORM = (
 
 
 def id_of(form: str) -> int:
-    """The message ID of a printf(3C) format (STRLOG_MAKE_MSGID of sys/strlog.h)."""
+    """Return the message ID of a printf(3C) format (STRLOG_MAKE_MSGID of sys/strlog.h)."""
     total = 0
     for byte in form.encode():
         if byte >= ord(" "):
@@ -41,7 +41,9 @@ def id_of(form: str) -> int:
 
 
 class Message:
-    """`facility`, `level`: numbers; `tag`: the program, with its pid if it told it."""
+    """A syslog message. `facility` and `level` are numbers, and `tag` is the program's name, with its pid if it sent
+    one.
+    """
 
     def __init__(self, facility: int, level: int, tag: str, text: str) -> None:
         self.facility = facility
@@ -50,18 +52,21 @@ class Message:
         self.text = text
 
     def line(self, stamp: str, host: str) -> str:
-        """As in /var/adm/messages. The format is the sender's secret, so the ID is that of "%s", or told."""
+        """Format the message as in /var/adm/messages.
+
+        The sender's format is unknown, so the ID is that of "%s" unless the text begins with an ID.
+        """
         name = f"{_NAMES.get(self.facility, str(self.facility))}.{LONG.get(LEVELS[self.level], LEVELS[self.level])}"
         marked = self.text if self.text.startswith("[ID ") else f"[ID {id_of('%s')} {name}] {self.text}"
         return f"{stamp} {host} {self.tag + ': ' if self.tag else ''}{marked}"
 
 
 def parse(datagram: bytes) -> Message:
-    """What a program wrote to /dev/log: <PRI>, its own time, its name, each of which may be missing."""
-    import re  # here: most zones log nothing
+    """Parse a datagram from /dev/log. Its <PRI>, timestamp and program name are each optional."""
+    import re  # imported late, because most zones log nothing
 
-    found = re.match(_FORM, datagram.rstrip(b"\0\n").decode(errors="replace"))
-    assert found is not None
-    priority = int(found[1]) if found[1] else FACILITIES["user"] << 3 | LEVELS.index("notice")
-    text = "".join(letter if letter >= " " else " " for letter in found[3])
-    return Message(priority >> 3, priority & 7, found[2] or "", text)
+    match = re.match(_FORM, datagram.rstrip(b"\0\n").decode(errors="replace"))
+    assert match is not None
+    priority = int(match[1]) if match[1] else FACILITIES["user"] << 3 | LEVELS.index("notice")
+    text = "".join(letter if letter >= " " else " " for letter in match[3])
+    return Message(priority >> 3, priority & 7, match[2] or "", text)

@@ -1,1 +1,1 @@
-"""svc.configd: the repository, and manifests on their way into it."""
+"""svc.configd: the repository and the import of manifests."""

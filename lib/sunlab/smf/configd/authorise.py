@@ -1,6 +1,7 @@
-"""May this caller do that to the repository? The rules of smf_security(7); root may do everything.
+"""Authorisation checks for access to the repository, by the rules of smf_security(7). Root may do everything.
 
-`Caller` is what svcadm, svccfg and svcprop ask. The databases are read when a caller other than root asks first.
+svcadm, svccfg and svcprop check access through `Caller`. The RBAC databases are read at the first check for a caller
+other than root.
 """
 
 from typing import Callable, Optional, Sequence
@@ -12,36 +13,38 @@ MODIFY = "solaris.smf.modify"
 MANAGE = "solaris.smf.manage"
 TYPES = ("method", "dependency", "application", "framework")
 ACTIONS = ("restarter_actions", "general_ovr")
-#: Properties of a group that say who may change it; who may only set values may not change these.
+#: The properties that say who may access their group. The right to set values is not enough to change them.
 GUARDS = ("modify_authorization", "value_authorization", "action_authorization", "read_authorization")
 
 
 def modifying(kind: str) -> list[str]:
-    """What lets change groups of that type."""
+    """Return the authorisations that allow changes to property groups of this type."""
     return [MODIFY, f"{MODIFY}.{kind}"] if kind in TYPES else [MODIFY]
 
 
 def acting(view: Groups) -> list[str]:
-    """What lets restart, refresh, mark, clear and temporarily enable an instance."""
+    """Return the authorisations that allow a user to restart, refresh, mark, clear or temporarily enable an
+    instance.
+    """
     return [*modifying("framework"), MANAGE, *values(view, "general", "action_authorization")]
 
 
 def changing(view: Groups, group: str, kind: str) -> list[str]:
-    """What lets add and delete properties of the group, and the group."""
+    """Return the authorisations that allow a user to add or delete the property group or its properties."""
     if group in ACTIONS:
         return acting(view)
     return [*modifying(kind), *values(view, group, "modify_authorization")]
 
 
 def setting(view: Groups, group: str, kind: str, prop: str) -> list[str]:
-    """What lets set the values of a property that is there already."""
+    """Return the authorisations that allow a user to set the values of an existing property."""
     if prop in GUARDS:
         return changing(view, group, kind)
     return [*changing(view, group, kind), *values(view, group, "value_authorization")]
 
 
 def reading(group_name: str, group: Group) -> Optional[list[str]]:
-    """What lets read the values of a group; None: everybody may."""
+    """Return the authorisations that allow a user to read the group's values, or None if everybody may read them."""
     view = {group_name: group}
     if group.type != "application" or not values(view, group_name, "read_authorization"):
         return None
@@ -49,7 +52,7 @@ def reading(group_name: str, group: Group) -> Optional[list[str]]:
 
 
 class Caller:
-    """Who asks over the door. `lookup` gives the authorisations of a uid."""
+    """The user who sent a request to the door. `lookup` returns the authorisations of a uid."""
 
     def __init__(self, uid: int, lookup: "Callable[[int], Sequence[str]] | None" = None) -> None:
         self.uid = uid
@@ -69,14 +72,18 @@ class Caller:
         return self.holds_one(acting(instance.current()))
 
     def may_enable(self, instance: Instance, temporary: bool) -> bool:
-        """Enable or disable: svcadm always writes restarter_actions (restarter_setup), and without -t `general`."""
+        """Return whether the caller may enable or disable the instance. svcadm always writes restarter_actions
+        (restarter_setup); without -t it also writes `general`.
+        """
         view = instance.current()
         return self.holds_one(acting(view)) and (
             temporary or self.holds_one(setting(view, "general", "framework", "enabled"))
         )
 
     def may_modify(self) -> bool:
-        """Add and delete services and instances, import, take and revert snapshots."""
+        """Return whether the caller may add and delete services and instances, import manifests, and take or revert
+        snapshots.
+        """
         return self.uid == 0 or self.holds_one([MODIFY])
 
     def may_change(self, entity: Entity, group: str, kind: str) -> bool:
@@ -86,8 +93,8 @@ class Caller:
         if (group, prop) == ("general", "action_authorization"):
             return self.holds_one([MODIFY, MANAGE])  # rc_tx_commit
         view = _view(entity)
-        there = group in view and prop in view[group].props
-        return self.holds_one(setting(view, group, kind, prop) if there else changing(view, group, kind))
+        exists = group in view and prop in view[group].props
+        return self.holds_one(setting(view, group, kind, prop) if exists else changing(view, group, kind))
 
     def may_read(self, name: str, group: Group) -> bool:
         needed = reading(name, group)

@@ -1,16 +1,18 @@
-"""When svc.startd takes up an instance that `svccfg add` has made.
+"""Decides when svc.startd begins to manage an instance that `svccfg add` has created.
 
-illumos waits for general/enabled (startd/graph.c, configure_vertex). Solaris 11 also knows incomplete instances, which
-lack general/complete (svcs(1), -a). Whether its `add` sets that property is not known, so a node can have either.
+illumos waits for general/enabled (startd/graph.c, configure_vertex). Solaris 11 also has incomplete instances, which
+lack general/complete (svcs(1), -a). It is not known whether `add` sets that property on Solaris, so a node can be set
+to behave either way.
 """
 
 from sunlab.platform import Platform
 from sunlab.smf.configd.properties import Group, Prop, first
 from sunlab.smf.configd.repository import Instance, Repository
 
-#: On a Solaris node, one of the three words below. Without the file: INCOMPLETE.
+#: On a Solaris node, this file selects one of the three behaviours below. The default is INCOMPLETE.
 FILE = "/etc/sunlab-svccfg-add"
-#: `add` makes an empty instance that needs general/complete; it makes `general` with both properties; as on illumos.
+#: INCOMPLETE: `add` creates an empty instance that needs general/complete. COMPLETE: it creates `general` with both
+#: properties. PLAIN: it behaves as on illumos.
 INCOMPLETE = "incomplete"
 COMPLETE = "complete"
 PLAIN = "plain"
@@ -27,7 +29,7 @@ def behaviour(platform: Platform) -> str:
 
 
 def added(platform: Platform, repository: Repository, instance: Instance) -> None:
-    """What `add` puts into a new instance."""
+    """Give a new instance the properties that `add` sets."""
     if behaviour(platform) == COMPLETE:
         repository.put_group(
             instance,
@@ -44,4 +46,5 @@ def is_incomplete(platform: Platform, instance: Instance) -> bool:
 
 
 def can_be_taken_up(platform: Platform, instance: Instance) -> bool:
+    """Return whether svc.startd manages the instance: it has general/enabled and is not incomplete."""
     return bool(first(instance.current(), "general", "enabled")) and not is_incomplete(platform, instance)

@@ -1,6 +1,7 @@
-"""Is a bundle as service_bundle.dtd.1 wants it? Pure. libxml2 answers that in svccfg, as long as it is no profile.
+"""Validates a service bundle against service_bundle.dtd.1, as libxml2 does in svccfg for every bundle except a profile.
+No I/O.
 
-The DTD that both systems have in common: elements in their order, their attributes, and what these may be.
+The rules are those that the DTDs of both systems share: the elements and their order, the attributes and their values.
 """
 
 import re
@@ -19,7 +20,8 @@ _RESTART = "error|restart|refresh|none"
 _PROPERTIES = "stability? (propval|property)*"
 _ENTITY = "restarter? dependency* dependent* method_context? exec_method* notification_parameters* property_group*"
 
-# What each element holds, and its attributes: NAME any value, NAME=A|B one of these; with ? it may be missing.
+# The content model and the attributes of each element. NAME takes any value, NAME=A|B takes one of those listed, and ?
+# marks an optional attribute.
 _ELEMENTS: dict[str, tuple[str, str]] = {
     "service_bundle": ("(service_bundle*|service*|include*)", "type name"),
     "include": ("fallback", "href parse?=xml|text encoding?"),
@@ -94,13 +96,13 @@ _WITH_TEXT = ("loctext", "internal_separators")
 
 
 def system_of(text: str) -> "str | None":
-    """What the document's DOCTYPE names; None where it has none, "" where it names nothing."""
-    found = _DOCTYPE.search(text)
-    return None if found is None else found.group(1) or ""
+    """Return the system identifier of the DOCTYPE: "" if it has none, None if the document has no DOCTYPE."""
+    match = _DOCTYPE.search(text)
+    return None if match is None else match.group(1) or ""
 
 
 def faults(root: Element) -> Iterator[str]:
-    """What is not valid, one after the other."""
+    """Yield a message for each violation of the DTD."""
     for element in root.iter():
         name = bare(element.tag)
         if name not in _ELEMENTS:
@@ -121,14 +123,16 @@ def bare(name: str) -> str:
 
 
 def _pattern(content: str) -> str:
-    """`a? (b|c)*` as a regular expression over names with a blank behind each."""
+    """Convert a content model such as `a? (b|c)*` to a regular expression over names that are each followed
+    by a space.
+    """
     return re.sub(r"(\w+)", "(?:\\1\0)", content).replace(" ", "").replace("\0", " ")
 
 
-def _attributes(name: str, wanted: list[str], given: dict[str, str]) -> Iterator[str]:
+def _attributes(name: str, declarations: list[str], given: dict[str, str]) -> Iterator[str]:
     known = []
-    for one in wanted:
-        key, _, choice = one.partition("=")
+    for declaration in declarations:
+        key, _, choice = declaration.partition("=")
         known.append(key.rstrip("?"))
         value = given.get(key.rstrip("?"))
         if value is None and not key.endswith("?"):

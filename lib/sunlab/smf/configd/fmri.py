@@ -1,4 +1,4 @@
-"""Names of services and instances, and which of them a pattern means (svcs(1) OPERANDS, smf(7)). Pure."""
+"""Parses the FMRIs of services and instances, and matches them against patterns (svcs(1) OPERANDS, smf(7)). No I/O."""
 
 import re
 from fnmatch import translate
@@ -12,11 +12,11 @@ ILLUMOS_COMPONENT = re.compile(r"(?:[A-Za-z][A-Za-z0-9_.-]*,)?[A-Za-z][A-Za-z0-9
 COMPONENT = re.compile(r"(?:[A-Za-z][A-Za-z0-9_.-]*,)?[A-Za-z][A-Za-z0-9_.-]*")
 LONGEST_NAME = 119  # repcache_protocol.h, REP_PROTOCOL_NAME_LEN
 MASTER = "svc:/system/svc/restarter:default"
-GOALS = "svc:/milestone/goals:default"  # Solaris 11.4: what the host is there for; in maintenance when it cannot be
+GOALS = "svc:/milestone/goals:default"  # Solaris 11.4: the host's goal services; in maintenance if they cannot run
 
 
 class Fmri(NamedTuple):
-    """A service, or with an instance's name an instance."""
+    """The name of a service or, if `instance` is set, of an instance."""
 
     service: str
     instance: Optional[str]
@@ -27,7 +27,10 @@ class Fmri(NamedTuple):
 
 @lru_cache(4096)
 def parse(text: str) -> Optional[Fmri]:
-    """A full FMRI, `svc:/S[:I]` or `svc://localhost/S[:I]`; None when it is none. `/:properties/...` is cut off."""
+    """Parse a full FMRI, `svc:/S[:I]` or `svc://localhost/S[:I]`, ignoring any `/:properties/...`.
+
+    Return None if it is invalid.
+    """
     if text.startswith("svc://localhost/"):
         text = SCHEME + text[len("svc://localhost/") :]
     if not text.startswith(SCHEME):
@@ -40,22 +43,28 @@ def parse(text: str) -> Optional[Fmri]:
 
 
 def is_valid_name(name: str, dots: bool) -> bool:
-    """Can an instance, a property group or a property have this name? `dots`: as Platform.dotted_names."""
+    """Return whether the name is valid for an instance, a property group or a property.
+
+    `dots` is `Platform.dotted_names`.
+    """
     return len(name) <= LONGEST_NAME and bool((COMPONENT if dots else ILLUMOS_COMPONENT).fullmatch(name))
 
 
 def is_valid_service(name: str, dots: bool) -> bool:
-    return len(name) <= LONGEST_NAME and all(is_valid_name(one, dots) for one in name.split("/"))
+    return len(name) <= LONGEST_NAME and all(is_valid_name(component, dots) for component in name.split("/"))
 
 
 def is_valid_fmri(text: str, dots: bool) -> bool:
-    """Is it a value of the type fmri (libscf, scf_parse_fmri)? `svc:/` may be left out."""
+    """Return whether the text is a valid value of the type fmri (libscf, scf_parse_fmri).
+
+    The prefix `svc:/` is optional.
+    """
     if text.startswith("file:"):
         return bool(re.fullmatch(r"file:(?://(?:localhost)?/.+|/[^/].*)", text))
     body, _, properties = re.sub(r"^(?:svc:)?(?://(?:localhost)?)?/?", "", text).partition("/:properties/")
     service, colon, instance = body.partition(":")
     names = [*([instance] if colon else []), *(properties.split("/") if properties else [])]
-    return (not body or is_valid_service(service, dots)) and all(is_valid_name(one, dots) for one in names)
+    return (not body or is_valid_service(service, dots)) and all(is_valid_name(component, dots) for component in names)
 
 
 def is_glob(pattern: str) -> bool:
@@ -64,25 +73,25 @@ def is_glob(pattern: str) -> bool:
 
 @lru_cache(64)
 def glob(pattern: str) -> Callable[[str], object]:
-    """What tells whether a full FMRI fits."""
+    """Return a function that tests whether a full FMRI matches the glob."""
     return re.compile(translate(pattern if pattern.startswith("svc:") else f"{SCHEME}{pattern}")).match
 
 
 def matches(pattern: str, service: str, instance: str) -> bool:
-    """Does `pattern` (full FMRI, abbreviation or glob) mean this instance?"""
+    """Return whether `pattern`, a full FMRI, an abbreviation or a glob, matches this instance."""
     if is_glob(pattern):
         return bool(glob(pattern)(f"{SCHEME}{service}:{instance}"))
     if pattern.startswith("svc:"):
         exact = parse(pattern)
         return exact is not None and exact.service == service and exact.instance in (None, instance)
-    name, colon, wanted = pattern.lstrip("/").partition(":")
+    name, colon, instance_name = pattern.lstrip("/").partition(":")
     if colon:
-        return wanted == instance and (name == "" or _trails(name, service))
+        return instance_name == instance and (name == "" or _trails(name, service))
     return name == instance or _trails(name, service)
 
 
 def matches_service(pattern: str, service: str) -> bool:
-    """Does `pattern` mean the service itself (no instance named)?"""
+    """Return whether `pattern` matches the service itself, and names no instance."""
     if is_glob(pattern):
         return bool(glob(pattern)(SCHEME + service))
     if pattern.startswith("svc:"):
@@ -92,7 +101,7 @@ def matches_service(pattern: str, service: str) -> bool:
 
 
 def _trails(name: str, service: str) -> bool:
-    """Is `name` the whole of `service` or its trailing components?"""
+    """Return whether `name` is all of `service`, or its trailing components."""
     return name != "" and (service == name or service.endswith("/" + name))
 
 
@@ -101,5 +110,5 @@ def select(pattern: str, instances: Iterable[Fmri]) -> list[Fmri]:
 
 
 def log_name(service: str, instance: str) -> str:
-    """The base name of an instance's log under /var/svc/log."""
+    """Return the name of an instance's log file in /var/svc/log."""
     return f"{service.replace('/', '-')}:{instance}.log"

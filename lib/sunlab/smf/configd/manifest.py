@@ -1,6 +1,6 @@
-"""A service manifest (service_bundle(5)) read into plain definitions; upgrade.py applies them.
+"""Parses a service manifest (service_bundle(5)) into definitions, which configd/upgrade.py applies to the repository.
 
-Templates are kept as far as svcs(1) shows them: common name, manual pages, links, description.
+Of a template, only the parts that svcs(1) shows are kept: common name, manual pages, links and description.
 """
 
 from typing import NamedTuple, Optional
@@ -14,7 +14,7 @@ Element = ElementTree.Element
 
 
 class ManifestInvalid(Exception):
-    """A manifest that cannot be imported; the text says why, `details` where."""
+    """A manifest cannot be imported. The message gives the reason, and `details` the location."""
 
     def __init__(self, text: str, *details: str) -> None:
         super().__init__(text)
@@ -27,7 +27,7 @@ class PropDef(NamedTuple):
 
 
 class GroupDef:
-    """A property group as a manifest has it; `delete` asks for its removal."""
+    """A property group as a manifest defines it. `delete` requests its removal."""
 
     def __init__(self, kind: str, delete: bool = False) -> None:
         self.type = kind
@@ -36,14 +36,14 @@ class GroupDef:
 
     def put(self, name: str, kind: str, *values: str, override: bool = False) -> None:
         for value in values:
-            wrong = value_error(kind, value)
-            if wrong:
-                raise ManifestInvalid(f'property "{name}": {wrong}')
+            error = value_error(kind, value)
+            if error:
+                raise ManifestInvalid(f'property "{name}": {error}')
         self.props[name] = PropDef(Prop(kind, tuple(canonical(kind, v) for v in values)), override)
 
 
 class DependentDef(NamedTuple):
-    """A dependency to be put into another service or instance, `target`, on the one that defines it."""
+    """A dependency that is added to `target`, another service or instance, and points to the entity that defines it."""
 
     name: str
     target: str
@@ -57,10 +57,10 @@ class EntityDef:
         self.dependents: list[DependentDef] = []
 
     def group(self, name: str, kind: str, delete: bool = False) -> GroupDef:
-        """The group of that name, made if it is new; repeated groups are merged."""
-        found = self.groups.setdefault(name, GroupDef(kind, delete))
-        found.delete = found.delete or delete
-        return found
+        """Return the group of this name, creating it if needed. Repeated groups are thereby merged."""
+        definition = self.groups.setdefault(name, GroupDef(kind, delete))
+        definition.delete = definition.delete or delete
+        return definition
 
 
 class InstanceDef(EntityDef):
@@ -78,14 +78,15 @@ class ServiceDef(EntityDef):
 
 
 def read(text: str, source: str, kind: str = "manifest") -> list[ServiceDef]:
-    """The services of a manifest, or of another kind of bundle; `source` names it in errors. Raises ManifestInvalid."""
+    """Return the services of a manifest or other bundle.
+
+    `source` names the bundle in errors. Raise `ManifestInvalid` if it is invalid.
+    """
     try:
         root = ElementTree.fromstring(text)
-    except ElementTree.ParseError as broken:
-        line, column = broken.position
-        raise ManifestInvalid(
-            "couldn't parse document", f"{source}:{line}:{column}: parser error : {broken}"
-        ) from broken
+    except ElementTree.ParseError as error:
+        line, column = error.position
+        raise ManifestInvalid("couldn't parse document", f"{source}:{line}:{column}: parser error : {error}") from error
     system = dtd.system_of(text)
     if system is None:
         raise ManifestInvalid("document has no DTD")
@@ -93,7 +94,7 @@ def read(text: str, source: str, kind: str = "manifest") -> list[ServiceDef]:
         raise ManifestInvalid("document DTD unknown; not service bundle?")
     if root.tag != "service_bundle":
         raise ManifestInvalid("document is not a service bundle")
-    # Profiles are not validated: libxml2 cannot where they include others.
+    # Profiles are not validated, because libxml2 cannot validate one that includes others.
     faults = [f"{source}: validity error : {fault}" for fault in dtd.faults(root)] if kind != "profile" else []
     if faults:
         raise ManifestInvalid("Document is not valid.", *faults)
@@ -103,7 +104,7 @@ def read(text: str, source: str, kind: str = "manifest") -> list[ServiceDef]:
 
 
 def check_names(services: list[ServiceDef], dots: bool) -> None:
-    """Raises ManifestInvalid for a name that svc.configd refuses. `dots`: as Platform.dotted_names."""
+    """Raise `ManifestInvalid` for a name that svc.configd would refuse. `dots` is `Platform.dotted_names`."""
     for service in services:
         if not is_valid_service(service.name, dots):
             raise ManifestInvalid(f'"{service.name}" is an invalid service name.  Cannot import.')
@@ -117,16 +118,16 @@ def check_names(services: list[ServiceDef], dots: bool) -> None:
 
 
 def _bundled(bundle: Element) -> list[Element]:
-    """The services of a bundle and of the bundles in it."""
-    found = []
+    """Return the service elements of a bundle and of its nested bundles."""
+    services = []
     for child in bundle:
         if child.tag == "service":
-            found.append(child)
+            services.append(child)
         elif child.tag == "service_bundle":
-            found += _bundled(child)
+            services += _bundled(child)
         else:
             raise ManifestInvalid(f'element "{child.tag.rpartition("}")[2]}" is not modelled in this lab')
-    return found
+    return services
 
 
 def _attribute(element: Element, name: str) -> str:
@@ -154,7 +155,7 @@ def _service(element: Element) -> ServiceDef:
 
 
 def _common(entity: EntityDef, element: Element) -> None:
-    """What services and instances share."""
+    """Parse an element that both services and instances can contain."""
     tag = element.tag
     if tag == "property_group":
         _properties(entity.group(_attribute(element, "name"), _attribute(element, "type"), _deletes(element)), element)
@@ -173,7 +174,7 @@ def _common(entity: EntityDef, element: Element) -> None:
         entity.group("general", "framework").put("entity_stability", "astring", _attribute(element, "value"))
     elif tag == "template":
         _template(entity, element)
-    elif tag != "notification_parameters":  # only fmd reads those
+    elif tag != "notification_parameters":  # only fmd reads notification parameters
         raise ManifestInvalid(f'unexpected element "{tag}"')
 
 
@@ -233,7 +234,7 @@ def _method(entity: EntityDef, element: Element) -> None:
 
 
 def _context(group: GroupDef, element: Element) -> None:
-    """A method_context becomes properties, as libscf's restarter_get_method_context(3SCF) reads them."""
+    """Convert a method_context element to the properties that libscf's restarter_get_method_context(3SCF) reads."""
     for name in ("working_directory", "project", "resource_pool", "security_flags"):
         if element.get(name) is not None:
             group.put(name, "astring", _attribute(element, name))
@@ -255,7 +256,7 @@ def _context(group: GroupDef, element: Element) -> None:
 
 
 def _texts(element: Element) -> list[tuple[str, str]]:
-    """(locale, text in one line) of each loctext."""
+    """Return the locale and the text, joined into one line, of each loctext element."""
     lang = "{http://www.w3.org/XML/1998/namespace}lang"
     return [(e.get(lang) or "C", " ".join((e.text or "").split())) for e in element if e.tag == "loctext"]
 

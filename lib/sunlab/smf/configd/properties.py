@@ -1,4 +1,7 @@
-"""Property groups, their types and how values are written and checked (smf(7), scf_value_create(3SCF)). Pure."""
+"""Property groups and property types, and the validation and quoting of values (smf(7), scf_value_create(3SCF)).
+
+No I/O.
+"""
 
 import re
 from typing import Mapping, NamedTuple, Optional
@@ -19,7 +22,7 @@ TYPES = (
     "fmri",
     "uri",
 )
-NO_LIMIT = "18446744073709551615"  # a count of -1, the way libscf prints it
+NO_LIMIT = "18446744073709551615"  # a count of -1, as libscf prints it
 _SHAPES = {
     "boolean": re.compile(r"true|false|0|1"),
     "count": re.compile(r"\d+"),
@@ -28,8 +31,8 @@ _SHAPES = {
     "time": re.compile(r"\d+(?:\.\d{1,9})?"),
     "net_address_v4": re.compile(r"\d{1,3}(?:\.\d{1,3}){3}(?:/\d{1,2})?"),
 }
-_SPECIAL = re.compile(r'([;&()|^<>\n \t\\"\'`])')  # the Bourne shell's, for svcprop and for method tokens
-READABLE = frozenset(' \t\n"()')  # what makes svccfg listprop and svcs -lv put quotes around a value
+_SPECIAL = re.compile(r'([;&()|^<>\n \t\\"\'`])')  # Bourne shell metacharacters, for svcprop and method tokens
+READABLE = frozenset(' \t\n"()')  # svccfg listprop and svcs -lv quote a value that contains one of these
 
 
 class Prop(NamedTuple):
@@ -38,7 +41,7 @@ class Prop(NamedTuple):
 
 
 class Group(NamedTuple):
-    """A property group; never changed in place, so that a snapshot may share it."""
+    """A property group. It is never changed in place, so snapshots can share it."""
 
     type: str
     props: Mapping[str, Prop]
@@ -49,7 +52,7 @@ Groups = dict[str, Group]
 
 
 def value_error(kind: str, value: str) -> Optional[str]:
-    """Why `value` cannot be of type `kind`, or None."""
+    """Return the reason why `value` is not valid for the type `kind`, or None if it is valid."""
     shape = _SHAPES.get(kind)
     if kind not in TYPES:
         return f'Unknown type "{kind}".'
@@ -59,7 +62,7 @@ def value_error(kind: str, value: str) -> Optional[str]:
 
 
 def _in_range(kind: str, value: str) -> bool:
-    """Numbers have 64 bits, and addresses are read by inet_pton (libscf, scf_type.c)."""
+    """Return whether a number fits in 64 bits, or an address is one that inet_pton accepts (libscf, scf_type.c)."""
     if kind in ("count", "integer"):
         return int(value) < 1 << 64 if kind == "count" else -(1 << 63) <= int(value) < 1 << 63
     if kind.startswith("net_address"):
@@ -73,7 +76,7 @@ def _in_range(kind: str, value: str) -> bool:
 
 
 def canonical(kind: str, value: str) -> str:
-    """The value as the repository prints it back."""
+    """Return the value in the form that the repository prints."""
     if kind == "boolean":
         return {"0": "false", "1": "true"}.get(value, value)
     if kind == "count" and value == "-1":
@@ -82,43 +85,45 @@ def canonical(kind: str, value: str) -> str:
 
 
 def with_value(groups: Groups, group: str, prop: str, value: Prop) -> None:
-    """Put one property into an existing group (copy on write)."""
+    """Set one property in an existing group, by replacing the group with a changed copy."""
     old = groups[group]
     groups[group] = old._replace(props={**old.props, prop: value})
 
 
 def compose(instance: Groups, service: Groups) -> Groups:
-    """The view of an instance: its own properties over its service's."""
+    """Return the composed view of an instance, in which its own properties override those of its service."""
     view = dict(service)
     for name, group in instance.items():
-        below = service.get(name)
-        view[name] = group if below is None else group._replace(props={**below.props, **group.props})
+        service_group = service.get(name)
+        view[name] = group if service_group is None else group._replace(props={**service_group.props, **group.props})
     return view
 
 
 def first(groups: Groups, group: str, prop: str, default: str = "") -> str:
-    """The first value of a property, or `default` where there is none."""
-    found = groups.get(group)
-    values = found.props[prop].values if found is not None and prop in found.props else ()
+    """Return the first value of a property, or `default` if it has none."""
+    property_group = groups.get(group)
+    values = property_group.props[prop].values if property_group is not None and prop in property_group.props else ()
     return values[0] if values else default
 
 
 def values(groups: Groups, group: str, prop: str) -> tuple[str, ...]:
-    found = groups.get(group)
-    return found.props[prop].values if found is not None and prop in found.props else ()
+    property_group = groups.get(group)
+    return property_group.props[prop].values if property_group is not None and prop in property_group.props else ()
 
 
 def shell_quoted(value: str) -> str:
-    """As svcprop prints a value: backslashes before what a shell would take apart; an empty one is \"\"."""
+    """Quote a value as svcprop does: shell metacharacters get a backslash, and an empty value becomes a pair of double
+    quotes.
+    """
     return _SPECIAL.sub(r"\\\1", value) if value else '""'
 
 
 def token_quoted(value: str) -> str:
-    """As a method token is put into a command (smf_method(7), PROPERTY tokens)."""
+    """Quote a value for expansion into a method's command (smf_method(7), PROPERTY tokens)."""
     return _SPECIAL.sub(r"\\\1", value)
 
 
 def quoted(value: str) -> str:
-    """As people read it: between quotes, with backslashes before quotes and backslashes."""
+    """Quote a value for display: enclose it in double quotes, and escape quotes and backslashes."""
     inner = value.replace("\\", "\\\\").replace('"', '\\"')
     return f'"{inner}"'

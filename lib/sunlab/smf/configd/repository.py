@@ -1,7 +1,8 @@
-"""The repository: services, instances, their property groups and snapshots (svc.configd(8)). store.py keeps it.
+"""The repository in memory: services, instances, property groups and snapshots (svc.configd(8)). configd/store.py saves
+it.
 
-A snapshot is a pair (the instance's groups, the service's groups) of what was persistent when it was taken. Groups
-are never changed in place, so that taking one costs two dictionaries.
+A snapshot holds the persistent groups that an instance and its service had when it was taken. Groups are never changed
+in place, so taking a snapshot only copies two dictionaries.
 """
 
 import zlib
@@ -26,20 +27,22 @@ class Instance:
         self.text = str(self.fmri)
 
     def current(self) -> Groups:
-        """Current values, composed."""
+        """Return the composed view of the current values."""
         return compose(self.groups, self.service.groups)
 
     def running(self) -> Groups:
-        """What methods and dependencies read: the snapshot `running`, composed, and the non-persistent groups."""
-        taken = self.snapshots.get("running")
-        if taken is None:
+        """Return the view that methods and dependencies use: the composed `running` snapshot and the non-persistent
+        groups.
+        """
+        snapshot = self.snapshots.get("running")
+        if snapshot is None:
             return self.current()
-        view = compose(taken.instance, taken.service)
+        view = compose(snapshot.instance, snapshot.service)
         view.update((name, group) for name, group in self.groups.items() if not group.persistent)
         return view
 
     def take(self, name: str) -> None:
-        """Take (or take anew) the snapshot `name` of the current persistent values."""
+        """Take the snapshot `name` of the current persistent values, replacing any earlier one."""
         self.snapshots[name] = Snapshot(
             {n: g for n, g in self.groups.items() if g.persistent},
             {n: g for n, g in self.service.groups.items() if g.persistent},
@@ -51,7 +54,7 @@ class Service:
         self.name = name
         self.groups: Groups = {}
         self.instances: dict[str, Instance] = {}
-        self.imported: Groups = {}  # what the last import set at this level, for the next upgrade
+        self.imported: Groups = {}  # the service's groups as last imported, for the next upgrade
 
     @property
     def fmri(self) -> Fmri:
@@ -62,12 +65,12 @@ Entity = Union[Service, Instance]
 
 
 def fingerprint(text: str) -> str:
-    """By which a manifest is known to be as it was imported last."""
+    """Return a checksum that shows whether a manifest has changed since its last import."""
     return f"{len(text)}-{zlib.crc32(text.encode()):08x}"
 
 
 class Repository:
-    """`changed` is set by every change of a persistent thing; whoever commits resets it."""
+    """All services and instances. Every persistent change sets `changed`, and a commit resets it."""
 
     def __init__(self) -> None:
         self.services: dict[str, Service] = {}
@@ -81,8 +84,8 @@ class Repository:
         return service.instances.get(name.instance)
 
     def instance(self, name: Fmri) -> Optional[Instance]:
-        found = self.find(name)
-        return found if isinstance(found, Instance) else None
+        entity = self.find(name)
+        return entity if isinstance(entity, Instance) else None
 
     def instances(self) -> Iterator[Instance]:
         for service in self.services.values():
@@ -92,7 +95,7 @@ class Repository:
         return [i.fmri for i in self.instances()]
 
     def service(self, name: str) -> Service:
-        """The service of that name, made if there is none."""
+        """Return the service of this name, creating it if needed."""
         if name not in self.services:
             self.services[name] = Service(name)
             self.changed = True

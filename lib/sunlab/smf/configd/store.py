@@ -1,6 +1,7 @@
-"""The repository on disk: one file, replaced whole and durable at every commit; non-persistent groups never reach it.
+"""Stores the repository in one file, which every commit replaces durably. Non-persistent groups are not stored.
 
-Format: JSON lines. The first has the format's number and the manifests' fingerprints, each other one service.
+The file consists of JSON lines. The first holds the format number and the fingerprints of the manifests, and each
+further line holds one service.
 """
 
 import json
@@ -15,21 +16,25 @@ FORMAT = 1
 
 
 class RepositoryDamaged(Exception):
-    """The repository's file cannot be read; its text says which and what to do."""
+    """The repository file cannot be read. The message names the file and the remedy."""
 
-    def __init__(self, path: str, why: str) -> None:
-        super().__init__(f"{path}: {why}; remove the file and boot again: the manifests are then imported afresh")
+    def __init__(self, path: str, reason: str) -> None:
+        super().__init__(f"{path}: {reason}; remove the file and boot again: the manifests are then imported afresh")
 
 
 class Store:
     def __init__(self, path: str) -> None:
         self.path = path
-        # Groups never change in place, and most are shared by snapshots: each is encoded once. By its id.
+        # Cache of encoded groups, by id(). Groups never change in place and most are shared by snapshots, so each is
+        # encoded only once.
         self._encoded: dict[int, tuple[Group, str]] = {}
         self._encoded_before = self._encoded
 
     def load(self) -> Repository:
-        """Read the repository; an empty one where there is no file. Raises RepositoryDamaged."""
+        """Read the repository, or return an empty one if the file does not exist.
+
+        Raise `RepositoryDamaged` if it is unreadable.
+        """
         repository = Repository()
         try:
             with open(self.path, encoding="utf-8") as file:
@@ -44,35 +49,35 @@ class Store:
             for text in lines[1:]:
                 service = _service(json.loads(text))
                 repository.services[service.name] = service
-        except (ValueError, KeyError, IndexError, TypeError) as broken:
-            raise RepositoryDamaged(self.path, f"not a repository ({broken!r})") from broken
+        except (ValueError, KeyError, IndexError, TypeError) as error:
+            raise RepositoryDamaged(self.path, f"not a repository ({error!r})") from error
         return repository
 
     def commit(self, repository: Repository) -> None:
-        """Write the repository if anything persistent changed. After this a power cut loses nothing of it."""
+        """Write the repository if anything persistent has changed. The changes then survive a power cut."""
         if not repository.changed:
             return
         lines = [json.dumps({"format": FORMAT, "manifests": repository.manifests})]
         self._encoded_before = self._encoded
         self._encoded = {}
         lines += map(self._line, repository.services.values())
-        fresh = self.path + ".new"
-        with open(fresh, "w", encoding="utf-8") as file:
+        new_path = self.path + ".new"
+        with open(new_path, "w", encoding="utf-8") as file:
             file.write("\n".join(lines) + "\n")
             file.flush()
             os.fsync(file.fileno())
-        os.replace(fresh, self.path)
-        folder = os.open(os.path.dirname(self.path) or ".", os.O_RDONLY)
+        os.replace(new_path, self.path)
+        directory = os.open(os.path.dirname(self.path) or ".", os.O_RDONLY)
         try:
-            os.fsync(folder)
+            os.fsync(directory)
         finally:
-            os.close(folder)
+            os.close(directory)
         repository.changed = False
 
     def _line(self, service: Service) -> str:
         instances = ",".join(
-            f"{_text(name)}:[{self._object(one.groups)},{{{self._snapshots(one)}}}]"
-            for name, one in service.instances.items()
+            f"{_text(name)}:[{self._object(instance.groups)},{{{self._snapshots(instance)}}}]"
+            for name, instance in service.instances.items()
         )
         return (
             f'{{"service":{_text(service.name)},"groups":{self._object(service.groups)},'
@@ -81,8 +86,8 @@ class Store:
 
     def _snapshots(self, instance: Instance) -> str:
         return ",".join(
-            f"{_text(name)}:[{self._object(one.instance)},{self._object(one.service)}]"
-            for name, one in instance.snapshots.items()
+            f"{_text(name)}:[{self._object(snapshot.instance)},{self._object(snapshot.service)}]"
+            for name, snapshot in instance.snapshots.items()
         )
 
     def _object(self, groups: Groups) -> str:
@@ -98,21 +103,21 @@ class Store:
         return "{" + ",".join(members) + "}"
 
 
-def _groups(plain: dict[str, Any], known: dict[tuple[str, str], Group]) -> Groups:
-    """Groups from their plain form; equal ones are shared, as they were when the snapshots were taken."""
+def _groups(encoded: dict[str, Any], known: dict[tuple[str, str], Group]) -> Groups:
+    """Decode property groups. Equal groups become one shared object, as they were when the snapshots were taken."""
     groups: Groups = {}
-    for name, (kind, props) in plain.items():
+    for name, (kind, props) in encoded.items():
         group = Group(kind, {p: Prop(t, tuple(values)) for p, (t, values) in props.items()})
         groups[name] = known.setdefault((name, repr(group)), group)
     return groups
 
 
-def _service(plain: dict[str, Any]) -> Service:
+def _service(encoded: dict[str, Any]) -> Service:
     known: dict[tuple[str, str], Group] = {}
-    service = Service(plain["service"])
-    service.groups = _groups(plain["groups"], known)
-    service.imported = _groups(plain["imported"], known)
-    for name, (groups, snapshots) in plain["instances"].items():
+    service = Service(encoded["service"])
+    service.groups = _groups(encoded["groups"], known)
+    service.imported = _groups(encoded["imported"], known)
+    for name, (groups, snapshots) in encoded["instances"].items():
         instance = service.instances[name] = Instance(service, name)
         instance.groups = _groups(groups, known)
         instance.snapshots = {n: Snapshot(_groups(i, known), _groups(s, known)) for n, (i, s) in snapshots.items()}

@@ -1,9 +1,12 @@
-"""Importing a manifest's definitions: new entities are made, existing ones upgraded three-way (svccfg(8) import).
+"""Imports a manifest's definitions: creates new entities, and upgrades existing ones by a three-way merge (svccfg(8)
+import).
 
-As svccfg_libscf.c has it: what the last import set is compared with the manifest, and only where these differ with what
-is there now, which is the running snapshot: a change that nobody has refreshed is not seen, and overwritten. A property
-that is still as the last import set it takes the manifest's value, one that an administrator changed is kept, with a
-warning. general/enabled and general/restarter are never upgraded.
+The merge follows svccfg_libscf.c. The last import is compared with the new manifest. Only where they differ is the
+current value consulted, and that is read from the running snapshot. A change that has not been refreshed is therefore
+not seen, and is overwritten.
+
+A property that still has the value of the last import takes the manifest's value. A property that an administrator has
+changed is kept, with a warning. general/enabled and general/restarter are never upgraded.
 """
 
 from typing import Optional
@@ -18,7 +21,7 @@ APART = ("dependents", "manifestfiles")  # groups that upgrades do not compare
 
 
 class Imported:
-    """What an import did: instances to refresh, and warnings for stderr."""
+    """The result of an import: the instances to refresh, and warnings for stderr."""
 
     def __init__(self) -> None:
         self.touched: list[Fmri] = []
@@ -32,24 +35,27 @@ class Imported:
 
 
 def apply(repository: Repository, services: list[ServiceDef], source: str) -> Imported:
-    """Import all services of one manifest. The caller refreshes `touched` and commits. Raises ManifestInvalid."""
-    done = Imported()
+    """Import all services of one manifest.
+
+    The caller must refresh `touched` and commit. Raise `ManifestInvalid` if the import is refused.
+    """
+    result = Imported()
     for definition in services:
-        _service(repository, definition, source, done)
-    return done
+        _service(repository, definition, source, result)
+    return result
 
 
-def _service(repository: Repository, definition: ServiceDef, source: str, done: Imported) -> None:
-    fresh = definition.name not in repository.services
+def _service(repository: Repository, definition: ServiceDef, source: str, result: Imported) -> None:
+    is_new = definition.name not in repository.services
     service = repository.service(definition.name)
     for dependent in _all_dependents(definition):
         _refuse_collision(repository, service, dependent)
     for instance in service.instances.values():
         _take(repository, instance, "previous")
     sample = next((i for i in service.instances.values() if "last-import" in i.snapshots), None)
-    # Made by hand: what is there counts, and is from now on what the manifest is compared with.
+    # A service that was created by hand keeps its values. This import becomes the base of later upgrades.
     by_hand = (
-        not fresh and sample is None and any(first(i.groups, "general", "enabled") for i in service.instances.values())
+        not is_new and sample is None and any(first(i.groups, "general", "enabled") for i in service.instances.values())
     )
     before = dict(service.groups)
     if sample is not None:
@@ -60,7 +66,7 @@ def _service(repository: Repository, definition: ServiceDef, source: str, done: 
             definition,
             sample.snapshots["last-import"].service,
             running.service if running is not None else None,
-            done,
+            result,
         )
     elif not by_hand:
         _force(repository, service, definition)
@@ -68,15 +74,15 @@ def _service(repository: Repository, definition: ServiceDef, source: str, done: 
     service.imported = _stands(definition, Fmri(service.name, None))
     _record_source(repository, service, source)
     if service.groups != before:
-        done.touch(service)
+        result.touch(service)
     if not by_hand:
-        _dependents(repository, service, definition, last, done)
+        _dependents(repository, service, definition, last, result)
     for wanted in definition.instances:
-        _instance(repository, service, wanted, by_hand, done)
+        _instance(repository, service, wanted, by_hand, result)
 
 
 def _take(repository: Repository, instance: Instance, name: str) -> None:
-    """Take the snapshot; where it is no other than there was, nothing has changed."""
+    """Take a snapshot, and mark the repository as changed only if the snapshot differs from the old one."""
     old = instance.snapshots.get(name)
     instance.take(name)
     repository.changed = repository.changed or instance.snapshots[name] != old
@@ -86,17 +92,17 @@ def _record_source(repository: Repository, service: Service, source: str) -> Non
     name = source.strip("/").replace("/", "_").replace(".", "_")
     old = service.groups.get("manifestfiles", Group("framework", {}))
     if name not in old.props:
-        told = Prop("astring", (source,))
-        repository.put_group(service, "manifestfiles", old._replace(props={**old.props, name: told}))
+        source_prop = Prop("astring", (source,))
+        repository.put_group(service, "manifestfiles", old._replace(props={**old.props, name: source_prop}))
 
 
-def _instance(repository: Repository, service: Service, wanted: InstanceDef, by_hand: bool, done: Imported) -> None:
+def _instance(repository: Repository, service: Service, wanted: InstanceDef, by_hand: bool, result: Imported) -> None:
     instance = repository.add_instance(service.name, wanted.name)
     last = instance.snapshots.get("last-import")
     before = dict(instance.groups)
     if last is not None:
         running = instance.snapshots.get("running")
-        _upgrade(repository, instance, wanted, last.instance, running.instance if running is not None else None, done)
+        _upgrade(repository, instance, wanted, last.instance, running.instance if running is not None else None, result)
     elif not by_hand:
         _force(repository, instance, wanted)
         if wanted.enabled is not None:
@@ -105,20 +111,20 @@ def _instance(repository: Repository, service: Service, wanted: InstanceDef, by_
             repository.put(instance, "general", "enabled", Prop("boolean", (wanted.enabled,)))
         repository.take(instance, "initial")
     if last is None or instance.groups != before:
-        done.touch(instance)
-    taken = Snapshot(_stands(wanted, instance.fmri), service.imported)  # not what the administrator made of it
+        result.touch(instance)
+    taken = Snapshot(_stands(wanted, instance.fmri), service.imported)  # as defined, without administrators' changes
     if last != taken:
         instance.snapshots["last-import"] = taken
         repository.changed = True
     if not by_hand:
-        _dependents(repository, instance, wanted, last.instance if last is not None else {}, done)
+        _dependents(repository, instance, wanted, last.instance if last is not None else {}, result)
 
 
 # --- groups
 
 
 def _stands(definition: EntityDef, fmri: Fmri) -> Groups:
-    """The groups that the definition stands for, with the dependencies that it puts into others."""
+    """Return the groups that a definition produces, including the dependencies that it adds to other entities."""
     groups = {n: _group(g) for n, g in definition.groups.items() if not g.delete}
     kept = [d for d in definition.dependents if not d.delete]
     if kept:
@@ -131,7 +137,7 @@ def _group(wanted: GroupDef) -> Group:
 
 
 def _force(repository: Repository, entity: Entity, definition: EntityDef) -> None:
-    """Whoever made what is there: the manifest's values count."""
+    """Apply the manifest's values, whatever the entity had before."""
     for name, wanted in definition.groups.items():
         _force_group(repository, entity, name, wanted)
 
@@ -155,20 +161,23 @@ def _upgrade(
     definition: EntityDef,
     old: Groups,
     running: Optional[Groups],
-    done: Imported,
+    result: Imported,
 ) -> None:
-    """`old`: what the last import stood for; `running`: what the running snapshot has at this level."""
+    """Upgrade the groups of one entity.
+
+    `old` holds its groups of the last import, and `running` those of the running snapshot.
+    """
     current = entity.groups if running is None else running
     for name, last in old.items():
         if name not in APART and not (last.type == "dependency" and "external" in last.props):
-            _old_group(repository, entity, name, last, definition.groups.get(name), current, done)
+            _old_group(repository, entity, name, last, definition.groups.get(name), current, result)
     for name, wanted in definition.groups.items():
         if name in old:
             continue
         if name not in current:
             _force_group(repository, entity, name, wanted)
         else:
-            done.warnings += _differences(entity.fmri, name, _group(wanted), current[name], True)
+            result.warnings += _differences(entity.fmri, name, _group(wanted), current[name], True)
 
 
 def _old_group(
@@ -178,33 +187,33 @@ def _old_group(
     last: Group,
     wanted: Optional[GroupDef],
     running: Groups,
-    done: Imported,
+    result: Imported,
 ) -> None:
-    """A group of the last import (process_old_pg)."""
+    """Upgrade a group that the last import defined (process_old_pg)."""
     live = entity.groups.get(name)
     conflict = f"Conflict upgrading {entity.fmri} (property group"
     if wanted is None or wanted.delete:
         if live is not None and (wanted is not None or live == last):
             repository.delete_group(entity, name)
         elif live is not None:
-            done.warnings += _differences(entity.fmri, name, last, live, False)
+            result.warnings += _differences(entity.fmri, name, last, live, False)
         return
     new = _group(wanted)
     current = running.get(name)
     if new == last:
         return
     if current is None:
-        done.warnings.append(f"{conflict} {name} is missing)")
+        result.warnings.append(f"{conflict} {name} is missing)")
     elif current.type != last.type:
         if current.type != new.type:
-            done.warnings.append(f'{conflict} "{name}" has different type).')
+            result.warnings.append(f'{conflict} "{name}" has different type).')
     elif current == last and new.type != last.type:
         repository.put_group(entity, name, new)
     elif live is None:
         _force_group(repository, entity, name, wanted)
     else:
         props, warnings = entries(entity.fmri, name, last, wanted, current, live)
-        done.warnings += warnings
+        result.warnings += warnings
         if props != live.props:
             repository.put_group(entity, name, live._replace(props=props))
 
@@ -212,7 +221,7 @@ def _old_group(
 def entries(
     fmri: Fmri, name: str, last: Group, wanted: GroupDef, current: Group, live: Group
 ) -> tuple[dict[str, Prop], list[str]]:
-    """The group's properties after the upgrade, and the conflicts (add_upgrade_entries)."""
+    """Return the group's properties after the upgrade, and a warning for each conflict (add_upgrade_entries)."""
     props = dict(live.props)
     warnings = []
     for prop, old in last.props.items():
@@ -243,30 +252,33 @@ def entries(
     return props, warnings
 
 
-def _difference(fmri: Fmri, path: str, one: Prop, other: Prop, fresh: bool) -> list[str]:
-    if one == other:
+def _difference(fmri: Fmri, path: str, actual: Prop, expected: Prop, is_new: bool) -> list[str]:
+    if actual == expected:
         return []
-    what = "type" if one.type != other.type else "values"
-    return [f'Conflict upgrading {fmri} ({"new " if fresh else ""}property "{path}" has different {what}).']
+    difference = "type" if actual.type != expected.type else "values"
+    return [f'Conflict upgrading {fmri} ({"new " if is_new else ""}property "{path}" has different {difference}).']
 
 
-def _differences(fmri: Fmri, name: str, wanted: Group, found: Group, fresh: bool) -> list[str]:
-    """Why a group cannot be what the manifest wants; what it has beyond that is no conflict (report_pg_diffs)."""
+def _differences(fmri: Fmri, name: str, wanted: Group, actual: Group, is_new: bool) -> list[str]:
+    """Return a warning for each way in which a group differs from the manifest.
+
+    Additional properties are no conflict (report_pg_diffs).
+    """
     begin = f"Conflict upgrading {fmri} ("
-    if wanted.type != found.type:
-        return [f'{begin}{"new " if fresh else ""}property group "{name}" has different type).']
+    if wanted.type != actual.type:
+        return [f'{begin}{"new " if is_new else ""}property group "{name}" has different type).']
     warnings = []
     for prop, value in wanted.props.items():
-        if prop in found.props:
-            warnings += _difference(fmri, f"{name}/{prop}", value, found.props[prop], fresh)
-        elif fresh:
+        if prop in actual.props:
+            warnings += _difference(fmri, f"{name}/{prop}", value, actual.props[prop], is_new)
+        elif is_new:
             warnings.append(f'{begin}new property group "{name}" is missing property "{prop}").')
         else:
             warnings.append(f'{begin}property "{name}/{prop}" is missing).')
     return warnings
 
 
-# --- dependencies put into others
+# --- dependents: dependencies that are added to other entities
 
 
 def _all_dependents(definition: ServiceDef) -> list[DependentDef]:
@@ -274,22 +286,22 @@ def _all_dependents(definition: ServiceDef) -> list[DependentDef]:
 
 
 def _refuse_collision(repository: Repository, service: Service, wanted: DependentDef) -> None:
-    """The target may have a dependency of that name already, and not by this service. Raises ManifestInvalid."""
+    """Raise `ManifestInvalid` if the target already has a dependency of this name that this service did not add."""
     target = repository.find(_target(wanted.target))
     own: list[Entity] = [service, *service.instances.values()]
     if (
         target is not None
         and wanted.name in target.groups
         and not wanted.delete
-        and not any(wanted.name in one.groups["dependents"].props for one in own if "dependents" in one.groups)
+        and not any(wanted.name in entity.groups["dependents"].props for entity in own if "dependents" in entity.groups)
     ):
         raise ManifestInvalid(f'Could not create "{wanted.name}" dependency in {wanted.target} (already exists).')
 
 
 def _target(text: str) -> Fmri:
-    found = parse(text)
-    assert found is not None  # manifest.py checked it
-    return found
+    fmri = parse(text)
+    assert fmri is not None  # manifest.py checked it
+    return fmri
 
 
 def _dependency(wanted: DependentDef, fmri: Fmri) -> Group:
@@ -303,26 +315,28 @@ def _dependency(wanted: DependentDef, fmri: Fmri) -> Group:
     )
 
 
-def _dependents(repository: Repository, entity: Entity, definition: EntityDef, last: Groups, done: Imported) -> None:
-    """Put what the definition wants into its targets, and take away what it wants no more where nobody changed it."""
+def _dependents(repository: Repository, entity: Entity, definition: EntityDef, last: Groups, result: Imported) -> None:
+    """Add the defined dependents to their targets, and remove those that are no longer defined, unless somebody has
+    changed them.
+    """
     wanted = {d.name: d for d in definition.dependents if not d.delete}
     for name in last["dependents"].props if "dependents" in last else ():
         if name not in wanted:
-            _drop_dependent(repository, entity, name, last, any(d.name == name for d in definition.dependents), done)
+            _drop_dependent(repository, entity, name, last, any(d.name == name for d in definition.dependents), result)
     for dependent in wanted.values():
-        _dependent(repository, entity, dependent, last.get(dependent.name), done)
+        _dependent(repository, entity, dependent, last.get(dependent.name), result)
 
 
 def _drop_dependent(
-    repository: Repository, entity: Entity, name: str, last: Groups, forced: bool, done: Imported
+    repository: Repository, entity: Entity, name: str, last: Groups, forced: bool, result: Imported
 ) -> None:
     target = repository.find(_target(last["dependents"].props[name].values[0]))
     if target is not None and name in target.groups:
         if target.groups[name] != last[name] and not forced:
-            done.warnings += _differences(target.fmri, name, last[name], target.groups[name], False)
+            result.warnings += _differences(target.fmri, name, last[name], target.groups[name], False)
             return
         repository.delete_group(target, name)
-        done.touch(target)
+        result.touch(target)
     notes = entity.groups.get("dependents")
     if notes is not None and name in notes.props:
         repository.put_group(
@@ -331,9 +345,9 @@ def _drop_dependent(
 
 
 def _dependent(
-    repository: Repository, entity: Entity, wanted: DependentDef, last: Optional[Group], done: Imported
+    repository: Repository, entity: Entity, wanted: DependentDef, last: Optional[Group], result: Imported
 ) -> None:
-    """Put the dependency group into the target service, and remember it here in `dependents`."""
+    """Add the dependency group to the target, and record it in this entity's `dependents` group."""
     name = _target(wanted.target)
     group = _dependency(wanted, entity.fmri)
     target: Optional[Entity] = repository.find(name)
@@ -343,13 +357,13 @@ def _dependent(
             if name.instance is None
             else repository.add_instance(name.service, name.instance)
         )
-    found = target.groups.get(wanted.name)
-    if found is None or found == last:
-        if found != group:
+    existing = target.groups.get(wanted.name)
+    if existing is None or existing == last:
+        if existing != group:
             repository.put_group(target, wanted.name, group)
-            done.touch(target)
+            result.touch(target)
     elif group != last:
-        done.warnings += _differences(target.fmri, wanted.name, group, found, False)
+        result.warnings += _differences(target.fmri, wanted.name, group, existing, False)
     if "dependents" not in entity.groups:
         repository.put_group(entity, "dependents", Group("framework", {}))
     note = Prop("fmri", (wanted.target,))

@@ -1,4 +1,4 @@
-"""The language of svccfg's commands (svccfg.l, svccfg.y): words, quoted strings, value lists over lines. Pure."""
+"""Parses svccfg's command language (svccfg.l, svccfg.y): words, quoted strings and multi-line value lists. No I/O."""
 
 import re
 from typing import Iterator, NamedTuple, Optional
@@ -7,32 +7,32 @@ LONGEST_TOKEN = 1024  # bytes (YYLMAX)
 
 
 class Refused(Exception):
-    """A subcommand failed; the text is for stderr."""
+    """A subcommand failed. The message is printed on stderr."""
 
 
 class SyntaxWrong(Refused):
-    """A line that is no command."""
+    """A line is not a valid command."""
 
     def __init__(self) -> None:
         super().__init__("Syntax error.")
 
 
 class TooLong(Refused):
-    """A token does not fit into the buffer of lex(1), which says so on stdout."""
+    """A token does not fit into the buffer of lex(1), which reports this on stdout."""
 
     def __init__(self) -> None:
         super().__init__(f"Input string too long, limit {LONGEST_TOKEN}")
 
 
 class Word(NamedTuple):
-    """`kind`: word, string (its text keeps the quotes around it), or one of = ( ) > as its own kind."""
+    """A token. `kind` is "word", "string" or one of the signs = ( ) >. The text of a string includes its quotes."""
 
     kind: str
     text: str
 
 
 class Command(NamedTuple):
-    line: int  # where it ends, from 1
+    line: int  # the line on which it ends, counted from 1
     words: tuple[Word, ...]
 
 
@@ -44,23 +44,26 @@ _TOKEN = re.compile(
 
 
 def commands(text: str) -> Iterator[Command]:
-    """One after the other, so that what stands before a mistake is carried out. Raises SyntaxWrong, Refused."""
-    at = 0
+    """Yield the commands one by one, so that those before an error are executed.
+
+    Raise `SyntaxWrong` or `Refused` at an error.
+    """
+    position = 0
     line = 1
     depth = 0
     words: list[Word] = []
     text = text if text.endswith("\n") else text + "\n"
-    while at < len(text):
-        found = _TOKEN.match(text, at)
-        if found is None:
-            raise Refused(f"unrecognized character {text[at]}")
-        at = found.end()
-        kind = found.lastgroup or ""
-        what = found.group()
+    while position < len(text):
+        match = _TOKEN.match(text, position)
+        if match is None:
+            raise Refused(f"unrecognized character {text[position]}")
+        position = match.end()
+        kind = match.lastgroup or ""
+        token = match.group()
         # The end of a word or a comment is found only by reading one more byte.
-        if len(what.encode(errors="replace")) + (kind != "string") > LONGEST_TOKEN:
+        if len(token.encode(errors="replace")) + (kind != "string") > LONGEST_TOKEN:
             raise TooLong()
-        line += what.count("\n")
+        line += token.count("\n")
         if kind == "newline":
             if depth <= 0:
                 if words:
@@ -68,18 +71,18 @@ def commands(text: str) -> Iterator[Command]:
                 words = []
                 depth = 0
         elif kind == "string":
-            words.append(Word("string", re.sub(r"\\(.)", r"\1", what, flags=re.DOTALL)))
+            words.append(Word("string", re.sub(r"\\(.)", r"\1", token, flags=re.DOTALL)))
         elif kind == "sign":
-            depth += {"(": 1, ")": -1}.get(what, 0)
-            words.append(Word(what, what))
+            depth += {"(": 1, ")": -1}.get(token, 0)
+            words.append(Word(token, token))
         elif kind == "word":
-            words.append(Word("word", what))
+            words.append(Word("word", token))
     if words:
         raise SyntaxWrong()
 
 
 def plain(words: "tuple[Word, ...] | list[Word]") -> list[str]:
-    """The texts of words and strings (without their quotes). Raises SyntaxWrong where there is a sign."""
+    """Return the texts of words and strings, without quotes. Raise `SyntaxWrong` if there is a sign among them."""
     if any(w.kind not in ("word", "string") for w in words):
         raise SyntaxWrong()
     return [bare(w) for w in words]
@@ -90,7 +93,7 @@ def bare(word: Word) -> str:
 
 
 class Assignment(NamedTuple):
-    """`group/property = [type:] value` or `(values)`. `kind` keeps what stood there, with its colon."""
+    """`group/property = [type:] value` or `(values)`. `kind` is the type as written, with its colon."""
 
     path: str
     kind: Optional[str]
@@ -99,7 +102,7 @@ class Assignment(NamedTuple):
 
 
 def assignment(words: tuple[Word, ...]) -> Assignment:
-    """What setprop is given. Raises SyntaxWrong."""
+    """Parse the arguments of setprop. Raise `SyntaxWrong` if they are malformed."""
     if len(words) < 3 or words[0].kind != "word" or words[1].kind != "=":
         raise SyntaxWrong()
     rest = list(words[2:])
@@ -116,7 +119,7 @@ def assignment(words: tuple[Word, ...]) -> Assignment:
 
 
 def redirected(words: tuple[Word, ...]) -> tuple[list[str], Optional[str]]:
-    """Operands, and the file after `>`. Raises SyntaxWrong."""
+    """Return the operands, and the file after `>` or None. Raise `SyntaxWrong` if they are malformed."""
     signs = [at for at, word in enumerate(words) if word.kind == ">"]
     if not signs:
         return plain(words), None

@@ -1,4 +1,4 @@
-"""svccfg's subcommands about bundles: import, validate, inventory, apply, export, archive, extract (svccfg(8))."""
+"""svccfg's subcommands for bundles: import, validate, inventory, apply, export, archive and extract (svccfg(8))."""
 
 import os
 from typing import Optional
@@ -19,15 +19,23 @@ from sunlab.smf.restarter.orders import Asked, Enabled
 
 
 def import_(session: Session, words: tuple[Word, ...]) -> None:
-    """[-nV] [-p file] file|folder ...; with several files a failure does not end it (engine_import)."""
+    """Run `import [-nV] [-p file] file|directory ...`.
+
+    If one file fails, the others are still imported (engine_import).
+    """
     try:
         options, names = split(batch.plain(words), "np:V")
-    except Usage as wrong:
-        raise SyntaxWrong() from wrong
+    except Usage as error:
+        raise SyntaxWrong() from error
     if not names:
         raise SyntaxWrong()
     session.need(session.caller.may_modify())
-    paths = [found for name in names for found in files(session, name) if not reconciled(session, found)]
+    paths = [
+        manifest_path
+        for name in names
+        for manifest_path in files(session, name)
+        if not reconciled(session, manifest_path)
+    ]
     failed = 0
     for path in paths:
         try:
@@ -46,7 +54,7 @@ def import_(session: Session, words: tuple[Word, ...]) -> None:
 
 
 def reconciled(session: Session, path: str) -> bool:
-    """With SVCCFG_CHECKHASH set: is it as it was imported last?"""
+    """Return whether SVCCFG_CHECKHASH is set and the manifest is unchanged since its last import."""
     if not session.checks or not os.access(path, os.R_OK):
         return False
     with session.as_caller(), open(path, encoding="utf-8", errors="replace") as file:
@@ -54,28 +62,32 @@ def reconciled(session: Session, path: str) -> bool:
 
 
 def import_file(session: Session, path: str, only_store: bool) -> None:
-    """Raises Refused."""
-    text, found = load(session, path)
+    """Import one manifest, and refresh its instances unless `only_store` is set.
+
+    Raise `Refused` if the import fails.
+    """
+    text, services = load(session, path)
     try:
-        manifest.check_names(found, session.startd.platform.dotted_names)
-        done = upgrade.apply(session.repository, found, path)
-    except manifest.ManifestInvalid as wrong:
-        session.say(str(wrong))
-        raise Refused(f"Import of {path} failed.") from wrong
-    for warning in done.warnings:
+        manifest.check_names(services, session.startd.platform.dotted_names)
+        result = upgrade.apply(session.repository, services, path)
+    except manifest.ManifestInvalid as error:
+        session.say(str(error))
+        raise Refused(f"Import of {path} failed.") from error
+    for warning in result.warnings:
         session.say(warning)
     if session.checks:
         session.repository.manifests[path] = fingerprint(text)
         session.repository.changed = True
     if only_store:
         return
-    # Success: all of it is refreshed, changed or not, and so are the targets of dependents (lscf_bundle_import).
-    every = [Fmri(service.name, instance.name) for service in found for instance in service.instances]
-    refresh_all(session, [*every, *(name for name in done.touched if name not in every)])
+    # After an import all its instances are refreshed, changed or not, and so are the targets of dependents
+    # (lscf_bundle_import).
+    imported = [Fmri(service.name, instance.name) for service in services for instance in service.instances]
+    refresh_all(session, [*imported, *(name for name in result.touched if name not in imported)])
 
 
 def refresh_all(session: Session, names: list[Fmri]) -> None:
-    """As svccfg refresh: what is running rereads its configuration."""
+    """Refresh instances as `svccfg refresh` does: those that are running reread their configuration."""
     session.startd.refresh(names)
     for name in names:
         instance = session.repository.instance(name)
@@ -84,7 +96,7 @@ def refresh_all(session: Session, names: list[Fmri]) -> None:
 
 
 def files(session: Session, name: str) -> list[str]:
-    """The file, or the manifests below a folder."""
+    """Return the path of a file, or the paths of all manifests below a directory."""
     path = os.path.join(session.request.folder, name)
     with session.as_caller():
         if not os.path.exists(path):
@@ -92,19 +104,22 @@ def files(session: Session, name: str) -> list[str]:
         if not os.path.isdir(path):
             return [path]
         return sorted(
-            os.path.join(folder, one) for folder, _, names in os.walk(path) for one in names if one.endswith(".xml")
+            os.path.join(directory, file_name)
+            for directory, _, names in os.walk(path)
+            for file_name in names
+            if file_name.endswith(".xml")
         )
 
 
 def load(session: Session, path: str, kind: str = "manifest") -> tuple[str, list[manifest.ServiceDef]]:
-    """The text and what it defines. Raises Refused."""
+    """Read a bundle, and return its text and its services. Raise `Refused` if it is unreadable or invalid."""
     try:
         with session.as_caller(), open(path, encoding="utf-8") as file:
             text = file.read()
-    except OSError as failed:
-        raise Refused(f"unable to open file: {failed.strerror}") from failed
-    except UnicodeDecodeError as failed:
-        raise Refused("couldn't parse document") from failed
+    except OSError as error:
+        raise Refused(f"unable to open file: {error.strerror}") from error
+    except UnicodeDecodeError as error:
+        raise Refused("couldn't parse document") from error
     try:
         return text, manifest.read(text, path, kind)
     except manifest.ManifestInvalid as wrong:
@@ -132,7 +147,7 @@ def inventory(session: Session, words: tuple[Word, ...]) -> None:
 
 
 def apply(session: Session, words: tuple[Word, ...]) -> None:
-    """A profile: what it names and is there takes its values, whoever set them before."""
+    """Apply a profile. Existing services and instances take its values, regardless of who set the old ones."""
     session.need(session.caller.may_modify())
     for path in files(session, operands(words, 1, 1)[0]):
         for definition in load(session, path, "profile")[1]:
@@ -175,7 +190,7 @@ def put(session: Session, entity: Entity, group: str, kind: str, prop: str, valu
 
 
 def export_(session: Session, words: tuple[Word, ...]) -> None:
-    """[-a] {service | pattern} [> file]"""
+    """Run `export [-a] {service | pattern} [> file]`."""
     (options, names), file = optional_a(words)
     if len(names) != 1:
         raise SyntaxWrong()
@@ -184,29 +199,29 @@ def export_(session: Session, words: tuple[Word, ...]) -> None:
     if exact is not None and exact.instance is not None:
         session.say("Only services may be exported; ignoring instance portion of argument.")
         pattern = f"svc:/{exact.service}"
-    found = [e for e in meant(session, pattern) if isinstance(e, Service)]
-    found = found or [s for s in session.repository.services.values() if matches_service(pattern, s.name)]
-    if len(found) != 1:
-        listed = "".join(f"\n    {s.fmri}" for s in found)
+    services = [e for e in meant(session, pattern) if isinstance(e, Service)]
+    services = services or [s for s in session.repository.services.values() if matches_service(pattern, s.name)]
+    if len(services) != 1:
+        listed = "".join(f"\n    {s.fmri}" for s in services)
         raise Refused(
             f"Pattern '{pattern}' matches multiple instances:{listed}"
-            if found
+            if services
             else f"Pattern '{pattern}' doesn't match any instances or services"
         )
-    write(session, file, export.document("manifest", "export", export.services(session, found, "-a" in options)))
+    write(session, file, export.document("manifest", "export", export.services(session, services, "-a" in options)))
 
 
 def archive(session: Session, words: tuple[Word, ...]) -> None:
-    """[-a] [> file]"""
+    """Run `archive [-a] [> file]`."""
     (options, names), file = optional_a(words)
     if names:
         raise SyntaxWrong()
-    found = export.services(session, list(session.repository.services.values()), "-a" in options)
-    write(session, file, export.document("archive", "none", found))
+    elements = export.services(session, list(session.repository.services.values()), "-a" in options)
+    write(session, file, export.document("archive", "none", elements))
 
 
 def extract(session: Session, words: tuple[Word, ...]) -> None:
-    """[> file]: a profile of what is enabled."""
+    """Run `extract [> file]`, which writes a profile of the enabled state of every instance."""
     names, file = batch.redirected(words)
     if names:
         raise SyntaxWrong()
@@ -217,8 +232,8 @@ def optional_a(words: tuple[Word, ...]) -> tuple[tuple[dict[str, str], list[str]
     given, file = batch.redirected(words)
     try:
         options, names = split(given, "a")
-    except Usage as wrong:
-        raise SyntaxWrong() from wrong
+    except Usage as error:
+        raise SyntaxWrong() from error
     return (dict(options), names), file
 
 
@@ -229,8 +244,8 @@ def write(session: Session, file: Optional[str], text: str) -> None:
     try:
         with session.as_caller(), open(os.path.join(session.request.folder, file), "w", encoding="utf-8") as out:
             out.write(text)
-    except OSError as failed:
-        raise Refused(f'Could not open "{file}": {failed.strerror}.') from failed
+    except OSError as error:
+        raise Refused(f'Could not open "{file}": {error.strerror}.') from error
 
 
 ACTS: dict[str, Act] = {

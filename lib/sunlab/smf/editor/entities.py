@@ -1,4 +1,4 @@
-"""svccfg's subcommands about services, instances and their snapshots (svccfg(8); svccfg_libscf.c)."""
+"""svccfg's subcommands for services, instances and snapshots (svccfg(8); svccfg_libscf.c)."""
 
 from fnmatch import fnmatchcase
 
@@ -13,27 +13,27 @@ from sunlab.smf.options import Usage, split
 
 
 def meant(session: Session, pattern: str) -> list[Entity]:
-    """Services and instances that a name, an FMRI or a glob means."""
+    """Return the services and instances that match a name, an FMRI or a glob."""
     repository = session.repository
     exact = parse(pattern)
     if exact is not None and not is_glob(pattern):
         entity = repository.find(exact)
         return [entity] if entity is not None else []
-    found: list[Entity] = [s for s in repository.services.values() if matches_service(pattern, s.name)]
+    entities: list[Entity] = [s for s in repository.services.values() if matches_service(pattern, s.name)]
     if ":" in pattern.replace("svc:", "", 1):
-        found += [i for i in repository.instances() if matches(pattern, i.service.name, i.name)]
-    return found
+        entities += [i for i in repository.instances() if matches(pattern, i.service.name, i.name)]
+    return entities
 
 
 def one(session: Session, pattern: str) -> Entity:
-    """Raises Refused where that is none or several."""
-    found = meant(session, pattern)
-    if not found:
+    """Return the only entity that matches. Raise `Refused` if none or several match."""
+    entities = meant(session, pattern)
+    if not entities:
         raise Refused(f"Pattern '{pattern}' doesn't match any instances or services")
-    if len(found) > 1:
-        listed = "".join(f"\n    {e.fmri}" for e in found)
+    if len(entities) > 1:
+        listed = "".join(f"\n    {e.fmri}" for e in entities)
         raise Refused(f"Pattern '{pattern}' matches multiple instances:{listed}")
-    return found[0]
+    return entities[0]
 
 
 def select_by(session: Session, name: str) -> None:
@@ -93,20 +93,23 @@ def list_(session: Session, words: tuple[Word, ...]) -> None:
 
 def delete(session: Session, words: tuple[Word, ...]) -> None:
     try:
-        found, names = split(batch.plain(words), "f")
-    except Usage as wrong:
-        raise SyntaxWrong() from wrong
+        options, names = split(batch.plain(words), "f")
+    except Usage as error:
+        raise SyntaxWrong() from error
     if len(names) != 1:
         raise SyntaxWrong()
     entity = session.entity
     if isinstance(entity, Service) and names[0] in entity.instances:
-        remove(session, entity.instances[names[0]], bool(found))
+        remove(session, entity.instances[names[0]], bool(options))
     else:
-        remove(session, one(session, names[0]), bool(found))
+        remove(session, one(session, names[0]), bool(options))
 
 
 def remove(session: Session, entity: Entity, force: bool) -> None:
-    """A service with all its instances, or one instance. Nothing is deleted where one of them may be running."""
+    """Delete an instance, or a service with all its instances.
+
+    Without `force`, nothing is deleted if one of them may be running.
+    """
     session.need(session.caller.may_modify())
     instances = list(entity.instances.values()) if isinstance(entity, Service) else [entity]
     for instance in instances:
@@ -124,7 +127,7 @@ def remove(session: Session, entity: Entity, force: bool) -> None:
 
 
 def suppress(session: Session, entity: Entity) -> None:
-    """Delete it; dependencies that others have put into it stay, in an entity that has nothing else."""
+    """Delete an entity. If other entities have added dependencies to it, it stays and keeps only those."""
     external = {
         name: group
         for name, group in entity.groups.items()
@@ -140,7 +143,7 @@ def suppress(session: Session, entity: Entity) -> None:
 
 
 def drop_dependents(session: Session, entity: Entity) -> None:
-    """The dependencies that it has put into others go with it."""
+    """Delete the dependencies that this entity has added to others."""
     group = entity.groups.get("dependents")
     for name, prop in (group.props if group is not None else {}).items():
         target = session.repository.find(parse(prop.values[0]) or entity.fmri)
@@ -180,8 +183,9 @@ def selectsnap(session: Session, words: tuple[Word, ...]) -> None:
 
 
 def revert(session: Session, words: tuple[Word, ...]) -> None:
-    """Make a snapshot's values those of the instance and its service, but for general/enabled; `running` follows at
-    the next refresh.
+    """Restore the instance and its service from a snapshot, except for general/enabled.
+
+    The `running` snapshot follows at the next refresh.
     """
     given = operands(words, 0, 1)
     session.need(session.caller.may_modify())
@@ -191,19 +195,19 @@ def revert(session: Session, words: tuple[Word, ...]) -> None:
     name = given[0] if given else session.snapshot
     if name is None:
         raise Refused("No snapshot selected.")
-    taken = instance.snapshots[name]
+    snapshot = instance.snapshots[name]
     session.repository.take(instance, "previous")
     enabled = instance.groups["general"].props.get("enabled") if "general" in instance.groups else None
-    instance.groups = with_temporary(taken.instance, instance.groups)
-    instance.service.groups = with_temporary(taken.service, instance.service.groups)
+    instance.groups = with_temporary(snapshot.instance, instance.groups)
+    instance.service.groups = with_temporary(snapshot.service, instance.service.groups)
     if enabled is not None and "general" in instance.groups:
         session.repository.put(instance, "general", "enabled", enabled)
     session.snapshot = None if not given else session.snapshot
     session.repository.changed = True
 
 
-def with_temporary(taken: Groups, current: Groups) -> Groups:
-    return {**taken, **{name: group for name, group in current.items() if not group.persistent}}
+def with_temporary(snapshot: Groups, current: Groups) -> Groups:
+    return {**snapshot, **{name: group for name, group in current.items() if not group.persistent}}
 
 
 ACTS: dict[str, Act] = {

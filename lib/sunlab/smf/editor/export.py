@@ -1,4 +1,4 @@
-"""Services as XML: what svccfg's export, archive and extract write (service_bundle(5); svccfg_libscf.c, export_*)."""
+"""Builds the XML that svccfg's export, archive and extract write (service_bundle(5); svccfg_libscf.c, export_*)."""
 
 from typing import TYPE_CHECKING, Callable, Iterable, Optional
 from xml.etree import ElementTree
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 Element = ElementTree.Element
 DTD = "/usr/share/lib/xml/dtd/service_bundle.dtd.1"
 ELEMENTS = ("dependency", "method", "template")  # groups of these types have elements of their own
-IN_GENERAL = ("enabled", "single_instance", "restarter", "entity_stability")  # said by elements and attributes
+IN_GENERAL = ("enabled", "single_instance", "restarter", "entity_stability")  # exported as elements and attributes
 IN_DEPENDENCY = ("entities", "grouping", "restart_on", "type")
 IN_METHOD = ("exec", "timeout_seconds", "type")
 CREDENTIAL = ("user", "group", "supp_groups", "privileges", "limit_privileges")
@@ -22,45 +22,48 @@ IN_CONTEXT = (*CREDENTIAL, *CONTEXT, "use_profile", "profile", "environment")
 Guard = Callable[[str, Group], bool]
 
 
-def document(kind: str, name: str, found: Iterable[Element]) -> str:
+def document(kind: str, name: str, elements: Iterable[Element]) -> str:
     root = Element("service_bundle", {"type": kind, "name": name})
-    root.extend(found)
+    root.extend(elements)
     ElementTree.indent(root)
     body = ElementTree.tostring(root, encoding="unicode")
     return f"<?xml version='1.0'?>\n<!DOCTYPE service_bundle SYSTEM '{DTD}'>\n{body}\n"
 
 
-def services(session: "Session", found: list[Service], everything: bool) -> list[Element]:
-    """Protected values are left out unless `everything` is asked for by who may read them."""
+def services(session: "Session", exported: list[Service], everything: bool) -> list[Element]:
+    """Return an element for each service.
+
+    Protected values are omitted unless `everything` is set and the caller may read them.
+    """
 
     def shown(name: str, group: Group) -> bool:
         return not values({name: group}, name, "read_authorization") or (
             everything and session.caller.may_read(name, group)
         )
 
-    return [_service(session.repository, service, shown) for service in found]
+    return [_service(session.repository, service, shown) for service in exported]
 
 
 def enablings(repository: Repository) -> list[Element]:
-    """Of every instance whether it is enabled, as a profile says it."""
-    found = []
+    """Return the elements of a profile that records whether each instance is enabled."""
+    elements = []
     for service in repository.services.values():
         element = Element("service", {"name": service.name, "type": "service", "version": "0"})
         for instance in service.instances.values():
-            told = first(instance.groups, "general", "enabled")
-            if told:
-                element.append(Element("instance", {"name": instance.name, "enabled": told}))
+            enabled = first(instance.groups, "general", "enabled")
+            if enabled:
+                element.append(Element("instance", {"name": instance.name, "enabled": enabled}))
         if len(element):
-            found.append(element)
-    return found
+            elements.append(element)
+    return elements
 
 
 def _service(repository: Repository, service: Service, shown: Guard) -> Element:
     element = Element("service", {"name": service.name, "type": "service", "version": "0"})
     plain = [i for i in service.instances.values() if i.name == "default" and _only_enabled(i)]
     if plain:
-        told = first(plain[0].groups, "general", "enabled", "false")
-        element.append(Element("create_default_instance", {"enabled": told}))
+        enabled = first(plain[0].groups, "general", "enabled", "false")
+        element.append(Element("create_default_instance", {"enabled": enabled}))
     if first(service.groups, "general", "single_instance") == "true":
         element.append(Element("single_instance"))
     element.extend(_common(repository, service, shown))
@@ -83,29 +86,31 @@ def _only_enabled(instance: Instance) -> bool:
 
 
 def _common(repository: Repository, entity: Entity, shown: Guard) -> list[Element]:
-    """Of a service or instance, in the DTD's order: restarter, dependencies, dependents, context, methods, groups."""
+    """Return the children of a service or instance element in the DTD's order: restarter, dependencies, dependents,
+    context, methods, groups.
+    """
     groups = {n: g for n, g in entity.groups.items() if g.persistent}
-    found = []
+    elements = []
     if first(groups, "general", "restarter"):
         element = Element("restarter")
         element.append(Element("service_fmri", {"value": first(groups, "general", "restarter")}))
-        found.append(element)
-    found += [
+        elements.append(element)
+    elements += [
         _dependency(groups, name)
         for name, group in groups.items()
         if group.type == "dependency" and first(groups, name, "external") != "true"
     ]
-    found += _dependents(repository, entity)
+    elements += _dependents(repository, entity)
     if "method_context" in groups:
-        found.append(_context(groups, "method_context"))
-    found += [_method(groups, name) for name, group in groups.items() if group.type == "method"]
+        elements.append(_context(groups, "method_context"))
+    elements += [_method(groups, name) for name, group in groups.items() if group.type == "method"]
     for name, group in groups.items():
         if group.type in ELEMENTS or name in ("method_context", "dependents", "manifestfiles"):
             continue
         kept = {n: p for n, p in group.props.items() if name != "general" or n not in IN_GENERAL}
         if kept or name != "general":
-            found.append(_group(name, group._replace(props=kept), shown(name, group)))
-    return found
+            elements.append(_group(name, group._replace(props=kept), shown(name, group)))
+    return elements
 
 
 def _dependency(groups: Groups, name: str) -> Element:
@@ -116,7 +121,7 @@ def _dependency(groups: Groups, name: str) -> Element:
 
 
 def _dependents(repository: Repository, entity: Entity) -> list[Element]:
-    found = []
+    elements = []
     for name in entity.groups["dependents"].props if "dependents" in entity.groups else ():
         target = first(entity.groups, "dependents", name)
         exact = parse(target)
@@ -131,8 +136,8 @@ def _dependents(repository: Repository, entity: Entity) -> list[Element]:
             },
         )
         element.append(Element("service_fmri", {"value": target}))
-        found.append(element)
-    return found
+        elements.append(element)
+    return elements
 
 
 def _method(groups: Groups, name: str) -> Element:
@@ -152,14 +157,14 @@ def _method(groups: Groups, name: str) -> Element:
 
 
 def _context(groups: Groups, name: str) -> Element:
-    def told(keys: Iterable[str]) -> "dict[str, str]":
+    def attributes(keys: Iterable[str]) -> "dict[str, str]":
         return {key: first(groups, name, key) for key in keys if values(groups, name, key)}
 
-    element = Element("method_context", told(CONTEXT))
+    element = Element("method_context", attributes(CONTEXT))
     if first(groups, name, "use_profile") == "true":
         element.append(Element("method_profile", {"name": first(groups, name, "profile")}))
-    elif told(CREDENTIAL):
-        element.append(Element("method_credential", told(CREDENTIAL)))
+    elif attributes(CREDENTIAL):
+        element.append(Element("method_credential", attributes(CREDENTIAL)))
     if values(groups, name, "environment"):
         inner = Element("method_environment")
         for variable in values(groups, name, "environment"):

@@ -1,6 +1,7 @@
-"""Layers of Solaris 11.4: what a manifest has set, and what an administrator (svccfg(8), listprop -l, delcust).
+"""The repository layers of Solaris 11.4, which separate a manifest's values from an administrator's (svccfg(8),
+listprop -l, delcust).
 
-Of its four layers the lab has two: manifest and admin; nothing installs profiles as a system or a site.
+The lab models two of the four layers, manifest and admin. Nothing installs system or site profiles.
 """
 
 from fnmatch import fnmatchcase
@@ -16,7 +17,7 @@ LAYERS = ("manifest", "system-profile", "site-profile", "admin")
 
 
 class Layered(NamedTuple):
-    """A value (None: a whole group) and the layer that it was set in."""
+    """A property value and the layer in which it was set."""
 
     group: str
     prop: str
@@ -25,19 +26,19 @@ class Layered(NamedTuple):
 
 
 def from_manifest(entity: Entity) -> Groups:
-    """What the last import stands for at this level."""
+    """Return the entity's own groups as the last import defined them."""
     if isinstance(entity, Instance):
-        taken = entity.snapshots.get("last-import")
-        return taken.instance if taken is not None else {}
+        snapshot = entity.snapshots.get("last-import")
+        return snapshot.instance if snapshot is not None else {}
     return entity.imported
 
 
 def layered(entity: Entity) -> Iterator[Layered]:
-    """Each property once for every layer that has it, the manifest's first."""
-    below = from_manifest(entity)
+    """Yield each property once for every layer that has it, the manifest layer first."""
+    imported = from_manifest(entity)
     for name, group in entity.groups.items():
         for prop, value in group.props.items():
-            old = below[name].props.get(prop) if name in below else None
+            old = imported[name].props.get(prop) if name in imported else None
             if old is not None:
                 yield Layered(name, prop, old, "manifest")
             if old != value:
@@ -45,7 +46,7 @@ def layered(entity: Entity) -> Iterator[Layered]:
 
 
 def listprop(session: Session, words: tuple[Word, ...]) -> None:
-    """[-l layer] [pattern]; layer: all, current, or a layer's name."""
+    """Run `listprop [-l layer] [pattern]`, where layer is all, current or the name of a layer."""
     given = batch.plain(words)
     if given[:1] != ["-l"]:
         propedit.listprop(session, words)
@@ -57,42 +58,42 @@ def listprop(session: Session, words: tuple[Word, ...]) -> None:
         raise Refused(f'Unknown layer "{wanted}".')
     pattern = given[2] if len(given) == 3 else "*"
     rows: list[tuple[str, str]] = []
-    for one in layered(session.chosen()):
-        path = f"{one.group}/{one.prop}"
-        effective = session.chosen().groups[one.group].props[one.prop] == one.value
-        if (fnmatchcase(path, pattern) or fnmatchcase(one.group, pattern)) and (
-            wanted in ("all", one.layer) or (wanted == "current" and effective)
+    for entry in layered(session.chosen()):
+        path = f"{entry.group}/{entry.prop}"
+        effective = session.chosen().groups[entry.group].props[entry.prop] == entry.value
+        if (fnmatchcase(path, pattern) or fnmatchcase(entry.group, pattern)) and (
+            wanted in ("all", entry.layer) or (wanted == "current" and effective)
         ):
-            kind, _, text = propedit.value_text(one.value).partition(" ")
-            rows.append((path, f"{kind:<11} {one.layer:<14} {text.strip()}"))
+            kind, _, text = propedit.value_text(entry.value).partition(" ")
+            rows.append((path, f"{kind:<11} {entry.layer:<14} {text.strip()}"))
     propedit.table(session, rows)
 
 
 def delcust(session: Session, words: tuple[Word, ...]) -> None:
-    """[-M] [pattern]: administrators' values go, the manifest's come back."""
+    """Run `delcust [-M] [pattern]`, which deletes administrators' values and restores those of the manifest."""
     given = [w for w in batch.plain(words) if w != "-M"]
     if len(given) > 1:
         raise SyntaxWrong()
     entity = session.to_change()
     pattern = given[0] if given else "*"
     session.need(session.caller.may_modify())
-    below = from_manifest(entity)
-    for one in list(layered(entity)):
-        path = f"{one.group}/{one.prop}"
+    imported = from_manifest(entity)
+    for entry in list(layered(entity)):
+        path = f"{entry.group}/{entry.prop}"
         if (
-            one.layer != "admin"
-            or not entity.groups[one.group].persistent
-            or not (fnmatchcase(path, pattern) or fnmatchcase(one.group, pattern))
+            entry.layer != "admin"
+            or not entity.groups[entry.group].persistent
+            or not (fnmatchcase(path, pattern) or fnmatchcase(entry.group, pattern))
         ):
             continue
-        group = entity.groups[one.group]
-        props = {n: p for n, p in group.props.items() if n != one.prop}
-        if one.group in below and one.prop in below[one.group].props:
-            props[one.prop] = below[one.group].props[one.prop]
-        if props or one.group in below:
-            session.repository.put_group(entity, one.group, group._replace(props=props))
+        group = entity.groups[entry.group]
+        props = {n: p for n, p in group.props.items() if n != entry.prop}
+        if entry.group in imported and entry.prop in imported[entry.group].props:
+            props[entry.prop] = imported[entry.group].props[entry.prop]
+        if props or entry.group in imported:
+            session.repository.put_group(entity, entry.group, group._replace(props=props))
         else:
-            session.repository.delete_group(entity, one.group)
+            session.repository.delete_group(entity, entry.group)
         session.reply.out(f" Deleting customizations for property: {path}")
 
 

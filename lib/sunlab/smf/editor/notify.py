@@ -1,6 +1,7 @@
-"""Notification parameters: who is told of state changes (svccfg(8), setnotify, listnotify, delnotify; svcs -n).
+"""Notification parameters, which say who is notified of state changes (svccfg(8), setnotify, listnotify, delnotify;
+svcs -n).
 
-They are kept with the entity, or for all services with svc:/system/svc/global:default. Nobody sends mail in the lab.
+They are stored in the entity or, for all services, in svc:/system/svc/global:default. The lab sends no mail.
 """
 
 from typing import Iterator
@@ -19,18 +20,21 @@ KIND = "notify_params"
 
 
 def events_of(text: str) -> list[str]:
-    """from-online,to-maintenance; a bare state means both ways, all every state. Raises Refused."""
-    found: list[str] = []
+    """Parse a list such as `from-online,to-maintenance`.
+
+    A bare state means both directions, and `all` every state. Raise `Refused` if it is invalid.
+    """
+    events: list[str] = []
     for word in text.split(","):
         if word in SETS:
-            found += SETS[word]
+            events += SETS[word]
         elif word in STATES:
-            found += [f"from-{word}", f"to-{word}"]
+            events += [f"from-{word}", f"to-{word}"]
         elif word.partition("-")[0] in ("from", "to") and word.partition("-")[2] in STATES:
-            found.append(word)
+            events.append(word)
         else:
             raise Refused("Invalid input.")
-    return found
+    return events
 
 
 def group_of(event: str, kind: str) -> str:
@@ -38,14 +42,14 @@ def group_of(event: str, kind: str) -> str:
 
 
 def target(session: Session, words: list[str]) -> tuple[Entity, list[str]]:
-    """The entity that -g or the selection names, and the other words."""
+    """Return the entity that -g or the selection names, and the remaining arguments."""
     if words[:1] == ["-g"]:
         return session.repository.add_instance(*GLOBAL), words[1:]
     return session.chosen(), words
 
 
 def setnotify(session: Session, words: tuple[Word, ...]) -> None:
-    """[-g] {event,...} uri ..."""
+    """Run `setnotify [-g] {event,...} uri ...`."""
     entity, given = target(session, batch.plain(words))
     if len(given) < 2:
         raise SyntaxWrong()
@@ -62,19 +66,21 @@ def setnotify(session: Session, words: tuple[Word, ...]) -> None:
 
 
 def parameters(rest: str) -> dict[str, Prop]:
-    """mailto:ADDRESS[?HEADER=VALUE&...], mailto:active, snmp:inactive, ..."""
+    """Return the properties for the part of a URI after its scheme, as in mailto:ADDRESS[?HEADER=VALUE&...],
+    mailto:active or snmp:inactive.
+    """
     if rest in ("", "active", "inactive"):
         return {"active": Prop("boolean", ("false" if rest == "inactive" else "true",))}
     address, _, headers = rest.partition("?")
-    found = {"active": Prop("boolean", ("true",)), "to": Prop("astring", (address,))}
+    props = {"active": Prop("boolean", ("true",)), "to": Prop("astring", (address,))}
     for pair in headers.split("&") if headers else ():
         name, _, value = pair.partition("=")
-        found[name] = Prop("astring", (value,))
-    return found
+        props[name] = Prop("astring", (value,))
+    return props
 
 
 def listnotify(session: Session, words: tuple[Word, ...]) -> None:
-    """[-g] [event,...]"""
+    """Run `listnotify [-g] [event,...]`."""
     entity, given = target(session, batch.plain(words))
     for line in listed(entity, events_of(given[0] if given else "all")):
         session.reply.out(line)
@@ -92,7 +98,7 @@ def listed(entity: Entity, events: list[str]) -> Iterator[str]:
 
 
 def delnotify(session: Session, words: tuple[Word, ...]) -> None:
-    """[-g] event,..."""
+    """Run `delnotify [-g] event,...`."""
     entity, given = target(session, batch.plain(words))
     if len(given) != 1:
         raise SyntaxWrong()

@@ -1,4 +1,4 @@
-"""svccfg's subcommands about property groups and properties (svccfg(8); svccfg_libscf.c)."""
+"""svccfg's subcommands for property groups and properties (svccfg(8); svccfg_libscf.c)."""
 
 from fnmatch import fnmatchcase
 from typing import Optional
@@ -23,7 +23,7 @@ def addpg(session: Session, words: tuple[Word, ...]) -> None:
     for letter in "".join(rest):
         if letter not in "Pp":
             raise Refused(f"Invalid property group flag {letter}.")
-    if not all(is_valid_name(one, session.startd.platform.dotted_names) for one in (name, kind)):
+    if not all(is_valid_name(text, session.startd.platform.dotted_names) for text in (name, kind)):
         raise Refused("Name, type, or flags are invalid.")
     if name in entity.groups:
         raise Refused("Property group already exists.")
@@ -43,7 +43,7 @@ def delprop(session: Session, words: tuple[Word, ...]) -> None:
 
 
 def delete(session: Session, path: str) -> None:
-    """A group, or one property of it."""
+    """Delete a property group, or one of its properties."""
     entity = session.to_change()
     group, slash, prop = path.partition("/")
     old = existing(entity, group)
@@ -82,7 +82,7 @@ def setprop(session: Session, words: tuple[Word, ...]) -> None:
 
 
 def listed(given: Assignment, kind: str) -> list[str]:
-    """The values; several strings must each be quoted."""
+    """Return the values of an assignment. Strings in a list must each be quoted."""
     if given.listed and kind in STRINGS and any(w.kind != "string" for w in given.values):
         raise Refused("Multiple string values or string values with spaces must be quoted with '\"'.")
     return [batch.bare(w) for w in given.values]
@@ -98,7 +98,7 @@ def named(session: Session, path: str) -> tuple[str, str]:
 
 
 def type_named(text: Optional[str]) -> Optional[str]:
-    """The type of `astring:`; None where none was given."""
+    """Parse a type such as `astring:`. Return None if no type was given."""
     if text is None:
         return None
     if not text.endswith(":") or text[:-1] not in TYPES:
@@ -107,19 +107,19 @@ def type_named(text: Optional[str]) -> Optional[str]:
 
 
 def inherited(entity: Entity, group: str, prop: str) -> Optional[str]:
-    """An instance's new property is of the type that its service's has."""
+    """Return the type that an instance's new property inherits from its service, or None."""
     if not isinstance(entity, Instance) or group not in entity.service.groups:
         return None
-    found = entity.service.groups[group].props.get(prop)
-    return found.type if found is not None else None
+    service_prop = entity.service.groups[group].props.get(prop)
+    return service_prop.type if service_prop is not None else None
 
 
 def store(session: Session, group: str, prop: str, kind: str, values: list[str]) -> None:
     entity = session.chosen()
     for value in values:
-        wrong = value_error(kind, value)
-        if wrong:
-            raise Refused(wrong)
+        error = value_error(kind, value)
+        if error:
+            raise Refused(error)
         if kind == "fmri" and not is_valid_fmri(value, session.startd.platform.dotted_names):
             raise Refused(f'Invalid "fmri" value "{value}".')
     session.need(session.caller.may_set(entity, group, entity.groups[group].type, prop))
@@ -174,12 +174,15 @@ def unsetenv(session: Session, words: tuple[Word, ...]) -> None:
 
 
 def change_environment(session: Session, words: tuple[Word, ...], count: int) -> None:
-    """[-s | -i | -m method] NAME [value]: of the whole service or instance, of a method, or of the start method."""
+    """Run setenv or unsetenv, with `[-s | -i | -m method] NAME [value]`.
+
+    The options select the whole service, the whole instance or one method; the default is the start method.
+    """
     try:
-        found, given = split(batch.plain(words), "sim:")
-    except Usage as wrong:
-        raise SyntaxWrong() from wrong
-    options = dict(found)
+        pairs, given = split(batch.plain(words), "sim:")
+    except Usage as error:
+        raise SyntaxWrong() from error
+    options = dict(pairs)
     if len(given) != count or ("-s" in options and "-i" in options):
         raise SyntaxWrong()
     chosen = session.to_change()
@@ -199,7 +202,7 @@ def change_environment(session: Session, words: tuple[Word, ...], count: int) ->
 
 
 def environment_group(session: Session, options: dict[str, str], make: bool) -> str:
-    """The group whose environment it is; the entity that has it becomes the selected one."""
+    """Return the name of the group that holds the environment, and select the entity that has this group."""
     entity = session.chosen()
     if "-i" in options and not isinstance(entity, Instance):
         raise Refused("No instance is selected.")
@@ -273,10 +276,13 @@ def group_text(group: Group) -> str:
 
 
 def value_text(prop: Prop) -> str:
-    """TYPE and values for people: several strings, and what has a blank in it, in quotes (list_prop_info)."""
+    """Format a property's type and values for display.
+
+    Multiple strings, and values that contain a space, are quoted (list_prop_info).
+    """
     several = len(prop.values) > 1 and prop.type in STRINGS
-    told = [quoted(v) if several or READABLE & set(v) else v for v in prop.values]
-    return f"{prop.type:<7} " + "".join(f" {v}" for v in told)
+    texts = [quoted(v) if several or READABLE & set(v) else v for v in prop.values]
+    return f"{prop.type:<7} " + "".join(f" {v}" for v in texts)
 
 
 ACTS: dict[str, Act] = {

@@ -1,4 +1,4 @@
-"""One run of svccfg, as its subcommands see it."""
+"""The state of one run of svccfg, which its subcommands share."""
 
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Callable, Iterator, Optional
@@ -16,7 +16,7 @@ Act = Callable[["Session", tuple[Word, ...]], None]
 
 
 class Session:
-    """One run of svccfg: what is selected, and where in which file it is."""
+    """One run of svccfg: the selected entity and snapshot, and the position in the command file."""
 
     def __init__(self, startd: "Startd", request: "Request", reply: "Reply", verbose: bool) -> None:
         self.startd = startd
@@ -27,13 +27,13 @@ class Session:
         self.entity: Optional[Entity] = None
         self.snapshot: Optional[str] = None
         self.caller = Caller(request.uid)
-        self.checks = False  # import passes over what is as it was imported last
-        self.source = ""  # the commands' file; empty: they are operands
+        self.checks = False  # import skips manifests that are unchanged since their last import
+        self.source = ""  # the command file; empty if the command was given as operands
         self.line = 1
         self.taken_up: list[Instance] = []  # new instances that got general/enabled in this run
 
     def say(self, text: str) -> None:
-        """A message for stderr, with the place of the command that it is about (svccfg_main.c, vmessage)."""
+        """Print a message on stderr, with the location of the current command (svccfg_main.c, vmessage)."""
         self.reply.err(f"svccfg ({self.source}, line {self.line}): {text}" if self.source else f"svccfg: {text}")
 
     @staticmethod
@@ -47,7 +47,7 @@ class Session:
         return self.entity
 
     def to_change(self) -> Entity:
-        """The entity whose properties are to be changed."""
+        """Return the selected entity for a change. Raise `Refused` if a snapshot is selected."""
         if self.snapshot is not None:
             raise Refused("Cannot modify snapshots.")
         return self.chosen()
@@ -59,7 +59,7 @@ class Session:
 
     @contextmanager
     def as_caller(self) -> Iterator[None]:
-        """Files are opened with the rights of who asks, not with those of pid 1."""
+        """Open files with the caller's uid, not with that of pid 1."""
         import os
 
         if self.request.uid == 0:
@@ -73,8 +73,8 @@ class Session:
 
 
 def operands(words: tuple[Word, ...], least: int, most: int) -> list[str]:
-    """So many words. Raises SyntaxWrong."""
-    found = batch.plain(words)
-    if not least <= len(found) <= most:
+    """Return between `least` and `most` operands. Raise `SyntaxWrong` for any other number."""
+    texts = batch.plain(words)
+    if not least <= len(texts) <= most:
         raise SyntaxWrong()
-    return found
+    return texts

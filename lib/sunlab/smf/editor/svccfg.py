@@ -1,7 +1,8 @@
-"""svccfg(8): changes the repository's editing copy; only refresh makes them count. One request is one commit.
+"""svccfg(8), which edits the current values in the repository. They take effect at a refresh. Each request is one
+commit.
 
-What the subcommands do is in entities.py (services and instances), propedit.py (their properties) and bundle.py
-(manifests and profiles).
+The subcommands are in editor/entities.py (services and instances), editor/propedit.py (their properties) and
+editor/bundle.py (manifests and profiles).
 """
 
 from typing import TYPE_CHECKING
@@ -22,18 +23,18 @@ if TYPE_CHECKING:
 USAGE = """Usage:\tsvccfg [-v] [-s FMRI] [-f file]
 \tsvccfg [-v] [-s FMRI] <command> [args]"""
 NOT_MODELLED = ("editprop", "set", "describe", "repository", "restore", "cleanup", "delhash", "listpat", "listcust")
-CHECKS = "SVCCFG_CHECKHASH=1"  # before the options, where the caller's environment has it
-LONGEST = 2047  # characters of a command made of operands
+CHECKS = "SVCCFG_CHECKHASH=1"  # precedes the options if it is set in the caller's environment
+LONGEST = 2047  # characters of a command that is given as operands
 
 
 def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
     checks = request.args[:1] == [CHECKS]
     try:
-        found, operands = split(request.args[checks:], "vs:f:" + ("z:" if startd.platform.smf_zone_options else ""))
+        pairs, operands = split(request.args[checks:], "vs:f:" + ("z:" if startd.platform.smf_zone_options else ""))
     except Usage:
         reply.err(USAGE)
         return 2
-    options = flags(found)
+    options = flags(pairs)
     session = Session(startd, request, reply, "v" in options)
     session.checks = checks
     if "f" in options or not operands:
@@ -41,48 +42,49 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
         session.source = options.get("f", "-")
         session.source = "<stdin>" if session.source == "-" else session.source
     else:
-        # The operands are one command, joined by blanks (svccfg_main.c): 'setprop a/b = c' may be one of them.
+        # The operands are joined with spaces into one command (svccfg_main.c), so 'setprop a/b = c' may be a single
+        # operand.
         text = " ".join(operands)[:LONGEST]
     try:
         if "s" in options:
-            where = session.source
+            source = session.source
             session.source = ""
             entities.select_by(session, options["s"])
-            session.source = where
+            session.source = source
         for command in batch.commands(text):
             session.line = command.line
             if not carry_out(session, command.words):
                 break
             find_half_written(session)
-    except TooLong as why:
-        reply.out(str(why))
+    except TooLong as error:
+        reply.out(str(error))
         return 1
-    except Refused as why:
-        if str(why):
-            session.say(str(why))
+    except Refused as error:
+        if str(error):
+            session.say(str(error))
         return 1
     return 0
 
 
 def carry_out(session: Session, words: tuple[Word, ...]) -> bool:
-    """One subcommand; False ends the run. Raises Refused."""
+    """Run one subcommand. Return False if it ends the session; raise `Refused` if it fails."""
     name = batch.bare(words[0]) if words[0].kind in ("word", "string") else ""
     if name in ("end", "exit", "quit"):
         return False
     if name in NOT_MODELLED:
         raise Refused(f"{name}: not modelled in this lab")
-    act = acts(session.startd.platform.layers).get(name)
-    if act is None:
+    subcommand = acts(session.startd.platform.layers).get(name)
+    if subcommand is None:
         raise Refused(f'Unknown command "{name}".') if name else SyntaxWrong()
-    act(session, words[1:])
+    subcommand(session, words[1:])
     return True
 
 
 def find_half_written(session: Session) -> None:
-    """svc.startd reads a new instance some time after general/enabled is set; here at the worst moment.
+    """Let svc.startd read a new instance at the worst possible moment.
 
-    If a dependency is half written then, the instance goes to maintenance (graph.c, set_dependencies). What Solaris
-    does is not known.
+    The real svc.startd reads it some time after general/enabled is set. If a dependency is only partly written then,
+    the instance goes to maintenance (graph.c, set_dependencies). The behaviour of Solaris is not known.
     """
     instance = session.entity
     if not isinstance(instance, Instance) or session.startd.platform.incomplete_instances:
@@ -93,12 +95,12 @@ def find_half_written(session: Session) -> None:
 
 
 def acts(layers: bool) -> dict[str, Act]:
-    """The subcommands of this platform. Their modules are imported when svccfg is first asked for."""
+    """Return the subcommands of this platform. Their modules are imported at the first use of svccfg."""
     from sunlab.smf.editor import bundle, notify, propedit
 
-    found: dict[str, Act] = {**entities.ACTS, **propedit.ACTS, **bundle.ACTS, **notify.ACTS}
+    subcommands: dict[str, Act] = {**entities.ACTS, **propedit.ACTS, **bundle.ACTS, **notify.ACTS}
     if layers:
         from sunlab.smf.editor import layer
 
-        found.update(layer.ACTS)
-    return found
+        subcommands.update(layer.ACTS)
+    return subcommands

@@ -1,1 +1,1 @@
-"""svc.startd's decisions, and the methods that it runs."""
+"""svc.startd's state machine, and the execution of methods."""

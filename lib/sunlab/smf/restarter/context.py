@@ -1,6 +1,8 @@
-"""The context that a method runs in: ids, folder, environment (smf_method(7), Method Context; librestart.c).
+"""The context of a method: credentials, working directory and environment (smf_method(7), Method Context;
+librestart.c).
 
-Privileges have no effect in the lab: a method keeps what its user has. Their names are not checked, their form is.
+Privileges have no effect in the lab, where a method has those of its user. Their syntax is checked, but not their
+names.
 """
 
 import grp
@@ -26,11 +28,11 @@ PROPERTIES = (
     "security_flags",
 )
 DEFAULT = (":default", "")
-PROJECTS = ("system", "user.root", "noproject", "default", "group.staff")  # of an /etc/project as installed
+PROJECTS = ("system", "user.root", "noproject", "default", "group.staff")  # those in a newly installed /etc/project
 
 
 class ContextInvalid(Exception):
-    """A method context that cannot be set up; the method has then failed."""
+    """A method context cannot be set up, so the method fails."""
 
 
 class Context(NamedTuple):
@@ -38,52 +40,58 @@ class Context(NamedTuple):
     environment: dict[str, str] = {}
     uid: int = 0
     gid: int = 0
-    groups: Optional[list[int]] = None  # None: stay what svc.startd is
-    unmodelled: str = ""  # what the lab leaves without effect, to be said in the log
+    groups: Optional[list[int]] = None  # None: keep the credentials of svc.startd
+    unmodelled: str = ""  # properties that have no effect in the lab, for the log
 
 
 def read(view: Groups, method: str) -> Context:
-    """The context of `method`: each property its own, or else that of the group method_context.
+    """Return the context of `method`. Each property comes from the method's own group, or else from the group
+    method_context.
 
-    Where there is none at all it is root in /; with one, the folder is the user's home unless said otherwise.
-    Raises ContextInvalid.
+    A method without any context runs as root in /. With a context, the default working directory is the user's home.
+    Raise `ContextInvalid` if a property is invalid.
     """
     own = view.get(method)
     if "method_context" not in view and not any(own is not None and n in own.props for n in PROPERTIES):
         return Context()
 
-    def said(name: str) -> str:
-        at = method if own is not None and name in own.props else "method_context"
-        return first(view, at, name)
+    def setting(name: str) -> str:
+        group_name = method if own is not None and name in own.props else "method_context"
+        return first(view, group_name, name)
 
     environment = dict(v.partition("=")[::2] for v in _environment(view, method) if not v.startswith("SMF_"))
-    if said("use_profile") == "true":
+    if setting("use_profile") == "true":
         raise ContextInvalid("method profiles are not modelled in this lab")
     for name in ("privileges", "limit_privileges"):
-        if not _privileges_formed(said(name)):
+        if not _privileges_formed(setting(name)):
             raise ContextInvalid(f"Could not interpret {name} property.")
-    if said("project") not in DEFAULT + PROJECTS and not said("project").isdigit():
+    if setting("project") not in DEFAULT + PROJECTS and not setting("project").isdigit():
         raise ContextInvalid("Missing passwd or project entry.")
-    if said("resource_pool") not in DEFAULT:
-        raise ContextInvalid(f'pool_set_binding: the pool "{said("resource_pool")}" could not be found')
+    if setting("resource_pool") not in DEFAULT:
+        raise ContextInvalid(f'pool_set_binding: the pool "{setting("resource_pool")}" could not be found')
     unmodelled = ", ".join(
-        n for n in ("privileges", "limit_privileges", "security_flags", "corefile_pattern") if said(n) not in DEFAULT
+        n for n in ("privileges", "limit_privileges", "security_flags", "corefile_pattern") if setting(n) not in DEFAULT
     )
-    entry = _user("root" if said("user") in DEFAULT else said("user"))
-    gid = entry.pw_gid if said("group") in DEFAULT else _group(said("group"), "group")
+    entry = _user("root" if setting("user") in DEFAULT else setting("user"))
+    gid = entry.pw_gid if setting("group") in DEFAULT else _group(setting("group"), "group")
     groups = (
         os.getgrouplist(entry.pw_name, gid)
-        if said("supp_groups") in DEFAULT
-        else [_group(g, "supplemental groups") for g in said("supp_groups").replace(",", " ").split()]
+        if setting("supp_groups") in DEFAULT
+        else [_group(g, "supplemental groups") for g in setting("supp_groups").replace(",", " ").split()]
     )
-    folder = said("working_directory")
+    directory = setting("working_directory")
     return Context(
-        entry.pw_dir if folder in (*DEFAULT, ":home") else folder, environment, entry.pw_uid, gid, groups, unmodelled
+        entry.pw_dir if directory in (*DEFAULT, ":home") else directory,
+        environment,
+        entry.pw_uid,
+        gid,
+        groups,
+        unmodelled,
     )
 
 
 def host_environment(path: str) -> dict[str, str]:
-    """The variables of /etc/default/init, which every method gets (startd/env.c, init_env)."""
+    """Return the variables of /etc/default/init, which every method gets (startd/env.c, init_env)."""
     try:
         with open(path, encoding="utf-8") as file:
             lines = [line for line in file if not line.lstrip().startswith("#")]
@@ -98,13 +106,15 @@ def host_environment(path: str) -> dict[str, str]:
 
 
 def _environment(view: Groups, method: str) -> tuple[str, ...]:
-    """The method's own variables replace the instance's, all of them."""
+    """Return the method's variables. If it has its own, they replace all of the instance's."""
     own = view.get(method)
     return values(view, method if own is not None and "environment" in own.props else "method_context", "environment")
 
 
 def _privileges_formed(text: str) -> bool:
-    """priv_str_to_set(3C): names with commas between; !NAME or -NAME takes one away."""
+    """Return whether the text has the syntax of priv_str_to_set(3C): comma-separated names, where !NAME or -NAME
+    removes one.
+    """
     if text in DEFAULT:
         return True
     names = [n.strip().lstrip("!-") for n in text.split(",")]
@@ -114,12 +124,12 @@ def _privileges_formed(text: str) -> bool:
 def _user(name: str) -> "pwd.struct_passwd":
     try:
         return pwd.getpwuid(int(name)) if name.isdigit() else pwd.getpwnam(name)
-    except KeyError as unknown:
-        raise ContextInvalid("Could not interpret user property.") from unknown
+    except KeyError as error:
+        raise ContextInvalid("Could not interpret user property.") from error
 
 
-def _group(name: str, what: str) -> int:
+def _group(name: str, property_name: str) -> int:
     try:
         return int(name) if name.isdigit() else grp.getgrnam(name).gr_gid
-    except KeyError as unknown:
-        raise ContextInvalid(f"Could not interpret {what} property.") from unknown
+    except KeyError as error:
+        raise ContextInvalid(f"Could not interpret {property_name} property.") from error

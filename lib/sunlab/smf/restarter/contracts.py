@@ -1,7 +1,10 @@
-"""Process contracts (contract(5), process(5)) as cgroup v2 directories: one directory a contract, named by its number.
+"""Process contracts (contract(5), process(5)), modelled as cgroup v2 directories that are named by contract number.
 
-The kernel tells through cgroup.events when a contract is empty. A zombie's /proc/PID/cgroup still names its contract.
-Not modelled: a member killed from outside that its own parent reaps (only svc.startd's orphans are seen to die).
+The kernel reports through cgroup.events when a contract becomes empty. A zombie's /proc/PID/cgroup still names its
+contract.
+
+One case is not modelled: a member that is killed from outside and reaped by its own parent. svc.startd sees only the
+deaths of the processes that it reaps.
 """
 
 import contextlib
@@ -32,11 +35,11 @@ _libc = ctypes.PyDLL(None, use_errno=True)
 
 
 class ContractUnavailable(Exception):
-    """The contract file system or the kernel call that puts a new process into a contract is not there."""
+    """The contract file system, or the system call that starts a process in a contract, is not available."""
 
 
 class Contracts:
-    """The contracts below `root`, a cgroup v2 directory that is ours alone."""
+    """The contracts below `root`, a cgroup v2 directory that nothing else uses."""
 
     def __init__(self, root: str) -> None:
         self.root = root
@@ -49,9 +52,11 @@ class Contracts:
         return f"{self.root}/{contract}/{name}"
 
     def create(self, fmri: str, method: str) -> int:
-        """A new, empty contract. Its `events` descriptor becomes readable for POLLPRI when it has become empty.
+        """Create an empty contract and return its number. Its `events` descriptor signals POLLPRI when its last member
+        has gone.
 
-        Whose it is stands in attributes of its directory: ctstat(1) asks the kernel, not svc.startd.
+        The owner is stored in extended attributes of the directory, because ctstat(1) queries the kernel, not
+        svc.startd.
         """
         self.last += 1
         os.mkdir(self.path(self.last))
@@ -62,12 +67,12 @@ class Contracts:
         return self.last
 
     def abandon(self, contract: int) -> None:
-        """Its members live on in it, and it is nobody's."""
+        """Orphan a contract. Its members keep running in it."""
         with contextlib.suppress(FileNotFoundError):
             os.setxattr(self.path(contract), "user.orphan", b"")
 
     def populated(self, contract: int) -> bool:
-        """Has it any live process? Reading also arms the next notice."""
+        """Return whether the contract has a live process. The read also arms the next notification."""
         descriptor = self.events.get(contract)
         return descriptor is not None and b"populated 1" in os.pread(descriptor, 256, 0)
 
@@ -88,17 +93,17 @@ class Contracts:
             try:
                 os.kill(pid, number)
             except ProcessLookupError:
-                pass  # it went by itself meanwhile
+                pass  # the process has exited meanwhile
 
     def kill_group(self, contract: int, group: int) -> None:
-        """SIGKILL to the members that are in that process group."""
+        """Send SIGKILL to the members in this process group."""
         for pid in self.members(contract):
             with contextlib.suppress(ProcessLookupError):
                 if os.getpgid(pid) == group:
                     os.kill(pid, signal.SIGKILL)
 
     def remove(self, contract: int) -> bool:
-        """Forget an empty contract; False while the kernel still counts somebody in it."""
+        """Remove an empty contract. Return False if the kernel still counts a member."""
         try:
             os.rmdir(self.path(contract))
         except FileNotFoundError:
@@ -111,7 +116,7 @@ class Contracts:
         return True
 
     def of(self, pid: int) -> Optional[int]:
-        """The contract that a process (or zombie) of ours is in."""
+        """Return the contract of a process or zombie, or None if it is in none of ours."""
         try:
             with open(f"/proc/{pid}/cgroup", encoding="ascii") as file:
                 for line in file:
@@ -124,34 +129,37 @@ class Contracts:
 
 
 class Program(NamedTuple):
-    """What to run: `prepare` is called in the child, before exec."""
+    """A program to run. `prepare` is called in the child, before exec."""
 
     argv: Sequence[str]
     environment: Mapping[str, str]
     prepare: Callable[[], None]
 
 
-def spawn(folder: str, program: Program) -> int:
-    """Start a process inside the contract `folder` from its first instruction; returns its pid.
+def spawn(directory: str, program: Program) -> int:
+    """Start a process that is in the contract at `directory` from its first instruction, and return its pid.
 
-    clone3(2) with CLONE_INTO_CGROUP: moving a process later costs a grace period of the kernel, up to 20 ms.
+    This uses clone3(2) with CLONE_INTO_CGROUP, because moving a process afterwards waits for a kernel grace period of
+    up to 20 ms.
     """
-    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
+    descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
     try:
         arguments = struct.pack("=11Q", CLONE_INTO_CGROUP, 0, 0, 0, signal.SIGCHLD, 0, 0, 0, 0, 0, descriptor)
         pid = _libc.syscall(CLONE3, arguments, len(arguments))
         if pid == 0:
             _become(program)
         if pid < 0:
-            raise OSError(ctypes.get_errno(), f"clone3 into {folder}: {os.strerror(ctypes.get_errno())}")
+            raise OSError(ctypes.get_errno(), f"clone3 into {directory}: {os.strerror(ctypes.get_errno())}")
         return int(pid)
     finally:
         os.close(descriptor)
 
 
 def _become(program: Program) -> None:
-    """The child: never returns. A program that cannot be run is exit status 10, a context that cannot be set up
-    is 96 or, where that may change by itself, 1 (exec_method in method.c).
+    """Execute the program in the child; never return.
+
+    The exit status is 10 if the program cannot be run. If the context cannot be set up it is 96, or 1 if the error may
+    be temporary (exec_method in method.c).
     """
     try:
         signal.set_wakeup_fd(-1)
@@ -160,12 +168,12 @@ def _become(program: Program) -> None:
         os.setsid()
         try:
             program.prepare()
-        except OSError as failed:
-            what = f"chdir: {failed.filename}" if failed.filename else "ids"
-            os.write(2, f"svc.startd could not set context for method: {what}: {failed.strerror}\n".encode())
-            os._exit(ERR_CONFIG if failed.errno in CONFIGURATION else 1)
+        except OSError as error:
+            step = f"chdir: {error.filename}" if error.filename else "ids"
+            os.write(2, f"svc.startd could not set context for method: {step}: {error.strerror}\n".encode())
+            os._exit(ERR_CONFIG if error.errno in CONFIGURATION else 1)
         os.execve(program.argv[0], list(program.argv), dict(program.environment))
-    except OSError as failed:
-        os.write(2, f"svc.startd: {program.argv[0]}: {failed.strerror}\n".encode())
+    except OSError as error:
+        os.write(2, f"svc.startd: {program.argv[0]}: {error.strerror}\n".encode())
     finally:
         os._exit(10)

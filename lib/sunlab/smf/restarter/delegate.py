@@ -1,6 +1,8 @@
-"""Instances whose restarter is not svc.startd: what that is told, what becomes of its reports (smf_restarter(7)). Pure.
+"""Instances with a delegated restarter: sends events to the restarter and applies its reports (smf_restarter(7)). No
+I/O.
 
-The graph stays svc.startd's: what is satisfied, who goes down before whom. States change when the restarter says so.
+svc.startd still owns the graph, so it decides which dependencies are satisfied and in which order instances stop. A
+state changes only when the restarter reports it.
 """
 
 from typing import TYPE_CHECKING
@@ -12,7 +14,7 @@ from sunlab.smf.restarter.unit import Unit
 if TYPE_CHECKING:
     from sunlab.smf.restarter.machine import Machine
 
-#: Where a stop is to lead, and the event that says so.
+#: The target state of a stop -> the event that requests it.
 GOALS_OF_STOPS = {"disabled": "disable", "offline": "stop", "maintenance": "maintenance"}
 
 
@@ -21,14 +23,14 @@ def delegated(unit: Unit) -> bool:
 
 
 class Delegates:
-    """The machine's dealings with other restarters."""
+    """The state machine's interface to delegated restarters."""
 
     def __init__(self, machine: "Machine") -> None:
         self.machine = machine
         self.bound: set[str] = set()
 
     def heard(self, event: Event) -> bool:
-        """Is it something between a restarter and us? Then it has been dealt with."""
+        """Handle an event that concerns a delegated restarter. Return False if it is any other event."""
         if isinstance(event, Bound):
             self.bind(event.fmri)
             return True
@@ -49,11 +51,15 @@ class Delegates:
             return False
         return True
 
-    def tell(self, unit: Unit, what: str, detail: str = "") -> None:
-        """Once for each change: the machine may come to the same conclusion several times before the answer."""
-        if unit.spec.restarter in self.bound and unit.told != what:
-            unit.told = what
-            self.machine.orders.append(Tell(unit.fmri, unit.spec.restarter, what, unit.enabled, unit.state, detail))
+    def tell(self, unit: Unit, event_name: str, detail: str = "") -> None:
+        """Send an event to the restarter, unless it was just sent: the state machine may reach the same decision
+        several times before the restarter reports.
+        """
+        if unit.spec.restarter in self.bound and unit.told != event_name:
+            unit.told = event_name
+            self.machine.orders.append(
+                Tell(unit.fmri, unit.spec.restarter, event_name, unit.enabled, unit.state, detail)
+            )
 
     def run_by(self, restarter: str) -> list[Unit]:
         return [unit for unit in self.machine.units.values() if unit.spec.restarter == restarter]
@@ -65,10 +71,13 @@ class Delegates:
             self.tell(unit, "add")
 
     def unbind(self, restarter: str) -> None:
-        """States stay as they are if it is to come back; else nobody answers for them any more."""
+        """Handle a restarter's disconnection.
+
+        Its instances keep their states if it is enabled, and so will return; otherwise they become uninitialized.
+        """
         self.bound.discard(restarter)
-        itself = self.machine.units.get(restarter)
-        for unit in self.run_by(restarter) if itself is None or not itself.enabled else []:
+        restarter_unit = self.machine.units.get(restarter)
+        for unit in self.run_by(restarter) if restarter_unit is None or not restarter_unit.enabled else []:
             self.machine.become(unit, "uninitialized", "none", "none")
             self.machine.settle(unit)
 
@@ -77,7 +86,8 @@ class Delegates:
         self.machine.become(unit, "uninitialized", "none", "none")
         self.tell(unit, "add")
 
-    # Each of these is False for an instance of svc.startd's own, which is not dealt with here.
+    # `enabled`, `enable`, `start` and `stop` do nothing and return False for an instance that svc.startd manages
+    # itself.
 
     def enabled(self, unit: Unit) -> bool:
         if not delegated(unit):

@@ -1,6 +1,6 @@
-"""The dependency graph: what is satisfied, who cites whom, who must go down first (svc.startd's graph.c). Pure.
+"""The dependency graph: evaluates dependencies, finds dependents and orders stops (svc.startd's graph.c). No I/O.
 
-A verdict is 1 (satisfied), 0 (not now, but it may still come) or -1 (it cannot come without an administrator).
+An evaluation returns 1 (satisfied), 0 (not satisfied yet) or -1 (not satisfiable without an administrator).
 """
 
 from typing import Callable, Iterator
@@ -11,19 +11,19 @@ RUNNING = ("online", "degraded")
 
 
 class Vertex:
-    """An instance as the graph sees it."""
+    """An instance in the dependency graph."""
 
     def __init__(self, fmri: str, spec: Spec, enabled: bool) -> None:
         self.fmri = fmri
         self.spec = spec
         self.enabled = enabled
         self.state = "uninitialized"
-        self.to_disable = False  # an administrator's disable is on its way
-        self.to_offline = False  # it is to go down for such a disable, its own or that of a provider
+        self.to_disable = False  # an administrator's disable is in progress
+        self.to_offline = False  # must go offline for such a disable, its own or a dependency's
 
     @property
     def marked(self) -> bool:
-        """Changes of its providers pass it by (is_inst_bypassed)."""
+        """Whether the instance is marked to go down, and so ignores changes of its dependencies (is_inst_bypassed)."""
         return self.to_disable or self.to_offline
 
     @property
@@ -35,7 +35,7 @@ class Graph:
     def __init__(self, exists: Callable[[str], bool]) -> None:
         self.vertices: dict[str, Vertex] = {}
         self.services: dict[str, set[str]] = {}
-        self.citing: dict[str, set[str]] = {}  # entity -> the instances that name it
+        self.citing: dict[str, set[str]] = {}  # entity -> the instances that depend on it
         self.exists = exists
 
     def put(self, vertex: Vertex) -> None:
@@ -56,13 +56,13 @@ class Graph:
                 self.citing[entity].discard(fmri)
 
     def instances(self, entity: str) -> list[str]:
-        """The instances that an entity stands for (none for a file)."""
+        """Return the instances that an entity stands for. A file has none."""
         if entity in self.vertices:
             return [entity]
         return sorted(self.services.get(entity, ()))
 
     def dependents(self, fmri: str) -> Iterator[tuple[Vertex, Dependency]]:
-        """Everybody who cites this instance, itself or through its service, with the group that does."""
+        """Yield each dependent of this instance or of its service, with the dependency that names it."""
         service = service_of(fmri)
         names = self.citing.get(fmri, set()) | self.citing.get(service, set())
         for name in sorted(names):
@@ -71,19 +71,19 @@ class Graph:
                     yield self.vertices[name], dependency
 
     def satisfied(self, fmri: str, seen: frozenset[str] = frozenset()) -> int:
-        """May this instance run, as far as its dependencies go?"""
-        verdicts = [self.group(d, seen | {fmri}) for d in self.vertices[fmri].spec.dependencies]
-        return min(verdicts, default=1)
+        """Evaluate all dependencies of an instance. Return 1, 0 or -1."""
+        results = [self.group(d, seen | {fmri}) for d in self.vertices[fmri].spec.dependencies]
+        return min(results, default=1)
 
     def group(self, dependency: Dependency, seen: frozenset[str] = frozenset()) -> int:
         if dependency.grouping == "exclude_all":
             return min((self._excluded(e) for e in dependency.entities), default=1)
-        verdicts = [self.entity(e, seen) for e in dependency.entities]
+        results = [self.entity(e, seen) for e in dependency.entities]
         if dependency.grouping == "require_all":
-            return min(verdicts, default=1)
+            return min(results, default=1)
         if dependency.grouping == "require_any":
-            return max(verdicts, default=1)
-        return min((0 if v == 0 else 1 for v in verdicts), default=1)
+            return max(results, default=1)
+        return min((0 if v == 0 else 1 for v in results), default=1)
 
     def entity(self, entity: str, seen: frozenset[str]) -> int:
         if entity.startswith(FILE):
@@ -105,30 +105,30 @@ class Graph:
     def _excluded(self, entity: str) -> int:
         if entity.startswith(FILE):
             return -1 if self.exists(entity[len(FILE) :]) else 1
-        verdicts = []
+        results = []
         for fmri in self.instances(entity):
             vertex = self.vertices[fmri]
             if vertex.state in ("disabled", "maintenance"):
-                verdicts.append(1)
+                results.append(1)
             else:
-                verdicts.append(-1 if vertex.running and vertex.enabled else 0)
-        return min(verdicts, default=1)
+                results.append(-1 if vertex.running and vertex.enabled else 0)
+        return min(results, default=1)
 
     def closes_cycle(self, fmri: str) -> bool:
-        """Can this instance be reached from what it depends on? exclude_all edges are not followed."""
-        ahead = self.requires(fmri)
+        """Return whether this instance can be reached from its own dependencies. exclude_all edges are not followed."""
+        pending = self.requires(fmri)
         seen = set()
-        while ahead:
-            name = ahead.pop()
+        while pending:
+            name = pending.pop()
             if name == fmri:
                 return True
             if name not in seen:
                 seen.add(name)
-                ahead += self.requires(name)
+                pending += self.requires(name)
         return False
 
     def requires(self, fmri: str) -> list[str]:
-        """The instances that it depends on itself; exclude_all groups are no such edge."""
+        """Return the instances that this one depends on directly, ignoring exclude_all dependencies."""
         return [
             i
             for d in self.vertices[fmri].spec.dependencies
@@ -138,42 +138,50 @@ class Graph:
         ]
 
     def mark_subtree(self, fmri: str) -> None:
-        """Mark the running dependents with restart_on restart or refresh, and theirs; not one that starts."""
-        ahead = [fmri]
-        while ahead:
-            for vertex, dependency in self.dependents(ahead.pop()):
+        """Recursively mark the running dependents whose restart_on is restart or refresh.
+
+        A dependent that is still starting is not marked.
+        """
+        pending = [fmri]
+        while pending:
+            for vertex, dependency in self.dependents(pending.pop()):
                 if pulls(dependency) and vertex.running and not vertex.to_offline:
                     vertex.to_offline = True
-                    ahead.append(vertex.fmri)
+                    pending.append(vertex.fmri)
 
     def is_leaf_of_subtree(self, fmri: str) -> bool:
-        """Is none of its marked dependents running? (insubtree_dependents_down)"""
+        """Return whether none of the instance's marked dependents is running (insubtree_dependents_down)."""
         return not any(
             pulls(dependency) and vertex.running and vertex.to_offline for vertex, dependency in self.dependents(fmri)
         )
 
     def downstream(self, fmri: str) -> list[str]:
-        """Who may have become satisfied, or unsatisfiable, by a change of this instance, nearest first."""
-        found: list[str] = []
-        ahead = [fmri]
-        while ahead:
-            for vertex, _ in self.dependents(ahead.pop(0)):
-                if vertex.fmri not in found and not vertex.running:
-                    found.append(vertex.fmri)
-                    ahead.append(vertex.fmri)
-        return found
+        """Return the instances whose dependencies a change of this one may have made satisfied or unsatisfiable,
+        nearest first.
+        """
+        affected: list[str] = []
+        pending = [fmri]
+        while pending:
+            for vertex, _ in self.dependents(pending.pop(0)):
+                if vertex.fmri not in affected and not vertex.running:
+                    affected.append(vertex.fmri)
+                    pending.append(vertex.fmri)
+        return affected
 
 
 def service_of(fmri: str) -> str:
-    """svc:/a/b of svc:/a/b:c."""
+    """Return the service of an instance FMRI: svc:/a/b for svc:/a/b:c."""
     return fmri[: fmri.index(":", 4)]
 
 
 def pulls(dependency: Dependency) -> bool:
+    """Return whether a dependent stops when this dependency is disabled or restarted."""
     return dependency.restart_on in ("restart", "refresh") and dependency.grouping != "exclude_all"
 
 
 def stops(dependency: Dependency, cause: str) -> bool:
-    """Does a provider's stop for this cause (error, restart or refresh) stop the dependent? smf(7), restart_on."""
+    """Return whether the dependent stops when its dependency stops for this cause: error, restart or refresh (smf(7),
+    restart_on).
+    """
     reach = {"error": ("error", "restart", "refresh"), "restart": ("restart", "refresh"), "refresh": ("refresh",)}
     return dependency.grouping != "exclude_all" and dependency.restart_on in reach[cause]

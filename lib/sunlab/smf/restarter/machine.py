@@ -1,7 +1,8 @@
-"""svc.startd's decisions: a pure machine, fed events, answering with orders (startd/graph.c and startd/restarter.c).
+"""svc.startd's state machine, which takes events and returns orders (startd/graph.c and startd/restarter.c).
 
-No clock, file or process in here: `now` (monotonic seconds) comes with each event, methods and contracts are somebody
-else's. Events and orders are in orders.py. An event about an instance that is in transition waits until that has ended.
+The machine uses no clock, file or process. Each event comes with `now`, in monotonic seconds, and the caller runs the
+methods and tracks the contracts. Events and orders are defined in restarter/orders.py. An event for an instance in
+transition is deferred until the transition has ended.
 """
 
 from typing import Callable, Mapping, Optional
@@ -36,6 +37,8 @@ from sunlab.smf.restarter.unit import Unit, verdict
 
 
 class Machine:
+    """The states of all instances, and the rules by which they change."""
+
     def __init__(
         self,
         throttle: Throttle,
@@ -47,16 +50,17 @@ class Machine:
         self.units: dict[str, Unit] = {}
         self.delegates = Delegates(self)
         self.throttle = throttle
-        self.exits = exits  # what the platform's special exit statuses mean (unit.verdict)
-        self.deserted = deserted  # has an instance a contract with nobody in it?
+        self.exits = exits  # the meanings of the platform's special exit statuses (see `verdict`)
+        self.deserted = deserted  # tests whether an instance's contract is empty
         self.propagation = Propagation(self)
-        self.ending = False  # halt(8) has ended svc.startd: nothing is started any more
+        self.ending = False  # halt(8) has ended svc.startd, so nothing more is started
         self.now = 0.0
         self.orders: list[Order] = []
         self.blocker: Optional[Unit] = None  # see hold_methods
         self.held: list[Run] = []
 
     def step(self, now: float, event: Event) -> list[Order]:
+        """Handle one event and return the resulting orders."""
         self.now = now
         self.orders = []
         if isinstance(event, Loaded):
@@ -78,24 +82,26 @@ class Machine:
             elif isinstance(event, Enabled):
                 unit.enabled = event.enabled
                 self.on_enabled(unit)
-            elif not (unit.stopping and isinstance(event, (Fault, ChildExited))):  # what a stop is there for
+            elif not (unit.stopping and isinstance(event, (Fault, ChildExited))):  # expected during a stop
                 self.when_still(unit, lambda: self.on_other(unit, event))
         self.hold_methods(event)
         return self.orders
 
     def hold_methods(self, event: Event) -> None:
-        """A request for an instance whose :kill is under way blocks all methods until its contract is empty.
+        """Block all methods while a request waits for an instance whose :kill method is in progress, until its contract
+        is empty.
 
-        method_run keeps the instance's lock while it waits, and inst_lookup_by_id waits for that with the lock of all.
+        In the real svc.startd, method_run holds the instance's lock while it waits, and inst_lookup_by_id waits for
+        that lock while holding the lock of all instances.
         """
         if self.blocker is not None and not (self.blocker.stopping and self.blocker.fmri in self.units):
             self.orders[:0] = [run for run in self.held if run.fmri in self.units and self.units[run.fmri].moving]
             self.blocker = None
             self.held = []
         if self.blocker is not None:
-            runs = [one for one in self.orders if isinstance(one, Run) and one.fmri != self.blocker.fmri]
+            runs = [order for order in self.orders if isinstance(order, Run) and order.fmri != self.blocker.fmri]
             self.held += runs
-            self.orders = [one for one in self.orders if not (isinstance(one, Run) and one in runs)]
+            self.orders = [order for order in self.orders if not (isinstance(order, Run) and order in runs)]
         elif isinstance(event, Asked) and event.fmri in self.units:
             unit = self.units[event.fmri]
             if unit.stopping and unit.waiting and unit.spec.stopped_by_kill:
@@ -110,53 +116,56 @@ class Machine:
             self.on_child_exited(unit, event.code)
 
     def when_still(self, unit: Unit, act: Callable[[], None]) -> None:
-        """Do it now, or when the transition that the instance is in has ended."""
+        """Run an action now or, if the instance is in transition, when the transition has ended."""
         if unit.moving:
             unit.waiting.append(act)
         else:
             act()
 
-    # --- what is there
+    # --- loading and removing instances
 
     def on_loaded(self, event: Loaded) -> None:
-        """Instances are new, or their running snapshots have changed. All are put in place before any is judged."""
+        """Handle new instances and changed running snapshots. All are added to the graph before any is evaluated."""
         switched = {
-            told.fmri
-            for told in event.instances
-            if told.fmri in self.units and self.units[told.fmri].enabled != told.enabled
+            config.fmri
+            for config in event.instances
+            if config.fmri in self.units and self.units[config.fmri].enabled != config.enabled
         }
-        for told in event.instances:
-            self.put(told)
-        for told in event.instances:
-            unit = self.units[told.fmri]
+        for config in event.instances:
+            self.put(config)
+        for config in event.instances:
+            unit = self.units[config.fmri]
             if unit.state != "uninitialized":
-                self.on_refreshed(unit, told.fmri in switched)
-            elif told.fmri == MASTER:
+                self.on_refreshed(unit, config.fmri in switched)
+            elif config.fmri == MASTER:
                 self.become(unit, "online", "none", "none")
-            elif told.spec.restarter == MASTER:
+            elif config.spec.restarter == MASTER:
                 self.leave_uninitialized(unit, "none")
             else:
                 self.delegates.loaded(unit)
 
     def on_refreshed(self, unit: Unit, switched: bool) -> None:
-        """`switched`: it was enabled or disabled with that. A refresh alone leaves no maintenance."""
+        """Handle a new running snapshot.
 
-        def judge() -> None:
+        `switched` is true if the instance was also enabled or disabled. A refresh alone does not end maintenance.
+        """
+
+        def reevaluate() -> None:
             if not (unit.running and self.misconfigured(unit)):
                 self.evaluate(unit)
 
         if switched:
             self.on_enabled(unit)
         if unit.fmri != MASTER:
-            self.when_still(unit, judge)
+            self.when_still(unit, reevaluate)
 
-    def put(self, told: Configured) -> None:
-        unit = self.units.get(told.fmri)
+    def put(self, config: Configured) -> None:
+        unit = self.units.get(config.fmri)
         if unit is None:
-            unit = self.units[told.fmri] = Unit(told.fmri, told.spec, told.enabled)
+            unit = self.units[config.fmri] = Unit(config.fmri, config.spec, config.enabled)
         self.graph.drop(unit.fmri)
-        unit.spec = told.spec
-        unit.enabled = told.enabled
+        unit.spec = config.spec
+        unit.enabled = config.enabled
         self.graph.put(unit)
         unit.cycle = self.graph.closes_cycle(unit.fmri)
 
@@ -168,7 +177,10 @@ class Machine:
             self.evaluate(unit)
 
     def on_removed(self, unit: Unit) -> None:
-        """Its processes are left alone; dependents get a stop that is no error (svccfg(8), delete -f)."""
+        """Remove an instance and leave its processes running.
+
+        Its dependents see a stop that is not an error (svccfg(8), delete -f).
+        """
         downstream = self.graph.downstream(unit.fmri)
         self.orders.append(Abandon(unit.fmri))
         self.delegates.removed(unit)
@@ -182,10 +194,13 @@ class Machine:
             if fmri in self.units:
                 self.evaluate(self.units[fmri])
 
-    # --- wishes of an administrator
+    # --- administrative requests
 
     def on_enabled(self, unit: Unit) -> None:
-        """The graph acts at once, also on an instance in transition. An enable calls off no disable on its way."""
+        """Handle an enable or disable.
+
+        The graph acts at once, even on an instance in transition. An enable does not cancel a disable in progress.
+        """
         if unit.fmri == MASTER or self.delegates.enabled(unit):
             return
         if not unit.enabled:
@@ -202,18 +217,23 @@ class Machine:
             self.evaluate(unit)
 
     def send_disable(self, unit: Unit, leaves_maintenance: bool = True) -> None:
-        """Disable it as soon as it is still. Only an administrator's own request ends a maintenance."""
+        """Disable an instance as soon as it is not in transition.
+
+        Only a direct request by an administrator ends maintenance.
+        """
 
         def act() -> None:
             if not unit.to_disable and unit.enabled:
-                return  # an earlier request has been carried out, and it was enabled since
+                return  # an earlier request was executed, and the instance was enabled since
             unit.starts.clear()
             if unit.running:
                 self.orders.append(Log(unit.fmri, "Stopping because service disabled."))
                 self.stop(unit, "disabled", "disable_request", "restart")
             elif unit.state != "disabled" and (leaves_maintenance or unit.state != "maintenance"):
-                said = "Leaving maintenance because disable requested." if unit.state == "maintenance" else "Disabled."
-                self.orders += [Log(unit.fmri, said), Abandon(unit.fmri)]
+                message = (
+                    "Leaving maintenance because disable requested." if unit.state == "maintenance" else "Disabled."
+                )
+                self.orders += [Log(unit.fmri, message), Abandon(unit.fmri)]
                 unit.failures = 0
                 self.become(unit, "disabled", "none", "disable_request")
 
@@ -221,7 +241,7 @@ class Machine:
             self.when_still(unit, act)
 
     def on_asked(self, unit: Unit, event: Asked) -> None:
-        """What svcadm asks for counts only in the states in which it makes sense."""
+        """Handle a request from svcadm. It is ignored in states to which it does not apply."""
         if event.what == "restart" and unit.running:
             unit.starts.clear()
             self.orders.append(Log(unit.fmri, "Stopping because service restarting."))
@@ -255,23 +275,25 @@ class Machine:
         self.orders.append(Abandon(unit.fmri))
         self.become(unit, "maintenance", "none", aux)
 
-    # --- what happens to processes
+    # --- process events
 
     def on_fault(self, unit: Unit, kind: str) -> None:
-        """A contract event: exit (nobody left), signal, core or hwerr."""
+        """Handle a contract event: exit (the contract is empty), signal, core or hwerr."""
         if not unit.running or unit.spec.duration != "contract" or kind not in unit.spec.events:
             return
-        said = {
+        reasons = {
             "exit": "all processes in service exited",
             "core": "process dumped core",
             "signal": "process received fatal signal from outside the service",
             "hwerr": "process killed due to uncorrectable hardware error",
         }
-        self.orders.append(Log(unit.fmri, f"Stopping because {said[kind]}."))
+        self.orders.append(Log(unit.fmri, f"Stopping because {reasons[kind]}."))
         self.stop(unit, "offline", f"ct_ev_{kind}", "restart" if kind == "exit" else "error")
 
     def on_child_exited(self, unit: Unit, code: int) -> None:
-        """A child service's only process ended: no stop method; started again (svc.startd(8), wait model)."""
+        """Restart a child service whose process has exited, without running its stop method (svc.startd(8), wait
+        model).
+        """
         if not unit.running:
             return
         self.orders += [Log(unit.fmri, "Stopping because all processes in service exited."), Abandon(unit.fmri)]
@@ -285,29 +307,32 @@ class Machine:
         self.become(unit, "offline", "none", "ct_ev_exit", "restart")
         self.evaluate(unit)
 
-    def on_method_done(self, unit: Unit, done: MethodDone) -> None:
+    def on_method_done(self, unit: Unit, result: MethodDone) -> None:
         if not unit.moving:
             return
-        meaning = verdict(done, self.exits)
+        meaning = verdict(result, self.exits)
         if meaning == "fatal":
             self.fail(unit, "method_failed")
         elif meaning != "failed":
             unit.failures = 0
-            {"start": self.started, "stop": self.stopped, "refresh": self.refreshed}[done.method](unit, meaning)
-        elif self.again(unit, done):
+            {"start": self.started, "stop": self.stopped, "refresh": self.refreshed}[result.method](unit, meaning)
+        elif self.again(unit, result):
             return
         self.settle(unit)
 
-    def again(self, unit: Unit, done: MethodDone) -> bool:
-        """A method has failed: run it again, unless that was the last time; the instance is in maintenance then."""
+    def again(self, unit: Unit, result: MethodDone) -> bool:
+        """Run a failed method again and return True.
+
+        If no retry is left, put the instance into maintenance and return False.
+        """
         unit.failures += 1
-        give_up = done.timed_out and not unit.spec.timeout_retry
+        give_up = result.timed_out and not unit.spec.timeout_retry
         if give_up or unit.failures >= FAULT_THRESHOLD:
             self.fail(unit, "method_failed" if give_up else "fault_threshold_reached")
             return False
-        if done.method == "start":
+        if result.method == "start":
             return self.attempt(unit)
-        self.orders.append(Run(unit.fmri, done.method))
+        self.orders.append(Run(unit.fmri, result.method))
         return True
 
     def started(self, unit: Unit, meaning: str) -> None:
@@ -339,7 +364,7 @@ class Machine:
         self.become(unit, "maintenance", "none", aux, "error")
 
     def settle(self, unit: Unit) -> None:
-        """A transition has ended: what waited for that happens now."""
+        """Run the actions that were deferred until the end of a transition."""
         while unit.waiting and not unit.moving:
             unit.waiting.pop(0)()
         if not unit.moving:
@@ -348,20 +373,20 @@ class Machine:
     # --- starting
 
     def evaluate(self, unit: Unit) -> None:
-        """Start the instance if it is offline, wanted, and nothing speaks against it."""
+        """Start the instance if it is offline and enabled, and nothing prevents the start."""
         if unit.state != "offline" or unit.moving or not unit.enabled or unit.delayed or self.ending:
             return
-        if unit.waiting or unit.marked or self.misconfigured(unit):  # a start queues behind what waits: see settle
+        if unit.waiting or unit.marked or self.misconfigured(unit):  # deferred actions go first: see `settle`
             return
-        verdict = self.graph.satisfied(unit.fmri)
-        if verdict < 0 and unit.fmri == GOALS:
+        satisfaction = self.graph.satisfied(unit.fmri)
+        if satisfaction < 0 and unit.fmri == GOALS:
             self.maintain(unit, "dependency_activity")
-        if verdict < 1 or self.delegates.start(unit):
+        if satisfaction < 1 or self.delegates.start(unit):
             return
         unit.failures = 0
-        # Only these two reasons outlast the beginning of a start (start_instance).
-        kept = unit.aux in ("restart_request", "clear_request")
-        self.become(unit, "offline", "online", unit.aux if kept else "dependencies_satisfied")
+        # Only these two auxiliary states survive the beginning of a start (start_instance).
+        keeps_aux = unit.aux in ("restart_request", "clear_request")
+        self.become(unit, "offline", "online", unit.aux if keeps_aux else "dependencies_satisfied")
         if not self.attempt(unit):
             self.settle(unit)
 
@@ -370,7 +395,10 @@ class Machine:
             self.evaluate(self.units[fmri])
 
     def attempt(self, unit: Unit) -> bool:
-        """Run the start method, unless it is run too often: then the transition has ended, in maintenance."""
+        """Run the start method and return True.
+
+        If the instance is restarting too quickly, put it into maintenance and return False.
+        """
         if unit.spec.duration != "child":
             unit.starts.append(self.now)
             if self.throttle.critical(unit.starts, unit.spec.critical):
@@ -381,7 +409,10 @@ class Machine:
         return True
 
     def misconfigured(self, unit: Unit) -> bool:
-        """Send an instance whose dependencies make no sense to maintenance."""
+        """Put an instance with a dependency cycle or an invalid dependency into maintenance.
+
+        Return whether it has either.
+        """
         if unit.cycle or unit.spec.invalid:
             self.maintain(unit, "dependency_cycle" if unit.cycle else "invalid_dependency")
         return unit.cycle or unit.spec.invalid
@@ -389,7 +420,7 @@ class Machine:
     # --- stopping
 
     def stop(self, unit: Unit, goal: str, aux: str, cause: str) -> None:
-        """Run the stop method; the instance is at `goal` when that is done."""
+        """Run the stop method. The instance enters the state `goal` when the method has finished."""
         if self.delegates.stop(unit, goal, aux):
             return
         unit.goal = goal
@@ -400,7 +431,7 @@ class Machine:
         self.orders.append(Run(unit.fmri, "stop"))
 
     def send_stop(self, unit: Unit, cause: str) -> None:
-        """Stop a dependent as soon as it is still, if it then runs."""
+        """Stop a dependent as soon as it is not in transition, if it is running then."""
 
         def act() -> None:
             if cause != "error":
@@ -413,11 +444,11 @@ class Machine:
 
     # --- states
 
-    def become(self, unit: Unit, state: str, following: str, aux: str, cause: Optional[str] = None) -> None:
-        """Change a state, and tell those whom it concerns. `cause` is what a stop is to dependents."""
+    def become(self, unit: Unit, state: str, next_state: str, aux: str, cause: Optional[str] = None) -> None:
+        """Change an instance's state and propagate the change. `cause` is the kind of stop that its dependents see."""
         was_running = unit.running
         unit.state = state
-        unit.next = following
+        unit.next = next_state
         unit.aux = aux
-        self.orders.append(State(unit.fmri, state, following, aux))
+        self.orders.append(State(unit.fmri, state, next_state, aux))
         self.propagation.entered(unit, was_running, cause or "restart")

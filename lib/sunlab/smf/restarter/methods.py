@@ -1,6 +1,6 @@
-"""Running methods: commands, contexts, logs, time-outs, contracts (smf_method(7), svc.startd's method.c).
+"""Runs methods, with their commands, contexts, logs, timeouts and contracts (smf_method(7), svc.startd's method.c).
 
-One method of an instance at a time. The outcome comes back as orders.MethodDone through `report`.
+An instance runs one method at a time. The result is passed to `report` as a `MethodDone` event.
 """
 
 import errno
@@ -21,11 +21,11 @@ from sunlab.smf.restarter.orders import ChildExited, Event, MethodDone
 from sunlab.smf.restarter.tokens import TokenInvalid, expand
 
 METHOD_PATH = "/usr/sbin:/usr/bin"
-MON_DEGRADE = 97  # SMF_EXIT_MON_DEGRADE: it has started, if not well
+MON_DEGRADE = 97  # SMF_EXIT_MON_DEGRADE: started, but degraded
 
 
 class Paths(NamedTuple):
-    """Where a host keeps what svc.startd needs."""
+    """The paths that svc.startd uses on a host."""
 
     repository: str = "/etc/svc/repository"
     door: str = "/var/run/svc/door"
@@ -38,15 +38,15 @@ class Paths(NamedTuple):
 
 
 class Start(NamedTuple):
-    """What is known of a start method."""
+    """The process and the result of a start method."""
 
-    pid: int  # 0: it needed no process
-    status: Optional[int] = None  # as wait(2) has it; None while it runs
+    pid: int  # 0 if the method needed no process
+    status: Optional[int] = None  # the wait(2) status; None while the method runs
     at: int = 0  # ns since the epoch
 
 
 class Running:
-    """A method in hand."""
+    """A method in progress."""
 
     def __init__(self, fmri: str, method: str, view: Groups, child: bool) -> None:
         self.fmri = fmri
@@ -59,10 +59,12 @@ class Running:
         self.contract = 0
         self.deadline: Optional[float] = None
         self.timed_out = False
-        self.emptying = False  # the method has succeeded; the service's contract must still become empty
+        self.emptying = False  # the method has succeeded, but the service's contract is not empty yet
 
 
 class Methods:
+    """Starts methods, and tracks their processes and contracts."""
+
     def __init__(
         self, repository: Repository, contracts: Contracts, paths: Paths, zone: str, report: Callable[[Event], None]
     ) -> None:
@@ -75,13 +77,13 @@ class Methods:
         self.primary: dict[str, int] = {}  # instance -> its service contract
         self.children: dict[int, str] = {}  # pid of a child service's process -> instance
         self.pids: dict[int, Running] = {}
-        self.transient: dict[str, int] = {}  # instance -> contract of a method in hand that is not its service's
+        self.transient: dict[str, int] = {}  # instance -> contract of a running method, other than the service contract
         self.starts: dict[str, Start] = {}  # instance -> its last start method
-        self.ended: dict[str, MethodDone] = {}  # instance -> how its last method ended
+        self.ended: dict[str, MethodDone] = {}  # instance -> the result of its last method
         self.notices = Notices(paths.logs, paths.syslog)
-        self.environment = context_of.host_environment(paths.environment)  # read once, as svc.startd starts
+        self.environment = context_of.host_environment(paths.environment)  # read once, when svc.startd starts
 
-    # --- what the machine orders
+    # --- orders of the state machine
 
     def run(self, fmri: str, method: str, duration: str) -> None:
         instance = self.instance(fmri)
@@ -108,13 +110,16 @@ class Methods:
             self.launch(running, instance, command)
 
     def null(self, running: Running) -> None:
-        """Nothing to run. What is still alive after a stop of that kind is left alone (method_run)."""
+        """Complete a method that has no command.
+
+        After such a stop method, remaining processes are left running (method_run).
+        """
         if running.method == "stop":
             self.abandon(running.fmri)
         self.report(MethodDone(running.fmri, running.method, 0))
 
     def kill_method(self, running: Running, command: str) -> None:
-        """`:kill [-SIG]`: signal the whole service contract, then wait until it is empty."""
+        """Run `:kill [-SIG]`: signal the whole service contract, then wait until it is empty."""
         number = signal_of(command)
         if running.fmri not in self.primary or number is None:
             self.log(running.fmri, 'Invalid use of ":kill" as stop method for transient service.')
@@ -137,8 +142,8 @@ class Methods:
                 look=lambda other, group, name: self.look(instance, other, group, name),
             )
             program = self.program(instance, running, text)
-        except (TokenInvalid, context_of.ContextInvalid) as wrong:
-            self.log(fmri, str(wrong))
+        except (TokenInvalid, context_of.ContextInvalid) as error:
+            self.log(fmri, str(error))
             self.report(MethodDone(fmri, method, 0, invalid=True))
             return
         if running.child and text.startswith("/") and not os.access(text.split()[0], os.X_OK):
@@ -155,8 +160,8 @@ class Methods:
             self.log(fmri, f"Couldn't fork to execute method {text}: {failed.strerror}")
             self.contracts.remove(running.contract)
             self.let_go(running)
-            again = failed.errno == errno.EAGAIN
-            self.report(MethodDone(fmri, method, 1 if again else 0, invalid=not again))
+            is_temporary = failed.errno == errno.EAGAIN
+            self.report(MethodDone(fmri, method, 1 if is_temporary else 0, invalid=not is_temporary))
             return
         self.contracts.populated(running.contract)
         self.pids[running.pid] = running
@@ -175,7 +180,7 @@ class Methods:
         self.starts[fmri] = Start(old.pid if old is not None else 0, status, time.time_ns())
 
     def let_go(self, running: Running) -> None:
-        """The method is over and its contract is not, or not any more, the service's."""
+        """Abandon the contract of a finished method, which is not, or no longer, the service contract."""
         if running.primary:
             self.abandon(running.fmri)
         elif self.transient.get(running.fmri) == running.contract:
@@ -217,10 +222,10 @@ class Methods:
 
         return Program([self.paths.shell, "-c", f"exec {text}"], environment, prepare)
 
-    # --- what happens to processes
+    # --- process events
 
     def exited(self, pid: int, code: int, number: int) -> None:
-        """A child of ours was reaped: by itself with `code`, or by the signal `number`."""
+        """Handle a reaped child, which either exited with `code` or was killed by the signal `number`."""
         running = self.pids.pop(pid, None)
         if running is None:
             return
@@ -243,7 +248,7 @@ class Methods:
                     "warning", '%s: Method "%s" failed with exit status %d.', running.fmri, running.text, code
                 )
         if number or code not in (0, MON_DEGRADE) or not running.primary:
-            self.let_go(running)  # what a failed start leaves behind is left alone (method.c)
+            self.let_go(running)  # processes that a failed start leaves behind keep running (method.c)
         if code or number:
             self.done(running, MethodDone(running.fmri, running.method, code, number, running.timed_out))
         else:
@@ -256,7 +261,10 @@ class Methods:
             self.report(ChildExited(fmri, code or 128 + number if number else code))
 
     def succeeded(self, running: Running) -> None:
-        """The method is through; after a stop the service's contract must become empty in the rest of its time."""
+        """Complete a successful method.
+
+        After a stop, the service's contract must also become empty within the rest of the timeout.
+        """
         contract = self.primary.get(running.fmri)
         if running.method == "stop" and contract is not None:
             if self.contracts.populated(contract):
@@ -272,7 +280,10 @@ class Methods:
         self.report(outcome)
 
     def emptied(self, contract: int) -> Optional[str]:
-        """A contract has become empty: the instance whose service contract it was, None where that was expected."""
+        """Handle a contract that has become empty.
+
+        Return the instance whose service contract it was, or None if there is none or the instance was stopping.
+        """
         self.contracts.remove(contract)
         fmri = next((f for f, c in self.primary.items() if c == contract), None)
         if fmri is None:
@@ -281,11 +292,11 @@ class Methods:
         if running is not None and running.emptying:
             del self.primary[fmri]
             self.done(running, MethodDone(fmri, running.method, 0, lingered=running.timed_out))
-            return None  # the end of its stop: a fault would hit the next start
+            return None  # the stop is complete; a fault event would hit the next start
         return fmri
 
     def expire(self, now: float) -> None:
-        """Kill what is past its time."""
+        """Kill the contracts of methods that have timed out."""
         for running in list(self.running.values()):
             if running.deadline is None or now < running.deadline or running.timed_out:
                 continue
@@ -307,18 +318,20 @@ class Methods:
             self.contracts.abandon(contract)
 
     def deserted(self, fmri: str) -> bool:
-        """Has it a service contract with nobody in it?"""
+        """Return whether the instance has a service contract that is empty."""
         contract = self.primary.get(fmri)
         return contract is not None and not self.contracts.populated(contract)
 
-    # --- small things
+    # --- helpers
 
     def instance(self, fmri: str) -> Optional[Instance]:
         name = parse(fmri)
         return self.repository.instance(name) if name is not None else None
 
     def look(self, instance: Instance, other: Optional[str], group: str, name: str) -> Optional[list[str]]:
-        """A token's property: in the running snapshot, then in the current values."""
+        """Return the values of a token's property from the running snapshot, or else from the current values; None if
+        it is in neither.
+        """
         target = instance if other is None else self.instance(other)
         if target is None:
             return None
@@ -337,7 +350,7 @@ class Methods:
 
 
 def _absent(view: Groups, method: str) -> str:
-    """What the log says of a method that is not there; it counts as success."""
+    """Return the log message for an undefined method, which counts as successful."""
     if method in view:
         return f"Method property '{method}/exec is not present."
     if method == "refresh":
@@ -346,26 +359,28 @@ def _absent(view: Groups, method: str) -> str:
 
 
 def signal_of(command: str) -> Optional[int]:
-    """The signal of `:kill [-SIG|-n]`; None where the command is none of that form, and so one for the shell."""
-    form = re.fullmatch(r":kill(?:\s+-(\S+))?\s*", command)
-    if form is None:
+    """Return the signal of `:kill [-SIG|-n]`, or None if the command does not have this form and so goes to
+    the shell.
+    """
+    match = re.fullmatch(r":kill(?:\s+-(\S+))?\s*", command)
+    if match is None:
         return None
-    name = form.group(1) or "TERM"
+    name = match.group(1) or "TERM"
     if name.isdigit():
         return int(name) if 0 < int(name) < signal.NSIG else None
     if name == "THAW":
-        return signal.SIGCONT  # nobody is frozen by cpr(7) here
-    found = getattr(signal, f"SIG{name}", None)
-    return found if isinstance(found, signal.Signals) else None
+        return signal.SIGCONT  # cpr(7) freezes no process in the lab
+    member = getattr(signal, f"SIG{name}", None)
+    return member if isinstance(member, signal.Signals) else None
 
 
 def wait_status(code: int, number: int) -> int:
-    """As wait(2) has it on a host where what may dump core does."""
+    """Build a wait(2) status, as on a host where every signal that can dump core does so."""
     return code << 8 | number | (0x80 if number in CORE_SIGNALS else 0)
 
 
 def signal_name(number: int) -> str:
-    """As sig2str(3C): without SIG; RTMIN+1 for what has no name of its own."""
+    """Name a signal as sig2str(3C) does: without SIG, and in the form RTMIN+1 if it has no name of its own."""
     try:
         return signal.Signals(number).name[3:]
     except ValueError:

@@ -1,4 +1,4 @@
-"""What svc.startd tells the administrator: /var/svc/log/svc.startd.log and syslog (cmd/svc/startd/log.c)."""
+"""Writes svc.startd's messages to /var/svc/log/svc.startd.log and to syslog (cmd/svc/startd/log.c)."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ _SEE = "(see 'svcs -xv' for details)"
 
 
 class Notices:
-    def __init__(self, folder: str, door: str = DOOR) -> None:
-        self.path = os.path.join(folder, "svc.startd.log")
+    def __init__(self, directory: str, door: str = DOOR) -> None:
+        self.path = os.path.join(directory, "svc.startd.log")
         self.door = door
-        self.waiting: deque[bytes] = deque(maxlen=200)  # until syslogd listens: Solaris' kernel keeps them so long
+        self.waiting: deque[bytes] = deque(maxlen=200)  # queued until syslogd listens, as the Solaris kernel does
 
     def tell(self, level: str, form: str, *values: object) -> None:
-        """`form`: svc.startd's own printf(3C) format, from which the message ID is made."""
+        """Log a message. `form` is the real svc.startd's printf(3C) format, from which the message ID is computed."""
         text = form.replace("%ld", "%d") % values
         stamp = time.strftime("%b %e %H:%M:%S")
         with open(self.path, "a", encoding="utf-8") as file:
@@ -34,7 +34,7 @@ class Notices:
         self.flush()
 
     def flush(self) -> None:
-        """Send what waits for syslogd, as far as it listens and keeps up."""
+        """Send the queued messages to syslogd, for as long as it accepts them."""
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK) as sender:
             while self.waiting:
                 try:
@@ -45,17 +45,17 @@ class Notices:
 
 
 def in_maintenance(aux: str, last: MethodDone | None) -> str | None:
-    """How log_transition() says why an instance is in maintenance; None where it says nothing."""
+    """Return log_transition()'s message for an instance that enters maintenance, or None if it logs nothing."""
     if aux == "restarting_too_quickly":
-        said = "failed repeatedly: "
+        prefix = "failed repeatedly: "
     elif aux == "fault_threshold_reached":
-        said = "failed: "
+        prefix = "failed: "
     elif aux == "method_failed":
         code = last.code if last is not None and not last.signal else 0
         timed_out = last is not None and (last.timed_out or last.lingered)
-        said = "timed out: " if timed_out else {96: "misconfigured: ", 95: "failed fatally: "}.get(code, "failed: ")
+        prefix = "timed out: " if timed_out else {96: "misconfigured: ", 95: "failed fatally: "}.get(code, "failed: ")
     elif aux in ("administrative_request", "service_request"):
         return f"transitioned to maintenance by request {_SEE}"
     else:
         return None
-    return f"{said}transitioned to maintenance {_SEE}"
+    return f"{prefix}transitioned to maintenance {_SEE}"

@@ -1,4 +1,4 @@
-"""What can happen to svc.startd's machine, and what it can ask for."""
+"""The events that svc.startd's state machine receives, and the orders that it returns."""
 
 from typing import NamedTuple, Union
 
@@ -6,7 +6,7 @@ from sunlab.smf.restarter.spec import Spec
 
 
 class Configured(NamedTuple):
-    """An instance is new, or its running snapshot or enabled has been read anew."""
+    """The configuration of a new instance, or of one whose running snapshot or enabled state was read again."""
 
     fmri: str
     spec: Spec
@@ -14,7 +14,7 @@ class Configured(NamedTuple):
 
 
 class Loaded(NamedTuple):
-    """Several instances at once (boot, import): all are known before any is judged."""
+    """Instances were loaded together, as at a boot or an import. All are added before any is evaluated."""
 
     instances: tuple[Configured, ...]
     fmri: str = ""
@@ -25,14 +25,14 @@ class Removed(NamedTuple):
 
 
 class Enabled(NamedTuple):
-    """The effective general/enabled (general_ovr over general) was written."""
+    """The effective enabled state, in which general_ovr overrides general, was written."""
 
     fmri: str
     enabled: bool
 
 
 class Asked(NamedTuple):
-    """An administrator's or a service's request: restart, refresh, clear, restore, degraded or maintenance."""
+    """A request by an administrator or a service: restart, refresh, clear, restore, degraded or maintenance."""
 
     fmri: str
     what: str
@@ -41,8 +41,11 @@ class Asked(NamedTuple):
 
 
 class MethodDone(NamedTuple):
-    """A method has ended. `signal` kills are failures; `lingered`: the contract had to be killed after a stop;
-    `invalid`: it could not be run at all (token, :kill without a contract)."""
+    """A method has ended.
+
+    Death by a `signal` is a failure. `lingered` means that the contract had to be killed after a stop. `invalid` means
+    that the method could not be run, for example because of a bad token or a :kill without a contract.
+    """
 
     fmri: str
     method: str
@@ -58,7 +61,7 @@ class MethodDone(NamedTuple):
 
 
 class Fault(NamedTuple):
-    """A contract event: kind is exit (nobody left), signal, core or hwerr."""
+    """A contract event. `kind` is exit (the contract is empty), signal, core or hwerr."""
 
     fmri: str
     kind: str
@@ -70,31 +73,31 @@ class ChildExited(NamedTuple):
 
 
 class Woken(NamedTuple):
-    """The time of a Delay is over."""
+    """The time of a `Delay` has passed."""
 
     fmri: str
 
 
 class Broken(NamedTuple):
-    """svc.startd itself failed over this instance: its values make no sense."""
+    """svc.startd raised an exception for this instance, because its values are invalid."""
 
     fmri: str
 
 
 class Bound(NamedTuple):
-    """The delegated restarter of this name listens (librestart(3LIB), restarter_bind_handle)."""
+    """The delegated restarter of this name has connected (librestart(3LIB), restarter_bind_handle)."""
 
     fmri: str
 
 
 class Unbound(NamedTuple):
-    """It listens no more."""
+    """The delegated restarter of this name has disconnected."""
 
     fmri: str
 
 
 class Reported(NamedTuple):
-    """The restarter of an instance says what has become of it (restarter_set_states)."""
+    """A delegated restarter reports the state of an instance (restarter_set_states)."""
 
     fmri: str
     state: str
@@ -111,7 +114,7 @@ class Run(NamedTuple):
 
 
 class Abandon(NamedTuple):
-    """Stop watching the instance's contract; its processes live on."""
+    """Stop watching the instance's contract, and leave its processes running."""
 
     fmri: str
 
@@ -132,7 +135,7 @@ class TakeStart(NamedTuple):
 
 
 class Log(NamedTuple):
-    """A line for the instance's log."""
+    """Write a line to the instance's log."""
 
     fmri: str
     text: str
@@ -150,8 +153,10 @@ class Delay(NamedTuple):
 
 
 class Tell(NamedTuple):
-    """An event for a restarter other than svc.startd: add, remove, enable, disable, start, stop, or what somebody asked
-    for. `state`: where the instance is; `detail`: an auxiliary state."""
+    """Send an event to a delegated restarter: add, remove, enable, disable, start, stop, or an administrative request.
+
+    `state` is the instance's current state, and `detail` is an auxiliary state.
+    """
 
     fmri: str
     restarter: str

@@ -1,9 +1,10 @@
-"""What a disable, or a change of state, of one instance means for the others (startd/graph.c, transition.c). Pure.
+"""Propagates the disable or state change of one instance to the others (startd/graph.c, transition.c). No I/O.
 
-svc.startd decides by the states of this moment, and remembers only two marks: `to_disable` on an instance that an
-administrator has disabled, and `to_offline` on that one and on the running dependents that go down before it. So a
-dependent whose start method still runs is neither waited for nor stopped later, and only reaching a state that is not
-running removes a mark: an enable does not.
+svc.startd decides by the current states, and remembers only two marks. `to_disable` marks an instance that an
+administrator has disabled. `to_offline` marks that instance and the running dependents that go down before it.
+
+A dependent whose start method is still running is therefore neither waited for nor stopped later. A mark is removed
+only when the instance reaches a state that is not running; an enable does not remove it.
 """
 
 from typing import Protocol
@@ -13,7 +14,7 @@ from sunlab.smf.restarter.unit import Unit
 
 
 class Restarter(Protocol):
-    """The restarter's half of the machine, which takes the graph's events."""
+    """The restarter's half of the state machine, which receives the graph's events."""
 
     graph: g.Graph
     units: dict[str, Unit]
@@ -28,7 +29,7 @@ class Restarter(Protocol):
 
 
 class Propagation:
-    """The graph engine's half of the machine."""
+    """The graph engine's half of the state machine."""
 
     def __init__(self, machine: Restarter) -> None:
         self.machine = machine
@@ -36,7 +37,9 @@ class Propagation:
         self.units = machine.units
 
     def disable(self, unit: Unit) -> None:
-        """Running dependents with restart_on restart or refresh go first, leaves foremost (graph_enable_by_vertex)."""
+        """Disable an instance. Its running dependents with restart_on restart or refresh stop first, starting with the
+        leaves (graph_enable_by_vertex).
+        """
         unit.to_disable = unit.to_offline = True
         self.graph.mark_subtree(unit.fmri)
         if self.graph.is_leaf_of_subtree(unit.fmri):
@@ -53,7 +56,7 @@ class Propagation:
                 self._take_offline(other)
 
     def entered(self, unit: Unit, was_running: bool, cause: str) -> None:
-        """The restarter has reported a state. `cause`: what a stop is to dependents."""
+        """Propagate a state that the restarter has reported. `cause` is the kind of stop that dependents see."""
         if unit.running:
             if not was_running:
                 self._restart_dependents(unit)
@@ -77,30 +80,30 @@ class Propagation:
             self.machine.send_enable(unit)
 
     def stop_dependents(self, unit: Unit, cause: str) -> None:
-        """Those that run now and have asked for it by their restart_on (propagate_stop)."""
+        """Stop the running dependents whose restart_on covers this cause (propagate_stop)."""
         for vertex, dependency in list(self.graph.dependents(unit.fmri)):
             if g.stops(dependency, cause) and vertex.running and not vertex.marked:
                 self.machine.send_stop(self.units[vertex.fmri], "error" if cause == "error" else "restart")
 
     def _restart_dependents(self, unit: Unit) -> None:
-        """Any change of a needed instance restarts what runs on it, and stops what excludes it (propagate_start)."""
+        """Restart the running dependents of a changed instance, and stop those that exclude it (propagate_start)."""
         for vertex, dependency in list(self.graph.dependents(unit.fmri)):
             if vertex.running and not vertex.marked and (g.pulls(dependency) or dependency.grouping == "exclude_all"):
                 self.machine.send_stop(self.units[vertex.fmri], "restart")
 
     def _take_down_exposed(self, unit: Unit) -> None:
-        """The marked instances below one that has gone down follow (offline_subtree_leaves)."""
+        """Stop the marked dependencies of an instance that has gone down (offline_subtree_leaves)."""
         for fmri in self.graph.requires(unit.fmri):
-            below = self.units[fmri]
-            if not below.to_offline:
+            dependency = self.units[fmri]
+            if not dependency.to_offline:
                 continue
-            if not below.running and below.state != "offline":
-                self._take_down_exposed(below)  # one in maintenance stays there, though it was disabled
+            if not dependency.running and dependency.state != "offline":
+                self._take_down_exposed(dependency)  # an instance in maintenance stays there, although it was disabled
             elif self.graph.is_leaf_of_subtree(fmri):
-                if below.to_disable:
-                    self.machine.send_disable(below)
+                if dependency.to_disable:
+                    self.machine.send_disable(dependency)
                 else:
-                    self._take_offline(below)
+                    self._take_offline(dependency)
 
     def _take_offline(self, unit: Unit) -> None:
         if unit.next not in ("offline", "disabled"):

@@ -1,4 +1,7 @@
-"""What svc.startd needs to know of an instance, read from its running snapshot (svc.startd(8), smf_method(7)). Pure."""
+"""Reads the settings that svc.startd needs from an instance's running snapshot (svc.startd(8), smf_method(7)).
+
+No I/O.
+"""
 
 from typing import NamedTuple, Optional
 
@@ -21,10 +24,10 @@ class Dependency(NamedTuple):
 class Spec(NamedTuple):
     duration: str = "contract"  # contract, transient or child
     dependencies: tuple[Dependency, ...] = ()
-    invalid: bool = False  # a dependency group that cannot be read
-    events: frozenset[str] = frozenset(("exit", "signal", "core", "hwerr"))  # that stop the instance
+    invalid: bool = False  # a dependency group cannot be read
+    events: frozenset[str] = frozenset(("exit", "signal", "core", "hwerr"))  # contract events that stop the instance
     timeout_retry: bool = True
-    critical: Optional[tuple[int, float]] = None  # (starts, mean gap in seconds) of this instance's own rule
+    critical: Optional[tuple[int, float]] = None  # the instance's own restart limit: (starts, mean gap in seconds)
     restarter: str = MASTER
     stopped_by_kill: bool = False  # its stop method is :kill
 
@@ -48,7 +51,7 @@ def read(view: Groups) -> Spec:
                 dependencies.append(dependency)
     ignored = first(view, "startd", "ignore_error").replace(" ", "").split(",")
     events = frozenset(_EVENTS.get(first(view, "start", "restart_on", "all"), _EVENTS["all"])) - frozenset(ignored)
-    count, period = (_whole(first(view, "startd", f"critical_failure_{what}")) for what in ("count", "period"))
+    count, period = (_whole(first(view, "startd", f"critical_failure_{suffix}")) for suffix in ("count", "period"))
     return Spec(
         duration=DURATIONS.get(duration, "contract"),
         dependencies=tuple(dependencies),
@@ -62,7 +65,7 @@ def read(view: Groups) -> Spec:
 
 
 def _dependency(view: Groups, name: str) -> Optional[Dependency]:
-    """One dependency group; None when its grouping, its restart_on or an FMRI is not valid."""
+    """Read one dependency group. Return None if its grouping, its restart_on or an FMRI is invalid."""
     grouping = first(view, name, "grouping")
     restart_on = first(view, name, "restart_on")
     kind = first(view, name, "type")
@@ -83,11 +86,11 @@ def _dependency(view: Groups, name: str) -> Optional[Dependency]:
 
 
 def _whole(text: str) -> Optional[int]:
-    """None where the property is absent or no number: it then counts as absent."""
+    """Parse a whole number. Return None if the property is absent or not a number, which counts as absent."""
     return int(text) if text.isdigit() else None
 
 
 def timeout_s(view: Groups, method: str) -> Optional[float]:
-    """The method's time-out in seconds; None where there is none (0, -1, no property, or no number)."""
+    """Return the method's timeout in seconds, or None if it has none (0, -1, no property, or not a number)."""
     text = first(view, method, "timeout_seconds", "0")
     return None if text == NO_LIMIT else _whole(text) or None

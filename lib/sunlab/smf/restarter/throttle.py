@@ -1,25 +1,35 @@
-"""When is an instance restarting too quickly? (startd.h, startd/method.c; the rule differs by platform). Pure."""
+"""Decides whether an instance is restarting too quickly.
+
+The rule differs by platform (startd.h, startd/method.c). No I/O.
+"""
 
 from typing import NamedTuple, Optional
 
 from sunlab.platform import Platform
 
-FAULT_THRESHOLD = 3  # failures of a method in a row that end in maintenance
+FAULT_THRESHOLD = 3  # consecutive failures of a method that lead to maintenance
 
 
 class Throttle(NamedTuple):
-    """The start number `starts` is not run when the last `starts` of them span less than `span_s` seconds."""
+    """A restart limit: a start is refused if the last `starts` attempts, itself included, span less than `span_s`
+    seconds.
+    """
 
     starts: int
     span_s: float
-    child_count: int  # failed exits of a child service, more than one a second, that delay its next start by 1 s
+    # this many failed exits of a child service, at more than one a second, delay its next start by 1 s
+    child_count: int
 
-    def critical(self, begun: list[float], own: Optional[tuple[int, float]]) -> bool:
-        """`begun`: all attempts since the counter was reset, the present one last. `own`: the instance's own rule,
-        a number of starts and the mean gap between them that is too short.
+    def critical(self, start_times: list[float], own_limit: Optional[tuple[int, float]]) -> bool:
+        """Return whether the instance is restarting too quickly.
+
+        `start_times` holds all attempts since the counter was reset, the current one last. `own_limit` is the
+        instance's own rule, if any: a number of starts, and the mean gap between them that is too short.
         """
-        count, span = (own[0], own[1] * (own[0] - 1)) if own is not None else (self.starts, self.span_s)
-        return len(begun) >= count and begun[-1] - begun[-count] < span
+        count, span = (
+            (own_limit[0], own_limit[1] * (own_limit[0] - 1)) if own_limit is not None else (self.starts, self.span_s)
+        )
+        return len(start_times) >= count and start_times[-1] - start_times[-count] < span
 
 
 def of(platform: Platform) -> Throttle:

@@ -1,4 +1,7 @@
-"""Method tokens: %m, %i, %{group/property}, ... in a method's exec string (smf_method(7), Method Tokens). Pure."""
+"""Expands the tokens %m, %i, %{group/property} and others in a method's exec string (smf_method(7), Method Tokens).
+
+No I/O.
+"""
 
 from typing import Callable, Optional, Sequence
 
@@ -6,35 +9,42 @@ from sunlab.smf.configd.properties import token_quoted
 
 
 class TokenInvalid(Exception):
-    """A token that is not known, or names a property that is not there (EINVAL in svc.startd)."""
+    """A token is unknown, or names a property that does not exist (EINVAL in svc.startd)."""
 
 
 Look = Callable[[Optional[str], str, str], Optional[Sequence[str]]]
 
 
 def expand(text: str, *, method: str, service: str, instance: str, look: Look) -> str:
-    """Replace the tokens of `text`. `look(fmri or None, group, property)` answers with the values, or None.
+    """Expand the tokens in `text`. Raise `TokenInvalid` for an invalid token.
 
-    Raises TokenInvalid.
+    `look(fmri or None, group, property)` returns the values of a property, or None.
     """
-    plain = {"%": "%", "r": "svc.startd", "m": method, "s": service, "i": instance, "f": f"svc:/{service}:{instance}"}
+    simple_tokens = {
+        "%": "%",
+        "r": "svc.startd",
+        "m": method,
+        "s": service,
+        "i": instance,
+        "f": f"svc:/{service}:{instance}",
+    }
     parts = []
-    at = 0
-    while at < len(text):
-        if text[at] != "%":
-            parts.append(text[at])
-            at += 1
-        elif text[at + 1 : at + 2] == "{":
-            end = text.find("}", at)
+    position = 0
+    while position < len(text):
+        if text[position] != "%":
+            parts.append(text[position])
+            position += 1
+        elif text[position + 1 : position + 2] == "{":
+            end = text.find("}", position)
             if end < 0:
-                raise TokenInvalid(f'"{text[at:]}" has no closing brace')
-            parts.append(_property(text[at + 2 : end], look))
-            at = end + 1
-        elif text[at + 1 : at + 2] in plain and at + 1 < len(text):
-            parts.append(plain[text[at + 1]])
-            at += 2
+                raise TokenInvalid(f'"{text[position:]}" has no closing brace')
+            parts.append(_property(text[position + 2 : end], look))
+            position = end + 1
+        elif text[position + 1 : position + 2] in simple_tokens and position + 1 < len(text):
+            parts.append(simple_tokens[text[position + 1]])
+            position += 2
         else:
-            raise TokenInvalid(f'unknown token "{text[at : at + 2]}"')
+            raise TokenInvalid(f'unknown token "{text[position : position + 2]}"')
     return "".join(parts)
 
 

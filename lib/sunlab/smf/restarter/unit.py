@@ -1,4 +1,4 @@
-"""An instance as svc.startd's machine holds it, and what the end of one of its methods means. Pure."""
+"""The state of one instance in svc.startd's state machine, and the classification of method results. No I/O."""
 
 from typing import Callable, Mapping
 
@@ -6,26 +6,26 @@ from sunlab.smf.restarter.graph import Vertex
 from sunlab.smf.restarter.orders import MethodDone
 from sunlab.smf.restarter.spec import Spec
 
-FATAL = (95, 96, 99, 100)  # no use in trying again (smf_method(7), Exiting and Exit Status)
+FATAL = (95, 96, 99, 100)  # exit statuses that are not retried (smf_method(7), Exiting and Exit Status)
 
 
 class Unit(Vertex):
-    """An instance under the restarter."""
+    """An instance with its restarter state."""
 
     def __init__(self, fmri: str, spec: Spec, enabled: bool) -> None:
         super().__init__(fmri, spec, enabled)
         self.next = "none"
         self.aux = "none"
-        self.goal = "offline"  # where a stop leads
-        self.cause = "restart"  # what that stop is to dependents: error or restart
+        self.goal = "offline"  # the target state of a stop
+        self.cause = "restart"  # the kind of stop that dependents see: error or restart
         self.goal_aux = "none"
-        self.failures = 0  # of the method in hand, in a row
+        self.failures = 0  # consecutive failures of the current method
         self.starts: list[float] = []
         self.exits: list[float] = []  # failed exits of a child service
         self.waiting: list[Callable[[], None]] = []
         self.delayed = False
         self.cycle = False
-        self.told = ""  # the last event sent to a restarter other than svc.startd
+        self.told = ""  # the last event sent to a delegated restarter
 
     @property
     def moving(self) -> bool:
@@ -36,16 +36,17 @@ class Unit(Vertex):
         return self.next in ("offline", "disabled", "maintenance")
 
 
-def verdict(done: MethodDone, exits: Mapping[int, str]) -> str:
-    """ok, failed (worth another try), fatal (not), or what `exits` says of a start or refresh method's status.
+def verdict(result: MethodDone, exits: Mapping[int, str]) -> str:
+    """Classify a method's result as ok, failed (may be retried) or fatal, or by `exits` for a start or refresh method.
 
-    nodaemon: success, and nothing of it is watched. degraded: success, with problems. disable: not to run here.
+    `exits` gives one of: nodaemon (success, and no process is watched), degraded (success with problems) or disable
+    (the service is not to run on this host).
     """
-    if done.ok:
+    if result.ok:
         return "ok"
-    if done.lingered or done.invalid or done.code in FATAL:
+    if result.lingered or result.invalid or result.code in FATAL:
         return "fatal"
-    special = exits.get(done.code, "failed") if not done.signal else "failed"
-    if done.method == "start" or (done.method == "refresh" and special == "degraded"):
+    special = exits.get(result.code, "failed") if not result.signal else "failed"
+    if result.method == "start" or (result.method == "refresh" and special == "degraded"):
         return special
     return "failed"

@@ -1,1 +1,1 @@
-"""svcs(1), svcadm(8) and svcprop(1), as svc.startd answers them."""
+"""svcs(1), svcadm(8) and svcprop(1), which run inside svc.startd."""

@@ -1,6 +1,7 @@
-"""Why instances do not run, and whom they keep from running: the analysis behind svcs -x (svcs's explain.c).
+"""The analysis behind svcs -x: finds why instances are not running, and which others they block (svcs's explain.c).
 
-An instance that is offline has the causes of what it waits for; any other that does not run is its own cause.
+An offline instance inherits the causes of the dependencies that it waits for. Any other instance that is not running is
+its own cause.
 """
 
 import os
@@ -15,26 +16,27 @@ RUNNING = ("online", "degraded")
 
 
 class Node:
-    """An instance, as far as it matters here. Nodes of running instances have no causes of their own."""
+    """An instance in the analysis. A running instance has no causes of its own."""
 
     def __init__(self, instance: Instance) -> None:
         self.instance = instance
         self.fmri = str(instance.fmri)
         restarter = instance.groups.get("restarter")
-        told = restarter.props if restarter is not None else {}
+        props = restarter.props if restarter is not None else {}
 
-        def said(name: str, default: str) -> str:
-            return told[name].values[0] if name in told and told[name].values else default
+        def value(name: str, default: str) -> str:
+            return props[name].values[0] if name in props and props[name].values else default
 
-        self.state = said("state", "uninitialized")
-        self.next = said("next_state", "none")
-        self.aux = said("auxiliary_state", "none")
-        self.status = int(said("start_method_waitstatus", "0"))
-        self.since = float(said("state_timestamp", "0"))
-        self.logfile = said("logfile", "")
-        self.causes: Optional[dict[str, Optional[Node]]] = None  # cause -> next hop towards it; None: itself
-        self.absent: list[str] = []  # entities that are not there
-        self.waiting: dict[str, Node] = {}  # who waits for it, directly
+        self.state = value("state", "uninitialized")
+        self.next = value("next_state", "none")
+        self.aux = value("auxiliary_state", "none")
+        self.status = int(value("start_method_waitstatus", "0"))
+        self.since = float(value("state_timestamp", "0"))
+        self.logfile = value("logfile", "")
+        # cause -> next hop towards it, or None for this instance
+        self.causes: Optional[dict[str, Optional[Node]]] = None
+        self.absent: list[str] = []  # dependencies that do not exist
+        self.waiting: dict[str, Node] = {}  # the instances that wait for it directly
         self.restarter_bad = ""  # invalid or absent
         self.active = False
 
@@ -48,7 +50,7 @@ class Node:
 
     @property
     def temporary(self) -> bool:
-        """Is its enabled not what the persistent value says?"""
+        """Whether a temporary setting overrides the persistent enabled state."""
         general = first(self.instance.groups, "general", "enabled", "false")
         return first(self.instance.groups, "general_ovr", "enabled", general) != general
 
@@ -61,7 +63,7 @@ class Analysis:
     def __init__(self, repository: Repository) -> None:
         self.repository = repository
         self.nodes: dict[str, Node] = {}
-        self.causes: dict[str, Node] = {}  # what keeps itself or others from running
+        self.causes: dict[str, Node] = {}  # the root causes, which keep themselves or others from running
         for instance in repository.instances():
             state = first(instance.groups, "restarter", "state")
             if state and state not in RUNNING:
@@ -74,29 +76,29 @@ class Analysis:
         return self.nodes[name]
 
     def impact(self, node: Node) -> list[Node]:
-        """Who does not run because of it, directly and through others."""
-        found: dict[str, Node] = {}
-        ahead = list(node.waiting.values())
-        while ahead:
-            one = ahead.pop(0)
-            if one.fmri not in found:
-                found[one.fmri] = one
-                ahead += one.waiting.values()
-        return list(found.values())
+        """Return the instances that are not running because of this one, directly or indirectly."""
+        blocked: dict[str, Node] = {}
+        pending = list(node.waiting.values())
+        while pending:
+            dependent = pending.pop(0)
+            if dependent.fmri not in blocked:
+                blocked[dependent.fmri] = dependent
+                pending += dependent.waiting.values()
+        return list(blocked.values())
 
     def path(self, node: Node, cause: str) -> list[Node]:
-        """From what `node` waits for to the cause."""
-        found: list[Node] = []
+        """Return the chain of dependencies from `node` to the cause, without `node` itself."""
+        hops: list[Node] = []
         hop = (node.causes or {}).get(cause)
-        while hop is not None and hop not in found:
-            found.append(hop)
+        while hop is not None and hop not in hops:
+            hops.append(hop)
             hop = (hop.causes or {}).get(cause) if hop.fmri != cause else None
-        return found
+        return hops
 
     # --- causes
 
     def analyse(self, node: Node) -> bool:
-        """Fill `causes`; False where it depends on itself."""
+        """Fill in `node.causes`. Return False if the instance depends on itself."""
         if node.active:
             return False
         if node.causes is not None:
@@ -117,8 +119,8 @@ class Analysis:
 
     def _no_cause(self, node: Node) -> None:
         name = parse(node.restarter)
-        found = self.repository.find(name) if name is not None else None
-        restarter = self.node(found) if isinstance(found, Instance) else None
+        entity = self.repository.find(name) if name is not None else None
+        restarter = self.node(entity) if isinstance(entity, Instance) else None
         if not node.absent and restarter is not None and not restarter.runs:
             self._add(node, restarter)
             return
@@ -133,47 +135,56 @@ class Analysis:
             grouping = first(view, group, "grouping")
             entities = values(view, group, "entities")
             if first(view, group, "type") == "path":
-                there = [e for e in entities if os.path.exists(e[len("file:") :].replace("//localhost", "", 1))]
+                existing = [e for e in entities if os.path.exists(e[len("file:") :].replace("//localhost", "", 1))]
                 if grouping == "require_any":
-                    node.absent += [] if there else list(entities)
+                    node.absent += [] if existing else list(entities)
                 else:
-                    node.absent += [e for e in entities if (e in there) == (grouping == "exclude_all")]
+                    node.absent += [e for e in entities if (e in existing) == (grouping == "exclude_all")]
             else:
                 self._services(node, grouping, entities)
 
     def _services(self, node: Node, grouping: str, entities: tuple[str, ...]) -> None:
-        found = [(entity, self._instances(entity)) for entity in entities]
-        if grouping == "require_any" and any(one.runs for _, ones in found for one in ones or ()):
+        resolved = [(entity, self._instances(entity)) for entity in entities]
+        if grouping == "require_any" and any(
+            candidate.runs for _, candidates in resolved for candidate in candidates or ()
+        ):
             return
-        for entity, ones in found:
-            if ones is None:
+        for entity, candidates in resolved:
+            if candidates is None:
                 if grouping in ("require_all", "require_any"):
                     node.absent.append(entity)
                 continue
-            for one in self._guilty(grouping, ones):
-                self._add(node, one)
+            for candidate in self._guilty(grouping, candidates):
+                self._add(node, candidate)
 
     @staticmethod
-    def _guilty(grouping: str, ones: list[Node]) -> list[Node]:
-        """Which instances of an entity keep the group from being satisfied."""
+    def _guilty(grouping: str, candidates: list[Node]) -> list[Node]:
+        """Return the instances of an entity that keep the dependency from being satisfied."""
         if grouping == "exclude_all":
-            return [one for one in ones if one.runs]
+            return [candidate for candidate in candidates if candidate.runs]
         if grouping == "optional_all":
-            return [one for one in ones if one.enabled and not one.runs and one.state != "maintenance"]
-        if grouping == "require_all" and any(one.runs for one in ones):
+            return [
+                candidate
+                for candidate in candidates
+                if candidate.enabled and not candidate.runs and candidate.state != "maintenance"
+            ]
+        if grouping == "require_all" and any(candidate.runs for candidate in candidates):
             return []
-        return [one for one in ones if not one.runs]
+        return [candidate for candidate in candidates if not candidate.runs]
 
     def _instances(self, entity: str) -> Optional[list[Node]]:
-        """None: there is no such service or instance."""
+        """Return the instances of an entity, or None if the service or instance does not exist."""
         name = parse(entity)
-        found = self.repository.find(name) if name is not None else None
-        if found is None:
+        target = self.repository.find(name) if name is not None else None
+        if target is None:
             return None
-        return [self.node(one) for one in ([found] if isinstance(found, Instance) else found.instances.values())]
+        return [
+            self.node(instance)
+            for instance in ([target] if isinstance(target, Instance) else target.instances.values())
+        ]
 
     def _add(self, node: Node, source: Node) -> None:
-        """What keeps `source` from running keeps `node` too."""
+        """Add the causes of `source` to those of `node`."""
         if not self.analyse(source) or node.causes is None:
             return
         source.waiting[node.fmri] = node

@@ -1,4 +1,4 @@
-"""svcs -x: why an instance does not run, and what that keeps from running, in words (svcs's explain.c)."""
+"""svcs -x: prints why an instance is not running, and which instances it blocks (svcs's explain.c)."""
 
 import signal
 import time
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from sunlab.smf.request import Reply
 
 BY_EXIT = {95: "$SMF_EXIT_ERR_FATAL", 96: "$SMF_EXIT_ERR_CONFIG"}
-#: strsignal(3C) where Linux has other words.
+#: The texts of strsignal(3C) that differ on Linux.
 SIGNALS = {
     signal.SIGABRT: "Abort",
     signal.SIGSEGV: "Segmentation Fault",
@@ -44,15 +44,15 @@ WIDTH = 80
 class Cause(NamedTuple):
     reason: str  # lines after "Reason: "
     code: str  # after SMF-8000-
-    path: str = ""  # the cause to whom -v shows the way
+    path: str = ""  # the root cause, to which -v prints the path
 
 
 def run(startd: "Startd", operands: list[str], options: Collection[str], reply: "Reply") -> int:
-    good = True
+    all_matched = True
     analysis = Analysis(startd.repository)
     if operands:
-        chosen, good = each(startd.repository, operands, reply, "svcs")
-        nodes = [analysis.node(instance) for instance in chosen]
+        instances, all_matched = each(startd.repository, operands, reply, "svcs")
+        nodes = [analysis.node(instance) for instance in instances]
     else:
         nodes = sorted(analysis.causes.values(), key=lambda n: (-len(analysis.impact(n)), n.fmri))
     for number, node in enumerate(nodes):
@@ -60,7 +60,7 @@ def run(startd: "Startd", operands: list[str], options: Collection[str], reply: 
             reply.out("")
         for text in paragraph(startd, analysis, node, options):
             reply.out(text)
-    return 0 if good else 1
+    return 0 if all_matched else 1
 
 
 def paragraph(startd: "Startd", analysis: Analysis, node: Node, options: Collection[str]) -> Iterator[str]:
@@ -101,7 +101,7 @@ def _impact(node: Node, impact: list[Node], verbose: bool) -> Iterator[str]:
     text = "1 dependent service is" if len(impact) == 1 else f"{len(impact)} dependent services are"
     yield f"Impact: {text} not running" + (":" if verbose else ".  (Use -v for list.)")
     if verbose:
-        yield from (f"        {one.fmri}" for one in impact)
+        yield from (f"        {dependent.fmri}" for dependent in impact)
 
 
 # --- reasons
@@ -127,12 +127,12 @@ def reasons(analysis: Analysis, node: Node) -> list[Cause]:
 
 def _uninitialized(analysis: Analysis, node: Node) -> Cause:
     name = parse(node.restarter)
-    found = analysis.repository.find(name) if name is not None else None
+    restarter = analysis.repository.find(name) if name is not None else None
     if name is None:
         return Cause(f'Restarter "{node.restarter}" is invalid.', "2A")
-    if not isinstance(found, Instance):
+    if not isinstance(restarter, Instance):
         return Cause(f'Restarter "{node.restarter}" does not exist.', "3P")
-    if analysis.node(found).runs:
+    if analysis.node(restarter).runs:
         return Cause(f"Restarter {node.restarter} has not initialized service state.", "4D")
     return Cause(f"Restarter {node.restarter} is not running.", "5H")
 
@@ -169,7 +169,7 @@ def _maintenance(node: Node) -> Cause:
 
 
 def _ended(status: int) -> str:
-    """A wait status in words."""
+    """Describe a wait status."""
     code = status >> 8
     number = status & 0x7F
     if not number:
@@ -182,26 +182,26 @@ def _ended(status: int) -> str:
 
 
 def _offline(analysis: Analysis, node: Node) -> list[Cause]:
-    """What is absent, then whatever keeps it down at the end of each chain."""
+    """Return the reasons of an offline instance: its absent dependencies, then the root cause of each chain."""
     causes = node.causes or {}
     if not node.absent and list(causes) == [node.fmri]:
         if node.restarter_bad:
-            words, code = {"invalid": ("is invalid", "2A"), "absent": ("does not exist", "3P")}[node.restarter_bad]
-            return [Cause(f'Restarter "{node.restarter}" {words}.', code)]
+            problem, code = {"invalid": ("is invalid", "2A"), "absent": ("does not exist", "3P")}[node.restarter_bad]
+            return [Cause(f'Restarter "{node.restarter}" {problem}.', code)]
         return [Cause("Unknown.", "AR")]
-    found = [Cause(f"Dependency {entity} is absent.", "E2") for entity in node.absent]
+    result = [Cause(f"Dependency {entity} is absent.", "E2") for entity in node.absent]
     for name in causes:
         if name == node.fmri:
             continue
         other = analysis.nodes[name]
         if other.runs:
-            found.append(Cause(f"Service {name} is running.", "FJ", name))
+            result.append(Cause(f"Service {name} is running.", "FJ", name))
             continue
         text = f"Service {name} {_summary(other)}"
         if len(f"Reason: {text}") > WIDTH:
             text = f"Service {name}\n        {_summary(other)}"
-        found.append(Cause(text, "GE", name))
-    return found
+        result.append(Cause(text, "GE", name))
+    return result
 
 
 def _summary(node: Node) -> str:

@@ -1,4 +1,4 @@
-"""What svcs -? prints below the usage (svcs.c, print_help)."""
+"""The help text that svcs -? prints below the usage (svcs.c, print_help)."""
 
 SVCS = """
 \t-a  every instance, not only those that are enabled

@@ -1,4 +1,4 @@
-"""svcs -l, -d and -D: one instance in full, what it depends on, and who depends on it."""
+"""svcs -l, -d and -D: the details, the dependencies and the dependents of an instance."""
 
 import os
 import time
@@ -19,7 +19,7 @@ def common_name(instance: Instance) -> str:
 
 
 def named(startd: "Startd", entity: str) -> list[Instance]:
-    """The instances that an entity of a dependency stands for."""
+    """Return the instances that an entity in a dependency stands for."""
     name = parse(entity)
     if name is None:
         return []
@@ -34,29 +34,30 @@ def dependency_groups(view: Groups) -> list[str]:
 
 
 def dependency_entities(view: Groups) -> Iterator[str]:
-    """Of every group but those that exclude (walk_dependencies)."""
+    """Yield the entities of all dependencies except exclude_all ones (walk_dependencies)."""
     for name in dependency_groups(view):
         if first(view, name, "grouping", "exclude_all") != "exclude_all":
             yield from values(view, name, "entities")
 
 
-def dependencies(startd: "Startd", instance: Instance, found: list[Instance], good: bool) -> bool:
-    """Adds the instances that it depends on; the answer is whether svcs -d is content (list_svc_or_inst_fmri).
+def dependencies(startd: "Startd", instance: Instance, instances: list[Instance], success: bool) -> bool:
+    """Add the instance's dependencies to `instances`, and return whether svcs -d is successful so far
+    (list_svc_or_inst_fmri).
 
-    A file or a service that is not there makes it discontent, a service that is there makes up for what was before.
+    A file dependency or an absent service clears `success`. An existing service sets it again, whatever came before.
     """
     for entity in dependency_entities(instance.running()):
         name = parse(entity)
-        found += named(startd, entity)
+        instances += named(startd, entity)
         if name is None:
-            good = False
+            success = False
         elif name.instance is None:
-            good = name.service in startd.repository.services
-    return good
+            success = name.service in startd.repository.services
+    return success
 
 
 class Dependents:
-    """Who depends on an instance, or on its service. Reads every instance once."""
+    """An index of the dependents of each instance and service, built by reading every instance once."""
 
     def __init__(self, startd: "Startd") -> None:
         self._citing: dict[str, list[Instance]] = {}
@@ -66,25 +67,25 @@ class Dependents:
 
     def of(self, instance: Instance) -> list[Instance]:
         own = str(instance.fmri)
-        found = self._citing.get(own, []) + self._citing.get(service_of(own), [])
-        return list({id(one): one for one in found}.values())
+        dependents = self._citing.get(own, []) + self._citing.get(service_of(own), [])
+        return list({id(dependent): dependent for dependent in dependents}.values())
 
 
 def entity_state(startd: "Startd", entity: str) -> str:
-    """As svcs -l says it behind each entity."""
+    """Return the state that svcs -l prints after an entity."""
     if entity.startswith("file:"):
         path = entity[len(FILE) :] if entity.startswith(FILE) else entity[len("file:") :]
         return "online" if os.path.exists(path) else "absent"
     if parse(entity) is None:
         return "invalid"
-    found = named(startd, entity)
-    if len(found) != 1:
-        return "multiple" if found else "absent"
-    return first(found[0].groups, "restarter", "state", "uninitialized")
+    instances = named(startd, entity)
+    if len(instances) != 1:
+        return "multiple" if instances else "absent"
+    return first(instances[0].groups, "restarter", "state", "uninitialized")
 
 
 def full(startd: "Startd", instance: Instance, options: Collection[str]) -> Iterator[str]:
-    """The lines of svcs -l with these options."""
+    """Yield the lines of svcs -l for these options."""
     groups = instance.groups
     view = instance.running()
     general = first(groups, "general", "enabled", "false")
@@ -121,13 +122,15 @@ def full(startd: "Startd", instance: Instance, options: Collection[str]) -> Iter
 
 
 def _application(view: Groups) -> Iterator[str]:
-    """As print_application_properties() puts values: a blank behind each that needs no quotes."""
+    """Yield application properties as print_application_properties() prints them, with a space after each unquoted
+    value.
+    """
     for name, group in view.items():
         if group.type == "application":
             yield f"{name} (application)"
             for prop, value in group.props.items():
-                told = "".join(quoted(v) if READABLE & set(v) else f"{v} " for v in value.values)
-                yield f"{name}/{prop} ({value.type}) = {told}"
+                text = "".join(quoted(v) if READABLE & set(v) else f"{v} " for v in value.values)
+                yield f"{name}/{prop} ({value.type}) = {text}"
 
 
 def _key(name: str, text: str) -> str:

@@ -1,4 +1,4 @@
-"""svcadm enable -r: an instance and all that it requires (svcadm.c, enable_fmri_rec)."""
+"""svcadm enable -r: finds all instances that an instance requires (svcadm.c, enable_fmri_rec)."""
 
 from typing import TYPE_CHECKING
 
@@ -13,19 +13,23 @@ if TYPE_CHECKING:
 
 
 def what_it_requires(startd: "Startd", instance: Instance, reply: "Reply") -> list[Instance]:
-    """The instance, its restarter, every require_all entity and a require_any group of one, recursively."""
-    found: list[Instance] = []
-    _walk(startd, instance, found, [], reply)
-    return found
+    """Return the instance and, recursively, its restarter, its require_all entities, and the entity of each require_any
+    dependency that has only one.
+    """
+    required: list[Instance] = []
+    _walk(startd, instance, required, [], reply)
+    return required
 
 
-def _walk(startd: "Startd", instance: Instance, found: list[Instance], above: list[Instance], reply: "Reply") -> None:
-    if instance in above:
+def _walk(
+    startd: "Startd", instance: Instance, required: list[Instance], ancestors: list[Instance], reply: "Reply"
+) -> None:
+    if instance in ancestors:
         reply.err(f"svcadm: {instance.fmri}: Dependency cycle detected.")
         return
-    if instance in found:
+    if instance in required:
         return
-    found.append(instance)
+    required.append(instance)
     view = instance.running()
     wanted = [e for e in values(view, "general", "restarter") if e != MASTER]
     for name in listing.dependency_groups(view):
@@ -40,4 +44,4 @@ def _walk(startd: "Startd", instance: Instance, found: list[Instance], above: li
         if len(targets) > 1:
             reply.err(f"svcadm: {instance.fmri} depends on {entity}, which has multiple instances.")
         elif targets:
-            _walk(startd, targets[0], found, [*above, instance], reply)
+            _walk(startd, targets[0], required, [*ancestors, instance], reply)

@@ -1,4 +1,4 @@
-"""svcadm(8): writes what svc.startd acts on, and returns. Waiting (-s) is the command's own business."""
+"""svcadm(8): writes requests for svc.startd and returns at once. The client does the waiting for -s."""
 
 import signal
 import time
@@ -40,9 +40,9 @@ STATES = ("uninitialized", "maintenance", "offline", "disabled", "online", "degr
 
 
 def letters(platform: "Platform") -> dict[str, str]:
-    """The subcommands of this platform, and their options."""
+    """Return the subcommands of this platform, each with its getopt letters."""
     comment = "c:" if platform.selects_by_state else ""
-    found = {
+    subcommands = {
         "enable": "rst",
         "disable": "st" + comment,
         "restart": "d",
@@ -52,33 +52,33 @@ def letters(platform: "Platform") -> dict[str, str]:
         "milestone": "d",
     }
     if not platform.goals:
-        return found
-    # Solaris 11.4 waits for each of them; of a milestone that is not modelled.
-    waits = {name: options.replace("s", "") + "sT:" for name, options in found.items() if name != "milestone"}
-    return {**found, **waits, "goals": "csT:"}
+        return subcommands
+    # On Solaris 11.4 each of them can wait. Waiting for a milestone is not modelled.
+    waits = {name: options.replace("s", "") + "sT:" for name, options in subcommands.items() if name != "milestone"}
+    return {**subcommands, **waits, "goals": "csT:"}
 
 
 def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
     known = letters(startd.platform)
     try:
         zones = "z:Z" if startd.platform.smf_zone_options else ""
-        found, rest = split(request.args, "v" + zones + ("S:" if startd.platform.selects_by_state else ""))
-        outer = flags(found)
+        pairs, rest = split(request.args, "v" + zones + ("S:" if startd.platform.selects_by_state else ""))
+        outer = flags(pairs)
         if not rest or rest[0] not in known:
             raise Usage()
-        found, operands = split(rest[1:], known[rest[0]])
-        options = flags(found)
+        pairs, operands = split(rest[1:], known[rest[0]])
+        options = flags(pairs)
         check(rest[0], options, operands, outer)
-    except Usage as wrong:
-        told = MILESTONE_USAGE if request.args[:1] == ["milestone"] else USAGE
-        reply.err((f"svcadm: {wrong}\n" if str(wrong) else "") + told)
+    except Usage as error:
+        usage = MILESTONE_USAGE if request.args[:1] == ["milestone"] else USAGE
+        reply.err((f"svcadm: {error}\n" if str(error) else "") + usage)
         return 2
     admin = Admin(startd, request, reply, options, "v" in outer)
     return admin.carry_out(rest[0], operands, outer.get("S"))
 
 
 def check(command: str, options: dict[str, str], operands: list[str], outer: dict[str, str]) -> None:
-    """Raises Usage."""
+    """Raise `Usage` if the options and operands do not fit the subcommand."""
     if command == "goals" and ("c" in options) != bool(operands):
         return
     if outer.get("S", STATES[0]) not in STATES:
@@ -130,7 +130,7 @@ class Admin:
                 return 2
             act = self.degrade if marked == "degraded" else self.mark
 
-        def allowed(instance: Instance) -> Optional[int]:
+        def act_if_allowed(instance: Instance) -> Optional[int]:
             persistent = command in ("enable", "disable") and "t" not in self.options
             if not (self.caller.may_enable(instance, False) if persistent else self.caller.may_act(instance)):
                 self.reply.err(f"svcadm: {instance.fmri}: Permission denied.")
@@ -141,15 +141,15 @@ class Admin:
             return act(instance)
 
         if state is not None:
-            there = [i for i in self.repository.instances() if first(i.groups, "restarter", "state") == state]
-            return max([allowed(instance) or 0 for instance in there], default=0)
-        return act_on(self.repository, operands, self.reply, "svcadm", allowed)
+            instances = [i for i in self.repository.instances() if first(i.groups, "restarter", "state") == state]
+            return max([act_if_allowed(instance) or 0 for instance in instances], default=0)
+        return act_on(self.repository, operands, self.reply, "svcadm", act_if_allowed)
 
     def say(self, instance: Instance, text: str) -> None:
         if self.verbose:
             self.reply.out(text.replace("%", str(instance.fmri)))
 
-    # --- enabled or not
+    # --- enable and disable
 
     def enable(self, instance: Instance) -> Optional[int]:
         if "r" not in self.options:
@@ -169,7 +169,10 @@ class Admin:
         return None
 
     def set_enabled(self, instance: Instance, wanted: bool) -> None:
-        """-t: general_ovr alone; else general, and the override goes."""
+        """Set the enabled state.
+
+        With -t only general_ovr is written; otherwise general is written and the override is removed.
+        """
         temporary = "t" in self.options
         value = Prop("boolean", ("true" if wanted else "false",))
         repository = self.repository
@@ -200,7 +203,7 @@ class Admin:
     # --- requests to the restarter
 
     def ask(self, instance: Instance, what: str, prop: str, aux: str = "none", immediate: bool = False) -> None:
-        """Write restarter_actions, as svc.startd's queue wants it, and say so."""
+        """Record a request in restarter_actions, report it with -v, and queue it for svc.startd."""
         old = instance.groups.get("restarter_actions", Group("framework", {}, persistent=False))
         now = time.time_ns()
         props = {
@@ -230,7 +233,7 @@ class Admin:
         return "administrative_request" if self.request.terminal else "service_request"
 
     def mark(self, instance: Instance) -> Optional[int]:
-        # -I and -t are parsed and go no further, as in illumos.
+        # -I and -t are parsed but have no effect, as in illumos.
         self.ask(instance, "maintenance", "maint_on", self.asked_by())
         return None
 
@@ -255,7 +258,10 @@ class Admin:
     # --- the whole host
 
     def milestone(self, wanted: str) -> int:
-        """options_ovr/milestone of svc.startd's instance; with -d options/milestone, and no override."""
+        """Set options_ovr/milestone of svc.startd's instance.
+
+        With -d, set options/milestone and remove the override.
+        """
         from sunlab.smf import milestone
 
         name = milestone.named(wanted)
@@ -274,7 +280,9 @@ class Admin:
         return 0
 
     def goals(self, operands: list[str]) -> int:
-        """The services that svc:/milestone/goals:default stands for (Solaris 11.4); -c: as installed."""
+        """Set the services that svc:/milestone/goals:default depends on (Solaris 11.4). -c restores the installed
+        default.
+        """
         from sunlab.smf import milestone
 
         goal = milestone.goals(self.repository)

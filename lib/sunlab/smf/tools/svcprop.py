@@ -1,4 +1,4 @@
-"""svcprop(1): the values of properties, from the running snapshot unless asked otherwise (cmd/svc/svcprop)."""
+"""svcprop(1): prints property values, by default from the running snapshot (cmd/svc/svcprop)."""
 
 from typing import TYPE_CHECKING, Iterator, NamedTuple
 
@@ -19,7 +19,7 @@ PROPERTIES = "/:properties/"
 
 
 class Wrong(Exception):
-    """svcprop ends here; the text is for stderr."""
+    """svcprop fails. The message is printed on stderr."""
 
     def __init__(self, text: str, status: int = 1) -> None:
         super().__init__(text)
@@ -27,7 +27,9 @@ class Wrong(Exception):
 
 
 class Target(NamedTuple):
-    """What an operand means: an entity, a group of it (`group`), or a property of that (`prop`)."""
+    """The object that an operand names: an entity, one of its groups (`group`), or a property of that group
+    (`prop`).
+    """
 
     entity: Entity
     group: str = ""
@@ -39,10 +41,10 @@ class Target(NamedTuple):
 
 def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
     try:
-        of_platform = ("l:" if startd.platform.layers else "") + ("z:" if startd.platform.smf_zone_options else "")
-        found, operands = split(request.args, "Ccfp:qs:tvw" + of_platform)
-        options = flags(found)
-        wanted = [_wanted(value) for name, value in found if name == "-p"]
+        platform_letters = ("l:" if startd.platform.layers else "") + ("z:" if startd.platform.smf_zone_options else "")
+        pairs, operands = split(request.args, "Ccfp:qs:tvw" + platform_letters)
+        options = flags(pairs)
+        wanted = [_wanted(value) for name, value in pairs if name == "-p"]
         if startd.platform.svcprop_reverses:
             wanted.reverse()  # add_prop puts each at the head of its list
         if (
@@ -59,24 +61,24 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
                 ],
                 default=1,
             )
-        targets, good = _targets(startd, operands, "w" in options, options, reply)
-        told = Told(options, wanted, len(targets), Caller(request.uid), reply)
+        targets, all_matched = _targets(startd, operands, "w" in options, options, reply)
+        printer = Told(options, wanted, len(targets), Caller(request.uid), reply)
         if "w" in options:
-            return _wait(startd, targets, told)
+            return _wait(startd, targets, printer)
         for target in targets:
-            told.show(target)
-        return 0 if good and told.good else 1
-    except Usage as wrong:
-        reply.err((f"svcprop: {wrong}\n" if str(wrong) else "") + USAGE)
+            printer.show(target)
+        return 0 if all_matched and printer.good else 1
+    except Usage as error:
+        reply.err((f"svcprop: {error}\n" if str(error) else "") + USAGE)
         return 2
-    except Wrong as wrong:
-        if "q" not in options or wrong.status == 2:
-            reply.err(f"svcprop: {wrong}")
-        return wrong.status
+    except Wrong as error:
+        if "q" not in options or error.status == 2:
+            reply.err(f"svcprop: {error}")
+        return error.status
 
 
 def _wanted(text: str) -> tuple[str, ...]:
-    """The parts of a -p. Raises Usage, Wrong."""
+    """Split the argument of -p into its components. Raise `Usage` or `Wrong` if it is invalid."""
     from sunlab.smf.configd.fmri import COMPONENT
 
     parts = tuple(text.split("/"))
@@ -94,32 +96,38 @@ def _wanted(text: str) -> tuple[str, ...]:
 def _targets(
     startd: "Startd", operands: list[str], single: bool, options: dict[str, str], reply: "Reply"
 ) -> tuple[list[Target], bool]:
-    """What the operands mean, each once, and whether each meant something; with `single` no more than one thing."""
-    found: dict[Target, None] = {}
-    good = True
+    """Return the targets of the operands, each once, and whether every operand matched.
+
+    With `single`, an operand must not match more than one.
+    """
+    targets: dict[Target, None] = {}
+    all_matched = True
     for pattern in operands:
-        here = list(_meant(startd, pattern))
-        if len(here) > 1 and single:
-            listed = "".join(f"\n    {one}" for one in here)
+        matching = list(_meant(startd, pattern))
+        if len(matching) > 1 and single:
+            listed = "".join(f"\n    {target}" for target in matching)
             raise Wrong(f"Pattern '{pattern}' matches multiple instances:{listed}")
-        if not here:
-            good = False
+        if not matching:
+            all_matched = False
             if "q" not in options:
                 reply.err(f"svcprop: Pattern '{pattern}' doesn't match any entities")
-        found.update(dict.fromkeys(here))
-    return list(found), good
+        targets.update(dict.fromkeys(matching))
+    return list(targets), all_matched
 
 
 def _meant(startd: "Startd", pattern: str) -> Iterator[Target]:
-    """A service's full name means the service, else its instances are meant (SCF_WALK_EXPLICIT)."""
+    """Yield the targets of a pattern.
+
+    A service's full FMRI means the service; any other pattern means its instances (SCF_WALK_EXPLICIT).
+    """
     exact = parse(pattern) if not is_glob(pattern) else None
     if exact is not None:
         entity = startd.repository.find(exact)
         group, _, prop = pattern.partition(PROPERTIES)[2].partition("/")
-        there = entity is not None and (
+        exists = entity is not None and (
             not group or group in entity.groups and (not prop or prop in entity.groups[group].props)
         )
-        if entity is not None and there:
+        if entity is not None and exists:
             yield Target(entity, group, prop)
         return
     for service in startd.repository.services.values():
@@ -133,7 +141,7 @@ def _meant(startd: "Startd", pattern: str) -> Iterator[Target]:
 
 
 def _view(entity: Entity, options: dict[str, str]) -> Groups:
-    """Raises Wrong."""
+    """Return the groups that the options select. Raise `Wrong` if the snapshot does not exist."""
     if isinstance(entity, Service):
         if "s" in options:
             raise Wrong("Only instances have snapshots.")
@@ -144,15 +152,17 @@ def _view(entity: Entity, options: dict[str, str]) -> Groups:
         return entity.current()
     if "s" not in options:
         return entity.running()
-    taken = entity.snapshots.get(options["s"])
-    if taken is None:
+    snapshot = entity.snapshots.get(options["s"])
+    if snapshot is None:
         raise Wrong("No such snapshot.")
-    # Groups that do not persist are found by name beside the snapshot, and are not listed with it.
-    return compose(taken.instance, taken.service)
+    # Non-persistent groups are not listed with a snapshot, but can be requested by name.
+    return compose(snapshot.instance, snapshot.service)
 
 
 class Told:
-    """The form of what is printed: properties are typed once a whole group has been printed, or several entities."""
+    """Prints properties. Names and types are included if there are several entities, or once a whole group has been
+    printed.
+    """
 
     def __init__(
         self, options: dict[str, str], wanted: list[tuple[str, ...]], count: int, caller: Caller, reply: "Reply"
@@ -166,7 +176,7 @@ class Told:
         self.good = True
 
     def show(self, target: Target) -> None:
-        """Raises Usage, Wrong."""
+        """Print a target. Raise `Usage` or `Wrong` if it cannot be printed with these options."""
         if target.prop:
             if self.wanted:
                 raise Usage("The -p option cannot be used with property operands.")
@@ -226,9 +236,9 @@ class Told:
             if self.wanted:
                 raise Wrong("Permission denied.")
             shown = Prop(shown.type, ())
-        told = " ".join(shell_quoted(v) for v in shown.values)
-        where = f"{entity.fmri}{PROPERTIES}{name}/{prop}" if self.full else f"{name}/{prop}"
-        self.reply.out(f"{where} {shown.type} {told}" if self.typed else told)
+        text = " ".join(shell_quoted(v) for v in shown.values)
+        path = f"{entity.fmri}{PROPERTIES}{name}/{prop}" if self.full else f"{name}/{prop}"
+        self.reply.out(f"{path} {shown.type} {text}" if self.typed else text)
 
 
 def _kind(entity: Entity) -> str:
@@ -238,39 +248,42 @@ def _kind(entity: Entity) -> str:
 # --- waiting
 
 
-def _wait(startd: "Startd", targets: list[Target], told: Told) -> int:
-    """-w: answered when the group, of the entity itself, is next written. Raises Wrong."""
+def _wait(startd: "Startd", targets: list[Target], printer: Told) -> int:
+    """Handle -w: hold back the reply until the entity's own group is next written.
+
+    Raise `Wrong` if the target is unsuitable.
+    """
     if not targets:
         return 1
     target = targets[0]
-    asked = [*(p for p in (target.group, target.prop) if p), *(told.wanted[0] if told.wanted else ())]
-    if not asked:
+    components = [*(p for p in (target.group, target.prop) if p), *(printer.wanted[0] if printer.wanted else ())]
+    if not components:
         article = "an instance" if isinstance(target.entity, Instance) else "a service"
         raise Wrong(f"Cannot wait for {article}.", 2)
-    if len(asked) > 2:
+    if len(components) > 2:
         raise Wrong(
             "-p cannot be used with property FMRIs."
             if target.prop
-            else f'-p argument "{"/".join(asked[1:])}" has too many components for property group {target}.',
+            else f'-p argument "{"/".join(components[1:])}" has too many components for property group {target}.',
             2,
         )
-    group = target.entity.groups.get(asked[0])
-    if group is None or (len(asked) > 1 and asked[1] not in group.props):
+    group = target.entity.groups.get(components[0])
+    if group is None or (len(components) > 1 and components[1] not in group.props):
         raise Wrong("Not found.")
 
     def answer(reply: "Reply") -> int:
-        there = startd.repository.find(target.entity.fmri) is target.entity
-        now = target.entity.groups.get(asked[0]) if there else None
-        told.reply = reply
-        if now is None or (len(asked) > 1 and asked[1] not in now.props):
-            told.absent("Not found.")
-        elif len(asked) > 1:
-            told.property(target.entity, asked[0], now, asked[1])
+        exists = startd.repository.find(target.entity.fmri) is target.entity
+        now = target.entity.groups.get(components[0]) if exists else None
+        printer.reply = reply
+        if now is None or (len(components) > 1 and components[1] not in now.props):
+            printer.absent("Not found.")
+        elif len(components) > 1:
+            printer.property(target.entity, components[0], now, components[1])
         else:
-            told.group(target.entity, asked[0], now)
-        return 0 if told.good else 1
+            printer.group(target.entity, components[0], now)
+        return 0 if printer.good else 1
 
-    told.reply.waiting = Waiting(target.entity, asked[0], group, answer)
+    printer.reply.waiting = Waiting(target.entity, components[0], group, answer)
     return 0
 
 
@@ -278,13 +291,16 @@ def _wait(startd: "Startd", targets: list[Target], told: Told) -> int:
 
 
 def _layers(entity: Entity, wanted: list[tuple[str, ...]], layer: str, reply: "Reply") -> int:
-    """-l: with the layer that set it, once for every layer (Solaris 11.4)."""
+    """Handle -l: print each value once for every layer that sets it, with the layer's name (Solaris 11.4)."""
     from sunlab.smf.editor.layer import layered
 
     shown = False
-    for one in layered(entity):
-        if (not wanted or (one.group, one.prop) in wanted or (one.group,) in wanted) and layer in ("all", one.layer):
+    for entry in layered(entity):
+        if (not wanted or (entry.group, entry.prop) in wanted or (entry.group,) in wanted) and layer in (
+            "all",
+            entry.layer,
+        ):
             shown = True
-            told = " ".join(shell_quoted(v) for v in one.value.values)
-            reply.out(f"{one.group}/{one.prop} {one.value.type} {one.layer} {told}".rstrip())
+            text = " ".join(shell_quoted(v) for v in entry.value.values)
+            reply.out(f"{entry.group}/{entry.prop} {entry.value.type} {entry.layer} {text}".rstrip())
     return 0 if shown else 1

@@ -1,4 +1,4 @@
-"""svcs(1): what there is and how it is, in columns, in full (-l) or explained (-x)."""
+"""svcs(1): lists instances and their states in columns, in detail (-l) or with explanations (-x)."""
 
 import os
 import time
@@ -45,13 +45,13 @@ NEXT_COLUMNS = {"n", "sn", "nsta", "nstate"}
 
 
 class Row(NamedTuple):
-    """An instance with what its columns need."""
+    """An instance with the values for its columns."""
 
     instance: Instance
     state: str
     next: str
     since: float
-    iso: bool  # the platform shows times as dates and times
+    iso: bool  # the platform prints ISO 8601 timestamps
     zone: str
 
     def starred(self, columns: list[str]) -> str:
@@ -79,7 +79,12 @@ def stime(moment: float, iso: bool) -> str:
     if iso:
         return time.strftime("%Y-%m-%dT%H:%M:%S", time.localtime(moment))
     age = time.time() - moment
-    form = "%k:%M:%S" if 0 <= age < 86400 else "%b_%d  " if 0 <= age < 360 * 86400 else "%Y    "
+    if 0 <= age < 86400:
+        form = "%k:%M:%S"
+    elif 0 <= age < 360 * 86400:
+        form = "%b_%d  "
+    else:
+        form = "%Y    "
     return time.strftime(form, time.localtime(moment))
 
 
@@ -115,11 +120,11 @@ COLUMNS: dict[str, tuple[str, int, Callable[[Row, list[str]], str]]] = {
 }
 
 
-CUT = ("inst", "scope")  # columns that sprint_instance() and sprint_scope() cut, with no blank after them
+CUT = ("inst", "scope")  # sprint_instance() and sprint_scope() truncate these, with no space after them
 
 
 class Wrong(Exception):
-    """An option's value that svcs dies of; the text is for stderr."""
+    """An option has a value that makes svcs fail. The message is printed on stderr."""
 
 
 def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
@@ -131,11 +136,11 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
         reply.out(f"{usage}\n{SVCS}")
         return 0
     try:
-        found, operands = split(request.args, "aHpvdDlxLno:s:S:R:" + ("Zz:" if zones else ""))
-    except Usage as wrong:
-        reply.err(f"svcs: {wrong}\n{usage}")
+        pairs, operands = split(request.args, "aHpvdDlxLno:s:S:R:" + ("Zz:" if zones else ""))
+    except Usage as error:
+        reply.err(f"svcs: {error}\n{usage}")
         return 2
-    options = flags(found)
+    options = flags(pairs)
     if _contradict(options, operands):
         reply.err(usage)
         return 2
@@ -146,23 +151,23 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
     if "n" in options:
         from sunlab.smf.editor import notify
 
-        instances, good = each(startd.repository, operands, reply, "svcs")
+        instances, success = each(startd.repository, operands, reply, "svcs")
         for line in [text for i in instances for text in notify.listed(i, notify.SETS["all"])]:
             reply.out(line)
-        return 0 if good else 1
+        return 0 if success else 1
     if "l" in options or "L" in options:
         return _full(startd, operands, options, reply)
     if "a" in options and operands:
         reply.err("svcs: -a ignored when used with arguments.")
     try:
-        return _table(startd, operands, options, found, reply)
-    except Wrong as wrong:
-        reply.err(f"svcs: {wrong}")
+        return _table(startd, operands, options, pairs, reply)
+    except Wrong as error:
+        reply.err(f"svcs: {error}")
         return 1
 
 
 def _contradict(options: dict[str, str], operands: list[str]) -> bool:
-    """Options that main() of svcs.c does not take together, or without an operand."""
+    """Return whether main() of svcs.c rejects this combination of options, or these options without an operand."""
     kinds = [o for o in "dDlxLn" if o in options]
     if len(kinds) > 1 or (kinds and set(options) & {"a", "R", "s", "S"}) or {"z", "Z"} <= set(options):
         return True
@@ -172,7 +177,7 @@ def _contradict(options: dict[str, str], operands: list[str]) -> bool:
 
 
 def _full(startd: "Startd", operands: list[str], options: dict[str, str], reply: "Reply") -> int:
-    instances, good = each(startd.repository, operands, reply, "svcs")
+    instances, success = each(startd.repository, operands, reply, "svcs")
     if "L" in options:
         if not operands:
             instances = list(startd.repository.instances())
@@ -184,20 +189,20 @@ def _full(startd: "Startd", operands: list[str], options: dict[str, str], reply:
                 reply.out("")
             for text in listing.full(startd, instance, options):
                 reply.out(text)
-    return 0 if good else 1
+    return 0 if success else 1
 
 
 def _table(
-    startd: "Startd", operands: list[str], options: dict[str, str], found: list[tuple[str, str]], reply: "Reply"
+    startd: "Startd", operands: list[str], options: dict[str, str], pairs: list[tuple[str, str]], reply: "Reply"
 ) -> int:
-    order = _orders(found)
-    restarters = _restarters(startd, found)
+    order = _orders(pairs)
+    restarters = _restarters(startd, pairs)
     columns = _columns(options)
     if not order and ("o" not in options or startd.platform.sorts_chosen_columns):
         order = [(c, False) for c in ("state", "stime", "fmri")]
-    good = True
+    success = True
     if operands:
-        instances, good = each(startd.repository, operands, reply, "svcs")
+        instances, success = each(startd.repository, operands, reply, "svcs")
     else:
         instances = [i for i in startd.repository.instances() if {"a", "R"} & set(options) or _listed(i)]
     if restarters:
@@ -205,7 +210,7 @@ def _table(
     if "d" in options:
         shown: list[Instance] = []
         for instance in instances:
-            good = listing.dependencies(startd, instance, shown, good)
+            success = listing.dependencies(startd, instance, shown, success)
         instances = _unique(shown)
     elif "D" in options:
         dependents = listing.Dependents(startd)
@@ -222,24 +227,24 @@ def _table(
     for line in rows:
         table.append("".join([_cell(line, c, columns) for c in columns]).rstrip())
         if "p" in options:
-            for pid, began, name in processes(startd, line.instance):
-                table.append(f"               {stime(began, line.iso):<8}   {pid:6d} {name}")
+            for pid, start_time, name in processes(startd, line.instance):
+                table.append(f"               {stime(start_time, line.iso):<8}   {pid:6d} {name}")
     if table:
         reply.out("\n".join(table))
-    return 0 if good else 1
+    return 0 if success else 1
 
 
-def _orders(found: list[tuple[str, str]]) -> list[tuple[str, bool]]:
-    """(column, descending) of every -s and -S, the most significant first. Raises Wrong."""
-    order = [(text.lower(), name == "-S") for name, text in found if name in ("-s", "-S")]
-    for name, text in found:
+def _orders(pairs: list[tuple[str, str]]) -> list[tuple[str, bool]]:
+    """Return (column, descending) for each -s and -S, most significant first. Raise `Wrong` for an unknown column."""
+    order = [(text.lower(), name == "-S") for name, text in pairs if name in ("-s", "-S")]
+    for name, text in pairs:
         if name in ("-s", "-S") and text.lower() not in COLUMNS:
             raise Wrong(f'Unrecognized sort column "{text}".')
     return order
 
 
 def _columns(options: dict[str, str]) -> list[str]:
-    """Raises Wrong."""
+    """Return the columns to print. Raise `Wrong` for an unknown column."""
     default = ("zone," if "Z" in options else "") + (
         "state,nstate,stime,ctid,fmri" if "v" in options else "state,stime,fmri"
     )
@@ -250,10 +255,13 @@ def _columns(options: dict[str, str]) -> list[str]:
     return [c.lower() for c in chosen]
 
 
-def _restarters(startd: "Startd", found: list[tuple[str, str]]) -> list[Fmri]:
-    """Of every -R: a whole FMRI of an instance, with or without svc:/. Raises Wrong."""
+def _restarters(startd: "Startd", pairs: list[tuple[str, str]]) -> list[Fmri]:
+    """Return the restarters of all -R options.
+
+    Each must be an instance's full FMRI, with or without svc:/; otherwise raise `Wrong`.
+    """
     wanted = []
-    for text in [text for name, text in found if name == "-R"]:
+    for text in [text for name, text in pairs if name == "-R"]:
         name = parse(text if text.startswith("svc:") else f"svc:/{text}")
         if name is None or not is_valid_fmri(text, startd.platform.dotted_names):
             raise Wrong(f'Restarter FMRI "{text}" is invalid.')
@@ -264,7 +272,7 @@ def _restarters(startd: "Startd", found: list[tuple[str, str]]) -> list[Fmri]:
 
 
 def _restarter(instance: Instance) -> Optional[Fmri]:
-    """Instances without one are svc.startd's."""
+    """Return the instance's restarter, which is svc.startd by default."""
     return parse(first(instance.current(), "general", "restarter") or MASTER)
 
 
@@ -273,14 +281,14 @@ def _unique(instances: Iterable[Instance]) -> list[Instance]:
 
 
 def _listed(instance: Instance) -> bool:
-    """Without -a: enabled, permanently or for now."""
+    """Return whether the instance is listed without -a: it is enabled, persistently or temporarily."""
     return any(first(instance.groups, g, "enabled") == "true" for g in ("general", "general_ovr"))
 
 
 def _cell(line: Row, column: str, columns: list[str]) -> str:
-    """With the blank behind it, which one that was cut has not got."""
-    _, width, told = COLUMNS[column]
-    text = told(line, columns)
+    """Format a cell with its trailing space. A truncated cell has none."""
+    _, width, format_value = COLUMNS[column]
+    text = format_value(line, columns)
     if column in CUT:
         return f"{text:<{width}} "[: width + 1]
     return (text.rjust(-width) if width < 0 else text.ljust(width)) + " "
@@ -304,8 +312,8 @@ def _rank(state: str) -> float:
 
 
 def processes(startd: "Startd", instance: Instance) -> list[tuple[int, float, str]]:
-    """(pid, start in seconds of the epoch, name) of the members of the instance's contracts."""
-    found = []
+    """Return (pid, start time in seconds since the epoch, name) for each member of the instance's contracts."""
+    members = []
     for contract in values(instance.groups, "restarter", "contract"):
         for pid in sorted(startd.contracts.members(int(contract))):
             try:
@@ -315,6 +323,8 @@ def processes(startd: "Startd", instance: Instance) -> list[tuple[int, float, st
                 continue
             name = text[text.index("(") + 1 : text.rindex(")")]
             rest = text[text.rindex(")") + 2 :].split()
-            began = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) + int(rest[19]) / os.sysconf("SC_CLK_TCK")
-            found.append((pid, began, "<defunct>" if rest[0] == "Z" else name))
-    return found
+            start_time = (
+                time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) + int(rest[19]) / os.sysconf("SC_CLK_TCK")
+            )
+            members.append((pid, start_time, "<defunct>" if rest[0] == "Z" else name))
+    return members

@@ -1,6 +1,8 @@
-"""svcadm -s: is an instance where it is wanted, and can it still get there? (svcadm.c wait_fmri_*, synch.c).
+"""svcadm -s: checks whether an instance has reached the requested state, and whether it still can (svcadm.c
+wait_fmri_*, synch.c).
 
-Solaris 11.4's svcadm(8) has -s also for restart, refresh, clear and mark: until the restarter has done it.
+On Solaris 11.4, svcadm(8) also accepts -s for restart, refresh, clear and mark, and waits until the restarter has
+finished the action.
 """
 
 import os
@@ -18,14 +20,15 @@ if TYPE_CHECKING:
     from sunlab.smf.request import Reply, Request
 
 WAIT = -1
-ITSELF = 3  # the instance cannot get there
+ITSELF = 3  # the instance itself cannot reach the state
 DEPENDENCIES = 4
 
 
 def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
-    """args: enable, disable, restart, refresh, clear or the state of mark, and the operands.
+    """Check the instances once. Return the exit status 0, 3 or 4, or -1 if the client must check again.
 
-    Status 0, 3, 4, or -1: look again.
+    The first argument is enable, disable, restart, refresh, clear or the state given to mark. The others are the
+    operands.
     """
     wanted = request.args[0]
     statuses = []
@@ -33,9 +36,9 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
         for instance in find(startd.repository, pattern):
             unit = startd.machine.units.get(str(instance.fmri))
             moving = unit is not None and unit.moving
-            status, why = judge(Potential(startd.repository), instance, wanted, moving)
-            if why:
-                reply.err("svcadm: " + why.replace("%", f'"{instance.fmri}"'))
+            status, message = judge(Potential(startd.repository), instance, wanted, moving)
+            if message:
+                reply.err("svcadm: " + message.replace("%", f'"{instance.fmri}"'))
             statuses.append(status)
     failed = [s for s in statuses if s > 0]
     if failed:
@@ -44,7 +47,7 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
 
 
 def judge(potential: "Potential", instance: Instance, wanted: str, moving: bool) -> tuple[int, str]:
-    """The status, and what to say; % stands for the instance."""
+    """Return the status for one instance, and a message in which % stands for the instance."""
     state = first(instance.groups, "restarter", "state")
     if wanted not in ("enable", "disable"):
         if moving or state == "uninitialized":
@@ -74,7 +77,10 @@ def judge(potential: "Potential", instance: Instance, wanted: str, moving: bool)
 
 
 class Potential:
-    """May instances still come online without an administrator? An absent service may yet be made: there is hope."""
+    """Decides whether instances can still come online without an administrator.
+
+    An absent service does not rule that out, because it may yet be created.
+    """
 
     def __init__(self, repository: Repository) -> None:
         self.repository = repository
@@ -88,7 +94,10 @@ class Potential:
         )
 
     def of_restarter(self, instance: Instance) -> bool:
-        """Unlike a dependency, a restarter that is absent is hopeless."""
+        """Return whether the instance's restarter can run.
+
+        Unlike an absent dependency, an absent restarter rules that out.
+        """
         name = parse(first(instance.current(), "general", "restarter") or MASTER)
         restarter = self.repository.find(name) if name is not None else None
         if isinstance(restarter, Service):
@@ -103,8 +112,8 @@ class Potential:
         view = instance.running()
         grouping = first(view, name, "grouping")
         entities = values(view, name, "entities")
-        verdicts = [self._entity(entity, grouping, seen) for entity in entities]
-        return any(verdicts) or not verdicts if grouping == "require_any" else all(verdicts)
+        results = [self._entity(entity, grouping, seen) for entity in entities]
+        return any(results) or not results if grouping == "require_any" else all(results)
 
     def _entity(self, entity: str, grouping: str, seen: frozenset[str]) -> bool:
         exclude = grouping == "exclude_all"
@@ -113,13 +122,13 @@ class Potential:
             path = entity[len(FILE) :] if entity.startswith(FILE) else entity[len("file:") :].replace("//", "/", 1)
             return os.path.exists(path) != exclude
         name = parse(entity)
-        found = self.repository.find(name) if name is not None else None
-        if found is None:
+        target = self.repository.find(name) if name is not None else None
+        if target is None:
             return not exclude
-        if isinstance(found, Instance):
-            return self._instance(found, exclude, optional, seen)
-        verdicts = [self._instance(one, exclude, optional, seen) for one in found.instances.values()]
-        return all(verdicts) if exclude else any(verdicts) or (optional and not verdicts)
+        if isinstance(target, Instance):
+            return self._instance(target, exclude, optional, seen)
+        results = [self._instance(instance, exclude, optional, seen) for instance in target.instances.values()]
+        return all(results) if exclude else any(results) or (optional and not results)
 
     def _instance(self, instance: Instance, exclude: bool, optional: bool, seen: frozenset[str]) -> bool:
         state = first(instance.groups, "restarter", "state")

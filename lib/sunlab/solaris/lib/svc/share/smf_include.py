@@ -1,6 +1,6 @@
-"""What SMF methods written in Python share on Solaris 11.4 (smf_method(7)): statuses, and a main that calls a method.
+"""Support for SMF methods written in Python on Solaris 11.4 (smf_method(7)): exit statuses and a main function.
 
-A method file ends with `smf_include.smf_main()`: it calls the function start, stop or refresh of that file.
+A method file ends with `smf_include.smf_main()`, which calls that file's function start, stop or refresh.
 """
 
 import os
@@ -19,7 +19,7 @@ SMF_EXIT_TEMP_TRANSIENT = 102
 
 
 def smf_main() -> None:
-    """Call the main module's function for the method asked for, and exit with what it returns (None: 0)."""
+    """Call the main module's function for the requested method, and exit with its return value, or 0 for None."""
     wanted = os.environ.get("SMF_METHOD") or (sys.argv[1] if len(sys.argv) > 1 else "")
     act = getattr(sys.modules["__main__"], wanted, None)
     if act is None:
@@ -29,6 +29,6 @@ def smf_main() -> None:
 
 
 def smf_method_exit(code: int, short_reason: str, reason: str) -> None:
-    """Say why in the instance's comment and exit with `code`."""
+    """Record the reason in the instance's comment, and exit with `code`."""
     include = '. /lib/svc/share/smf_include.sh; smf_method_exit "$0" "$1" "$2"'
     sys.exit(subprocess.run(["/sbin/sh", "-c", include, str(code), short_reason, reason], check=False).returncode)
