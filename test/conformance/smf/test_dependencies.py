@@ -1,4 +1,4 @@
-"""Dependencies: what an instance waits for, and who stops with whom (smf(7), startd/graph.c)."""
+"""Dependencies: when an instance may start, and which dependents stop with it (smf(7), startd/graph.c)."""
 
 import pytest
 
@@ -13,7 +13,7 @@ def starts(host: Target, name: str) -> int:
 
 
 def settled(host: Target, *names: str) -> None:
-    """None of them is in transition, and no event is left: a refresh of each is through."""
+    """Wait until none of these instances is in transition."""
     for name in names:
         host.until(f'[ "`svcprop -p restarter/next_state {fmri(name)}`" = none ]')
 
@@ -22,7 +22,7 @@ def needs(*names: str, grouping: str = "require_all", restart_on: str = "none") 
     return depends("needs", *(fmri(n) for n in names), grouping=grouping, restart_on=restart_on)
 
 
-# ---- what satisfies a group
+# ---- satisfying dependencies
 
 
 @both
@@ -203,7 +203,7 @@ def test_a_grouping_that_is_none_is_maintenance(host: Target, service: Make) -> 
     assert host.do(f"svcprop -p restarter/auxiliary_state {fmri(name)}") == "invalid_dependency\n"
 
 
-# ---- who stops with whom
+# ---- stopping dependents
 
 
 def stop_provider(host: Target, name: str, cause: str) -> None:
@@ -280,7 +280,7 @@ def test_a_disable_leaves_dependents_with_none_or_error_up(host: Target, service
 
 
 def gated(name: str, gate: object) -> str:
-    """A transient service whose start or stop method runs until the file `gate` is there, and removes it."""
+    """Return a transient service whose start or stop method waits for the file `gate`, and then removes it."""
     waits = f"sh -c 'until test -f {gate}; do sleep 0.1; done; rm {gate}'"
     return "".join(method(one, waits if one == name else ":true") for one in ("start", "stop")) + duration("transient")
 

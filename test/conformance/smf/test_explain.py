@@ -1,4 +1,4 @@
-"""svcs -x: each reason, its message, paths and impact (svcs(1), cmd/svc/svcs/explain.c)."""
+"""svcs -x: the reasons, message codes, dependency paths and impact that it prints (svcs(1), cmd/svc/svcs/explain.c)."""
 
 import pytest
 
@@ -15,7 +15,7 @@ def needs(*names: str, grouping: str = "require_all") -> str:
 
 
 def reason(host: Target, name: str) -> str:
-    """What stands behind "Reason: ", and the message's code."""
+    """Return the text after "Reason: ", followed by the message code."""
     lines = host.do(f"svcs -x {fmri(name)}").splitlines()
     at = next(n for n, line in enumerate(lines) if line.startswith("Reason: "))
     return f"{lines[at][8:]} {lines[at + 1].rsplit('/', 1)[1]}"
@@ -65,7 +65,7 @@ def test_x_refuses_what_is_for_tables(host: Target, options: str) -> None:
 @both
 @row("EXPLAIN-MAINT-01", "explain.c, print_method_failure")
 @pytest.mark.parametrize(
-    ("start", "said"),
+    ("start", "expected"),
     [
         ("exit 95", "Start method exited with $SMF_EXIT_ERR_FATAL. SMF-8000-KS"),
         ("exit 100", "Start method exited with status 100. SMF-8000-KS"),
@@ -73,20 +73,23 @@ def test_x_refuses_what_is_for_tables(host: Target, options: str) -> None:
         ("kill -9 $$", "Start method failed repeatedly, last died on Killed (9). SMF-8000-KS"),
     ],
 )
-def test_a_failed_start_is_told_by_its_status(host: Target, service: Make, start: str, said: str) -> None:
+def test_a_failed_start_is_told_by_its_status(host: Target, service: Make, start: str, expected: str) -> None:
     name = service(transient(f"sh -c '{start}'"))
     host.reaches(name, "maintenance")
-    assert reason(host, name) == said
+    assert reason(host, name) == expected
 
 
 @row("EXPLAIN-MAINT-02", "explain.c, print_method_failure, other methods")
 def test_a_failed_refresh_is_a_method_that_failed(host: Target, service: Make) -> None:
-    for text, said in (("exit 95", "Method failed. SMF-8000-8Q"), ("exit 1", "Method failed repeatedly. SMF-8000-8Q")):
+    for text, expected in (
+        ("exit 95", "Method failed. SMF-8000-8Q"),
+        ("exit 1", "Method failed repeatedly. SMF-8000-8Q"),
+    ):
         name = service(daemon() + method("refresh", f"sh -c '{text}'"))
         host.reaches(name, "online")
         host.do(f"svcadm refresh {fmri(name)}")
         host.reaches(name, "maintenance")
-        assert reason(host, name) == said
+        assert reason(host, name) == expected
 
 
 @both
@@ -316,5 +319,5 @@ def test_x_of_what_an_administrator_disabled(host: Target, service: Make) -> Non
 def test_x_of_what_runs_has_no_impact(host: Target, service: Make) -> None:
     name = service(daemon())
     host.reaches(name, "online")
-    said = host.do(f"svcs -x {fmri(name)}")
-    assert " State: online since " in said and "Impact: None.\n" in said
+    output = host.do(f"svcs -x {fmri(name)}")
+    assert " State: online since " in output and "Impact: None.\n" in output

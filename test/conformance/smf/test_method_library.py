@@ -1,4 +1,4 @@
-"""The libraries that methods include: smf_include.sh and its Python twin (smf_method(7))."""
+"""The libraries that methods include: smf_include.sh and its Python equivalent (smf_method(7))."""
 
 from conformance.rows import both, illumos, row, solaris
 from conformance.smf.test_methods import said, transient

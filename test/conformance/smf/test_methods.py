@@ -1,4 +1,4 @@
-"""Methods: how they are run, and what their end means (smf_method(7), startd/method.c)."""
+"""Methods: how svc.startd runs them and interprets their results (smf_method(7), startd/method.c)."""
 
 import pytest
 
@@ -15,11 +15,11 @@ def aux(host: Target, name: str) -> str:
 
 
 def said(host: Target, name: str) -> list[str]:
-    """What the methods themselves wrote to the log."""
+    """Return the lines that the methods themselves wrote to the log."""
     return [line for line in host.log(name).splitlines() if not line.startswith("[ ")]
 
 
-# ---- how it is run
+# ---- execution
 
 
 @both
@@ -185,7 +185,7 @@ def test_a_token_that_means_nothing_is_maintenance_at_once(host: Target, service
     assert "Executing start method" not in host.log(name)
 
 
-# ---- what its end means
+# ---- exit statuses
 
 
 @both
@@ -296,7 +296,7 @@ def test_a_failing_refresh_is_maintenance_in_the_end(host: Target, service: Make
     assert host.log(name).count('Method "refresh" exited with status 1.') == 3
 
 
-# ---- time-outs
+# ---- timeouts
 
 
 @both

@@ -1,4 +1,4 @@
-"""What svccfg and svc.configd refuse, and when svc.startd takes up an instance that is made by hand."""
+"""Input that svccfg and svc.configd refuse, and when svc.startd begins to manage a manually created instance."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from conformance.target import PREFIX, QUIET, Make, Target, daemon, fmri, folder
 
 
 def batch(host: Target, *lines: str) -> str:
-    """The command that gives these lines to svccfg in a file."""
+    """Write these lines to a file, and return the command that runs svccfg on it."""
     path = folder("batch")
     host.put(str(path), "".join(line + "\n" for line in lines))
     return f"svccfg -f {path}; status=$?; rm {path}; exit $status"
@@ -22,7 +22,7 @@ def batch(host: Target, *lines: str) -> str:
 )
 def test_a_token_of_more_than_1024_bytes_ends_the_batch(host: Target, service: Make, fits: str, too_long: str) -> None:
     name = service(QUIET)
-    said = host.run(
+    result = host.run(
         batch(
             host,
             f"select {fmri(name)}",
@@ -32,7 +32,7 @@ def test_a_token_of_more_than_1024_bytes_ends_the_batch(host: Target, service: M
             "addpg never application",
         )
     )
-    assert said.status == 1 and "Input string too long, limit 1024" in said.out + said.err
+    assert result.status == 1 and "Input string too long, limit 1024" in result.out + result.err
     host.do(f"svcprop -q -c -p config/fits {fmri(name)}")
     for absent in ("config/long", "never"):
         host.fails(f"svcprop -q -c -p {absent} {fmri(name)}")

@@ -9,12 +9,12 @@ CRASHES = 20  # enough for every platform's rule of restarting too quickly
 
 
 def value(host: Target, name: str, prop: str) -> str:
-    """A property of the restarter's view, by svcprop."""
+    """Read a property of the instance with svcprop."""
     return host.do(f"svcprop -p {prop} {fmri(name)}").strip()
 
 
 def kill_members(host: Target, name: str, sig: str = "KILL") -> None:
-    """Kill what `svcs -p` lists of it."""
+    """Kill the processes that `svcs -p` lists for the instance."""
     host.do(f"kill -{sig} `svcs -Hp {fmri(name)} | sed 1d | awk '{{ print $2 }}'`")
 
 
@@ -24,7 +24,7 @@ def told(host: Target, name: str, text: str) -> None:
 
 
 def typed(name: str, **properties: str) -> str:
-    """A framework group of integers."""
+    """Return the XML of a framework group with integer properties."""
     found = "".join(f"<propval name='{k}' type='integer' value='{v}'/>" for k, v in properties.items())
     return f"<property_group name='{name}' type='framework'>{found}</property_group>"
 

@@ -1,4 +1,4 @@
-"""svcadm: what it writes, says and exits with (svcadm(8), cmd/svc/svcadm)."""
+"""svcadm: its effects, messages and exit statuses (svcadm(8), cmd/svc/svcadm)."""
 
 import pytest
 
@@ -251,7 +251,7 @@ def test_t_is_not_for_degraded_and_other_states_are_usage_errors(host: Target, s
 
 @row("SVCADM-V-02", "svcadm.c, -v")
 @pytest.mark.parametrize(
-    ("command", "said"),
+    ("command", "expected"),
     [
         ("enable", "% enabled."),
         ("disable -t", "% temporarily disabled."),
@@ -261,10 +261,10 @@ def test_t_is_not_for_degraded_and_other_states_are_usage_errors(host: Target, s
         ("mark maintenance", "Action maint_on set for %."),
     ],
 )
-def test_v_has_a_sentence_for_each_action(host: Target, service: Make, command: str, said: str) -> None:
+def test_v_has_a_sentence_for_each_action(host: Target, service: Make, command: str, expected: str) -> None:
     name = service(daemon())
     host.reaches(name, "online")
-    assert host.do(f"svcadm -v {command} {fmri(name)}") == said.replace("%", fmri(name)) + "\n"
+    assert host.do(f"svcadm -v {command} {fmri(name)}") == expected.replace("%", fmri(name)) + "\n"
 
 
 @illumos
@@ -356,9 +356,9 @@ def test_illumos_has_no_t_capital(host: Target, service: Make) -> None:
 @both
 @row("SVCADM-MILESTONE-01", "svcadm.c, validate_milestone")
 def test_what_is_no_milestone_is_a_usage_error(host: Target) -> None:
-    said = host.fails("svcadm milestone network", 2)
-    assert said.startswith('"network" is not a valid major milestone.\nUsage: svcadm milestone [-d] <milestone>\n')
-    assert "\tsvc:/milestone/multi-user-server:default\n" in said
+    stderr = host.fails("svcadm milestone network", 2)
+    assert stderr.startswith('"network" is not a valid major milestone.\nUsage: svcadm milestone [-d] <milestone>\n')
+    assert "\tsvc:/milestone/multi-user-server:default\n" in stderr
     assert host.fails("svcadm milestone", 2).startswith("Usage: svcadm milestone")
 
 

@@ -1,4 +1,4 @@
-"""svcbundle(8), which Solaris 11 has and illumos has not."""
+"""svcbundle(8), which exists on Solaris 11 but not on illumos."""
 
 from conformance.rows import illumos, row, solaris
 from conformance.target import Target

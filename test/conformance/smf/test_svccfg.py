@@ -52,7 +52,7 @@ def test_a_file_that_is_not_there_is_said(host: Target) -> None:
 
 @row("SVCCFG-LANG-05", "svccfg.y, unknown_cmd and errors")
 @pytest.mark.parametrize(
-    ("command", "said"),
+    ("command", "expected"),
     [
         ("frobnicate", 'Unknown command "frobnicate".'),
         ("addpg one", "Syntax error."),
@@ -61,8 +61,8 @@ def test_a_file_that_is_not_there_is_said(host: Target) -> None:
         ("setprop a/b = astring: x y", "Syntax error."),
     ],
 )
-def test_what_is_no_command_is_said(host: Target, command: str, said: str) -> None:
-    assert host.fails(f"svccfg {command}") == f"svccfg: {said}\n"
+def test_what_is_no_command_is_said(host: Target, command: str, expected: str) -> None:
+    assert host.fails(f"svccfg {command}") == f"svccfg: {expected}\n"
 
 
 @row("SVCCFG-LANG-06", "svccfg.y, multi-line value lists")
@@ -99,7 +99,7 @@ def test_a_new_property_needs_a_type_and_an_existing_group(host: Target, service
 
 @row("SVCCFG-PROP-02", "lscf_setprop")
 @pytest.mark.parametrize(
-    ("command", "said"),
+    ("command", "expected"),
     [
         ("setprop x = astring: y", "Property names must contain a `/'."),
         ("setprop config/x = string: y", 'Unknown type "string:".'),
@@ -118,10 +118,12 @@ def test_a_new_property_needs_a_type_and_an_existing_group(host: Target, service
         ("delpropvalue config/ghost y", "No such property config/ghost."),
     ],
 )
-def test_each_mistake_with_a_property_has_its_sentence(host: Target, service: Make, command: str, said: str) -> None:
+def test_each_mistake_with_a_property_has_its_sentence(
+    host: Target, service: Make, command: str, expected: str
+) -> None:
     name = service(QUIET)
     host.do(change(name, "addpg config application", "setprop config/word = astring: a"))
-    assert host.fails(f"svccfg -s {fmri(name)} {command}") == f"svccfg: {said}\n"
+    assert host.fails(f"svccfg -s {fmri(name)} {command}") == f"svccfg: {expected}\n"
 
 
 @row("SVCCFG-PROP-03", "lscf_setprop, type of an existing property")
@@ -301,7 +303,9 @@ def test_dependencies_put_in_by_others_survive_a_delete(host: Target, service: M
 
 
 def change_after_a_refresh(host: Target, name: str) -> None:
-    """config/word is "old" in the running snapshot and "new" since. svc.startd takes the snapshot in its own time."""
+    """Set config/word to "old" in the running snapshot, and then to "new". svc.startd takes the snapshot
+    asynchronously, so wait for it.
+    """
     host.reaches(name, "online")
     host.do(change(name, "addpg config application", "setprop config/word = astring: old", "refresh"))
     host.until(f'[ "`svcprop -p config/word {fmri(name)}`" = old ]')
@@ -366,12 +370,12 @@ def test_what_is_exported_is_a_manifest_that_gives_the_same_service(host: Target
 @row("SVCCFG-EXPORT-02", "lscf_service_export")
 def test_an_instance_in_exports_operand_is_ignored_with_a_warning(host: Target, service: Make) -> None:
     name = service(QUIET)
-    said = host.run(f"svccfg export {fmri(name)}")
-    assert (said.status, said.err) == (
+    result = host.run(f"svccfg export {fmri(name)}")
+    assert (result.status, result.err) == (
         0,
         "svccfg: Only services may be exported; ignoring instance portion of argument.\n",
     )
-    assert "<create_default_instance enabled=" in said.out
+    assert "<create_default_instance enabled=" in result.out
 
 
 @row("SVCCFG-EXPORT-03", "lscf_service_export, > file")
@@ -410,7 +414,7 @@ def test_a_profile_says_what_is_enabled_and_can_be_applied(host: Target, service
     assert value(host, name, "config/word") == "two"
 
 
-# ---- what only one of the two has
+# ---- differences between the platforms
 
 
 @solaris

@@ -1,4 +1,4 @@
-"""svccfg import: what a manifest changes in a service that is there already; validate, inventory (svccfg(8))."""
+"""svccfg import, especially the upgrade of an existing service, and svccfg validate and inventory (svccfg(8))."""
 
 import pytest
 
@@ -7,15 +7,15 @@ from conformance.target import PREFIX, QUIET, Make, Target, change, daemon, fmri
 
 
 def reimport(host: Target, name: str, body: str, enabled: bool = True) -> str:
-    """Import another manifest of the same service; what svccfg said."""
+    """Import another manifest for the same service, and return svccfg's stderr."""
     host.put(f"/var/tmp/conf-{name}.xml", manifest(name, body, enabled))
-    said = host.run(f"svccfg import /var/tmp/conf-{name}.xml")
-    assert said.status == 0, said
-    return said.err
+    result = host.run(f"svccfg import /var/tmp/conf-{name}.xml")
+    assert result.status == 0, result
+    return result.err
 
 
 def customise(host: Target, name: str, *commands: str) -> None:
-    """Change properties of the service, and make the changes count."""
+    """Change properties of the service, and refresh its instance."""
     host.do(change(name, *commands, level="service"))
     host.do(f"svcadm refresh {fmri(name)}")
 
@@ -94,7 +94,7 @@ def test_a_group_that_the_manifest_drops_goes_unless_it_was_changed(host: Target
 
 @row("SVCCFG-IMPORT-11", "svccfg_libscf.c, process_old_pg, report_pg_diffs")
 @pytest.mark.parametrize(
-    ("commands", "after", "said"),
+    ("commands", "after", "expected"),
     [
         (["delpg config"], {"word": "two"}, "(property group config is missing)"),
         (["delprop config/word"], {"word": "two"}, '(property "config/word" is missing).'),
@@ -107,12 +107,12 @@ def test_a_group_that_the_manifest_drops_goes_unless_it_was_changed(host: Target
     ],
 )
 def test_each_conflict_has_its_sentence(
-    host: Target, service: Make, commands: list[str], after: dict[str, str], said: str
+    host: Target, service: Make, commands: list[str], after: dict[str, str], expected: str
 ) -> None:
     name = service(QUIET + group("config", word="one"))
     customise(host, name, *commands)
     body = group("config", **after) if after else group("config", word="one") + group("extra", a="theirs")
-    assert reimport(host, name, QUIET + body) == f"svccfg: Conflict upgrading svc:/{PREFIX}{name} {said}\n"
+    assert reimport(host, name, QUIET + body) == f"svccfg: Conflict upgrading svc:/{PREFIX}{name} {expected}\n"
 
 
 @both
@@ -176,8 +176,8 @@ def test_a_folder_is_counted_and_what_is_known_is_passed_over(host: Target, serv
     assert first == (0, "", "svccfg: Loaded 1 smf(7) service descriptions\n")
     assert host.run(f"SVCCFG_CHECKHASH=1 svccfg import {path}") == (0, "", "")
     host.put(f"{path}/b.xml", "<x/>")
-    said = host.run(f"svccfg import {path}; rm -r {path}")
-    assert said.err.splitlines() == [
+    result = host.run(f"svccfg import {path}; rm -r {path}")
+    assert result.err.splitlines() == [
         "svccfg: document has no DTD",
         "svccfg: Loaded 2 smf(7) service descriptions",
         "svccfg: 1 smf(7) service descriptions failed to load",
@@ -187,7 +187,7 @@ def test_a_folder_is_counted_and_what_is_known_is_passed_over(host: Target, serv
 @both
 @row("SVCCFG-IMPORT-15", "svccfg_xml.c, lxml_get_bundle_file")
 @pytest.mark.parametrize(
-    ("old", "new", "said"),
+    ("old", "new", "expected"),
     [
         ("</service>", "", "couldn't parse document"),
         ("<!DOCTYPE", "<!-- ", "couldn't parse document"),
@@ -201,10 +201,10 @@ def test_a_folder_is_counted_and_what_is_known_is_passed_over(host: Target, serv
         ("version='1'>", "version='1'><bogus/>", "Document is not valid."),
     ],
 )
-def test_what_is_no_manifest_is_said(host: Target, old: str, new: str, said: str) -> None:
+def test_what_is_no_manifest_is_said(host: Target, old: str, new: str, expected: str) -> None:
     path = folder("import15")
     host.put(str(path), manifest("never", QUIET).replace(old, new, 1))
-    assert host.fails(f"svccfg import {path}").splitlines()[-1] == f"svccfg: {said}"
+    assert host.fails(f"svccfg import {path}").splitlines()[-1] == f"svccfg: {expected}"
     host.do(f"rm {path}")
     host.fails(f"svcs -H {PREFIX}never")
 

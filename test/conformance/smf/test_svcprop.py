@@ -1,4 +1,4 @@
-"""svcprop: views, formats, words (svcprop(1), cmd/svc/svcprop)."""
+"""svcprop: views, output formats and messages (svcprop(1), cmd/svc/svcprop)."""
 
 import pytest
 
@@ -159,7 +159,7 @@ def test_several_values_are_separated_by_one_blank(host: Target, service: Make) 
 
 @row("SVCPROP-VALUE-03", "svcprop(1), Output Format; svcprop.c, quote_for_shell")
 @pytest.mark.parametrize(
-    ("raw", "told"),
+    ("raw", "expected"),
     [
         ("a;b", "a\\;b"),
         ("a&b", "a\\&b"),
@@ -176,10 +176,10 @@ def test_several_values_are_separated_by_one_blank(host: Target, service: Make) 
     ],
 )
 def test_what_the_bourne_shell_would_take_apart_gets_a_backslash(
-    host: Target, service: Make, raw: str, told: str
+    host: Target, service: Make, raw: str, expected: str
 ) -> None:
     name = service(daemon() + group("config", odd=raw))
-    assert host.do(f"svcprop -p config/odd {fmri(name)}") == f"{told}\n"
+    assert host.do(f"svcprop -p config/odd {fmri(name)}") == f"{expected}\n"
 
 
 @row("SVCPROP-VALUE-04", "svcprop.c, no values")
@@ -218,14 +218,14 @@ def test_the_property_that_is_named_last_is_printed_first(host: Target, service:
 
 @row("SVCPROP-SEVERAL-03", "svcprop.c, add_prop")
 @pytest.mark.parametrize(
-    ("operand", "said"),
+    ("operand", "expected"),
     [
         ("a/b/c", "svcprop: -p argument `a/b/c' has too many components.\nUsage: svcprop"),
         ("a/b=c", "svcprop: Invalid component name `b=c'.\n"),
     ],
 )
-def test_what_can_be_no_property_is_a_usage_error(host: Target, service: Make, operand: str, said: str) -> None:
-    assert host.fails(f"svcprop -p '{operand}' {fmri(service(BODY))}", 2).startswith(said)
+def test_what_can_be_no_property_is_a_usage_error(host: Target, service: Make, operand: str, expected: str) -> None:
+    assert host.fails(f"svcprop -p '{operand}' {fmri(service(BODY))}", 2).startswith(expected)
 
 
 @row("SVCPROP-OPERAND-01", "svcprop(1), operands")
@@ -294,7 +294,7 @@ def test_w_is_for_a_group_of_the_instance_itself_that_is_there(host: Target, ser
 def test_w_of_a_group_that_goes_or_changes(host: Target, service: Make) -> None:
     name = service(BODY)
     out = folder("wait4")
-    for change, said in (
+    for change, expected in (
         ("setprop own/a = astring: two", "own/a astring two\n"),
         ("delpg own", "svcprop: Not found.\n"),
     ):
@@ -304,8 +304,8 @@ def test_w_of_a_group_that_goes_or_changes(host: Target, service: Make) -> None:
             f"svccfg -s {fmri(name)} '{change}'"
         )
         host.until(f"test -s {out}.rc")
-        assert host.do(f"cat {out}") == said
-        assert host.do(f"cat {out}.rc; rm {out} {out}.rc") == ("0\n" if said.startswith("own") else "1\n")
+        assert host.do(f"cat {out}") == expected
+        assert host.do(f"cat {out}.rc; rm {out} {out}.rc") == ("0\n" if expected.startswith("own") else "1\n")
 
 
 @solaris

@@ -1,4 +1,4 @@
-"""svcs: what it lists, its columns, its words (svcs(1), cmd/svc/svcs)."""
+"""svcs: the instances that it lists, its columns and its messages (svcs(1), cmd/svc/svcs)."""
 
 import re
 
@@ -35,9 +35,9 @@ def test_an_unknown_column_is_named(host: Target) -> None:
 @both
 @row("SVCS-MATCH-01", "svcs.c, no match")
 def test_no_match_is_exit_1_and_the_header_is_printed(host: Target) -> None:
-    said = host.run(f"svcs {PREFIX}ghost")
-    assert (said.status, said.out.split()) == (1, ["STATE", "STIME", "FMRI"])
-    assert said.err == f"svcs: Pattern '{PREFIX}ghost' doesn't match any instances\n"
+    result = host.run(f"svcs {PREFIX}ghost")
+    assert (result.status, result.out.split()) == (1, ["STATE", "STIME", "FMRI"])
+    assert result.err == f"svcs: Pattern '{PREFIX}ghost' doesn't match any instances\n"
 
 
 @row("SVCS-MATCH-02", "svcs(1), -H")
@@ -197,7 +197,7 @@ def test_l_refuses_columns(host: Target) -> None:
     host.fails("svcs -l -o state svc:/system/svc/restarter:default", 2)
 
 
-# ---- more of tables
+# ---- more table options
 
 
 @row("SVCS-USAGE-02", "svcs.c, main")
@@ -206,15 +206,15 @@ def test_l_refuses_columns(host: Target) -> None:
     ["-l", "-d", "-D", "-l -H x", "-l -o fmri x", "-d -D x", "-l -d x", "-d -s fmri x", "-d -a x", "-l -R x y", "-z"],
 )
 def test_what_does_not_go_together_is_a_usage_error(host: Target, options: str) -> None:
-    said = host.run(f"svcs {options}")
-    assert (said.status, said.out) == (2, "") and said.err
+    result = host.run(f"svcs {options}")
+    assert (result.status, result.out) == (2, "") and result.err
 
 
 @row("SVCS-A-01", "svcs.c, -a")
 def test_a_with_operands_is_ignored_with_a_warning(host: Target, service: Make) -> None:
     name = service(daemon())
-    said = host.run(f"svcs -aHo fmri {fmri(name)}")
-    assert said == (0, f"{fmri(name)}\n", "svcs: -a ignored when used with arguments.\n")
+    result = host.run(f"svcs -aHo fmri {fmri(name)}")
+    assert result == (0, f"{fmri(name)}\n", "svcs: -a ignored when used with arguments.\n")
 
 
 @row("SVCS-MATCH-03", "svcs(1), abbreviations")
@@ -238,8 +238,8 @@ def test_what_abbreviates_a_name_and_what_does_not(host: Target, service: Make) 
 @row("SVCS-MATCH-04", "svcs(1), operands")
 def test_several_operands_are_listed_once_each_and_one_without_match_is_exit_1(host: Target, service: Make) -> None:
     name = service(daemon())
-    said = host.run(f"svcs -Ho fmri {fmri(name)} conf-{name} {PREFIX}ghost")
-    assert (said.status, said.out) == (1, f"{fmri(name)}\n")
+    result = host.run(f"svcs -Ho fmri {fmri(name)} conf-{name} {PREFIX}ghost")
+    assert (result.status, result.out) == (1, f"{fmri(name)}\n")
 
 
 @both
@@ -335,12 +335,12 @@ def test_what_is_excluded_is_no_dependency(host: Target, service: Make) -> None:
 def test_dependencies_that_are_no_services_or_not_there_are_left_out_and_exit_1(host: Target, service: Make) -> None:
     one = service(QUIET)
     name = service(depends("a", fmri(one)) + depends("f", "file://localhost/etc/passwd", kind="path") + QUIET)
-    said = host.run(f"svcs -Hdo fmri {fmri(name)}")
-    assert (said.status, said.out.split(), said.err) == (1, [fmri(one)], "")
-    said = host.run(f"svcs -Hd {fmri(service(depends('a', f'svc:/{PREFIX}ghost') + QUIET))}")
-    assert said == (1, "", "")
-    said = host.run(f"svcs -Hd {fmri(service(depends('a', fmri('ghost')) + QUIET))}")
-    assert said == (0, "", "")
+    result = host.run(f"svcs -Hdo fmri {fmri(name)}")
+    assert (result.status, result.out.split(), result.err) == (1, [fmri(one)], "")
+    result = host.run(f"svcs -Hd {fmri(service(depends('a', f'svc:/{PREFIX}ghost') + QUIET))}")
+    assert result == (1, "", "")
+    result = host.run(f"svcs -Hd {fmri(service(depends('a', fmri('ghost')) + QUIET))}")
+    assert result == (0, "", "")
 
 
 @row("SVCS-HELP-01", "svcs.c, print_help")

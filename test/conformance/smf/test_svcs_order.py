@@ -26,7 +26,7 @@ def test_what_is_no_column_cannot_be_sorted_by(host: Target, column: str) -> Non
 
 
 def in_three_states(host: Target, service: Make) -> list[str]:
-    """A failed, an online and a disabled service: the other way round than svcs sorts them."""
+    """Create a failed, an online and a disabled service, and return them in the reverse of svcs's sort order."""
     gone = service(QUIET)
     up = service(QUIET)
     bad = service(QUIET.replace(":true", "sh -c 'exit 95'", 1))

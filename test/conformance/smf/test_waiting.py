@@ -1,4 +1,6 @@
-"""svcadm -s of Solaris 11.4, which waits for more than enable and disable (svcadm(8); pkg(7)'s smf.py)."""
+"""svcadm -s on Solaris 11.4, which waits for other subcommands besides enable and disable (svcadm(8);
+pkg(7)'s smf.py).
+"""
 
 from conformance.rows import illumos, row, solaris
 from conformance.target import DAEMON, QUIET, Make, Target, daemon, duration, fmri, folder, method

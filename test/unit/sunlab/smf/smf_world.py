@@ -1,4 +1,4 @@
-"""A machine of svc.startd without a process or a clock, for the tests of its rules."""
+"""A harness that drives svc.startd's state machine without processes or a clock."""
 
 from typing import Mapping
 
@@ -33,7 +33,7 @@ def needs(*names: str, grouping: str = "require_all", restart_on: str = "none") 
 
 
 class World:
-    """A machine whose methods end when the test says so; `auto` ends them at once, well."""
+    """A state machine whose methods end when the test ends them. With `auto`, they succeed at once."""
 
     def __init__(
         self, throttle: Throttle = ILLUMOS, auto: bool = True, exits: Mapping[int, str] = platform.ILLUMOS.exits
@@ -65,7 +65,7 @@ class World:
         return self
 
     def done(self, code: int = 0, signal: int = 0, **more: bool) -> None:
-        """The oldest method in hand ends."""
+        """End the oldest running method."""
         order = self.pending.pop(0)
         self.feed(MethodDone(order.fmri, order.method, code, signal, **more))
 

@@ -1,4 +1,4 @@
-"""client.c prints what svc.startd answers, byte for byte, and leaves all but plain questions to client.py."""
+"""client.c prints svc.startd's reply byte for byte, and passes all but simple requests to client.py."""
 
 import json
 import socket

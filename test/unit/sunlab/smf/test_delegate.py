@@ -1,4 +1,4 @@
-"""Instances of another restarter: what svc.startd tells it and what it makes of its reports (smf_restarter(7))."""
+"""Delegated restarters: the events that svc.startd sends, and how it applies their reports (smf_restarter(7))."""
 
 from sunlab.smf.restarter.orders import Asked, Bound, Enabled, Removed, Reported, Tell, Unbound
 from sunlab.smf.restarter.spec import Spec
@@ -14,7 +14,10 @@ def told(world: World) -> list[str]:
 
 
 def bound(**specs: Spec) -> World:
-    """A world whose restarter `inetd` listens; every instance but that one and `plain…` is its."""
+    """Load instances and connect the restarter `inetd`.
+
+    It manages all of them except itself and those named `plain…`.
+    """
     world = World().load(
         inetd=Spec(),
         **{name: spec if name.startswith("plain") else spec._replace(restarter=OURS) for name, spec in specs.items()},

@@ -1,4 +1,4 @@
-"""Who stops with whom, and what administrators ask: svc.startd's rules (smf(7), svcadm(8))."""
+"""svc.startd's rules for stopping dependents and for administrative requests (smf(7), svcadm(8))."""
 
 from typing import Optional
 

@@ -1,4 +1,4 @@
-"""What the lab takes for a valid manifest is what libxml2 takes for one (service_bundle.dtd.1)."""
+"""The lab's DTD validation agrees with that of libxml2 (service_bundle.dtd.1)."""
 
 import random
 import subprocess
@@ -16,7 +16,7 @@ WORDS = ("true", "maybe", "require_all", "astring", "service", "")
 
 
 def valid(text: str, tmp_path: Path) -> bool:
-    """xmllint's verdict."""
+    """Return whether xmllint accepts the manifest."""
     path = tmp_path / "m.xml"
     path.write_text(text)
     done = subprocess.run(
@@ -35,23 +35,23 @@ def test_a_shipped_manifest_has_no_fault(path: Path) -> None:
     assert dtd.system_of(path.read_text()) == dtd.PATH
 
 
-def disturb(root: ElementTree.Element, chance: random.Random) -> None:
-    """One change that may or may not matter."""
-    element = chance.choice(list(root.iter()))
+def disturb(root: ElementTree.Element, rng: random.Random) -> None:
+    """Make one random change, which may or may not invalidate the manifest."""
+    element = rng.choice(list(root.iter()))
     children = list(element)
-    what = chance.randrange(6)
-    if what == 0 and children:
-        element.remove(chance.choice(children))
-    elif what == 1 and children:
+    mutation = rng.randrange(6)
+    if mutation == 0 and children:
+        element.remove(rng.choice(children))
+    elif mutation == 1 and children:
         element.append(children[0])
-    elif what == 2 and len(children) > 1:
+    elif mutation == 2 and len(children) > 1:
         element[:] = children[::-1]
-    elif what == 3 and element.attrib:
-        del element.attrib[chance.choice(list(element.attrib))]
-    elif what == 4 and element.attrib:
-        element.set(chance.choice(list(element.attrib)), chance.choice(WORDS))
+    elif mutation == 3 and element.attrib:
+        del element.attrib[rng.choice(list(element.attrib))]
+    elif mutation == 4 and element.attrib:
+        element.set(rng.choice(list(element.attrib)), rng.choice(WORDS))
     else:
-        element.set(chance.choice(["name", "delete", "override", "bogus"]), chance.choice(WORDS))
+        element.set(rng.choice(["name", "delete", "override", "bogus"]), rng.choice(WORDS))
 
 
 @pytest.mark.parametrize("seed", range(60))

@@ -1,4 +1,6 @@
-"""Manifests, what they become in the repository, and what an upgrade keeps (service_bundle(5), svccfg(8) import)."""
+"""The import of manifests into the repository, and the values that an upgrade keeps (service_bundle(5), svccfg(8)
+import).
+"""
 
 import re
 import subprocess

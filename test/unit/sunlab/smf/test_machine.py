@@ -1,4 +1,4 @@
-"""Starting, contracts, throttle: svc.startd's rules (svc.startd(8), smf(7))."""
+"""svc.startd's rules for starts, contract events and restart limits (svc.startd(8), smf(7))."""
 
 import pytest
 

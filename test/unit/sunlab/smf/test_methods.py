@@ -1,4 +1,4 @@
-"""What the end of a method means: svc.startd's rules (smf_method(7), svc.startd(8))."""
+"""svc.startd's rules for the results of methods (smf_method(7), svc.startd(8))."""
 
 from typing import Optional
 
@@ -14,7 +14,7 @@ from sunlab.smf.restarter.orders import (
 from sunlab.smf.restarter.spec import Spec
 from unit.sunlab.smf.smf_world import World, fmri, needs
 
-# --- methods' outcomes
+# --- method results
 
 
 def test_a_failing_start_is_retried_at_once_and_the_third_failure_is_maintenance() -> None:
@@ -144,7 +144,7 @@ def test_a_token_that_is_not_there_is_maintenance() -> None:
     assert (world.state("a"), world.aux("a")) == ("maintenance", "method_failed")
 
 
-# --- words
+# --- signal names
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""In which order a host that leaves for another milestone disables what does not belong there."""
+"""The order in which a change of milestone disables the instances outside it."""
 
 from sunlab.smf.milestone import leaves
 from sunlab.smf.restarter.spec import Spec
@@ -6,7 +6,7 @@ from unit.sunlab.smf.smf_world import World, fmri, needs
 
 
 def order_of(world: World) -> list[str]:
-    """Each step's instances; the world disables them before the next."""
+    """Disable the leaves step by step, and return the instances of each step."""
     steps = []
     outside = set(world.machine.units)
     while outside:

@@ -1,4 +1,4 @@
-"""FMRIs and patterns, tokens, values: the small pure parts of the lab's SMF."""
+"""The syntax of FMRIs, patterns, method tokens and property values in the lab's SMF."""
 
 from typing import Optional
 
