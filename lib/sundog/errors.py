@@ -46,7 +46,7 @@ class SundogError(Exception):
     def __str__(self) -> str:
         text = self.what
         if self.said:
-            text += f" (it said: {self.said})"
+            text += f" (output: {self.said})"
         if self.remedy:
             text += f"; {self.remedy}"
         return text

@@ -193,7 +193,7 @@ class Method:
 
         A missing coordinator is no error: a stop must work without one, and svc.startd knows the outcome anyway.
         """
-        output = f" (it said: {error.said})" if error is not None and error.said else ""
+        output = f" (output: {error.said})" if error is not None and error.said else ""
         known = {"known": self.known} if self.known else {}
         try:
             reply = self.coordinator.ask(

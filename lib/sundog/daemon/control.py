@@ -310,7 +310,7 @@ def most_connected() -> int:
 
 def refusal(error: SundogError) -> Answer:
     """An error as the control socket says it."""
-    said = f" (it said: {error.said})" if error.said else ""
+    said = f" (output: {error.said})" if error.said else ""
     return {**error.answer(), "error": error.what + said, **({"denied": True} if isinstance(error, Denied) else {})}
 
 

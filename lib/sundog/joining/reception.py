@@ -62,7 +62,7 @@ class Reception:
         except SundogError as error:
             self.tell(f"{address} is refused: {error}")
             connection.say(
-                ok=False, error=error.what + (f" (it said: {error.said})" if error.said else ""), remedy=error.remedy
+                ok=False, error=error.what + (f" (output: {error.said})" if error.said else ""), remedy=error.remedy
             )
         finally:
             self._talking.release()

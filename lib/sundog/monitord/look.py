@@ -106,7 +106,7 @@ def look(answers: Answers, order: Order, reserve: Optional[Reserve] = None) -> L
         if found.answer == GOOD and hasattr(kind, "keep"):
             return Looked(found, host.newest, known, lambda patient: kind.keep(patient, params))
     except SundogError as error:
-        found = Look(UNSURE, f"{error.what} (it said: {error.said})" if error.said else error.what)
+        found = Look(UNSURE, f"{error.what} (output: {error.said})" if error.said else error.what)
     except OSError as error:
         found = Look(UNSURE, f"{error.filename or 'it cannot be looked at'}: {error.strerror}")
     except Exception as error:  # noqa: BLE001 (a defect in one type must not end the looks at all others)

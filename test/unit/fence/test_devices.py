@@ -97,7 +97,7 @@ def test_what_ipmitool_says_becomes_an_error_with_what_to_do(ipmi: Any, err: str
         (
             "RAKP 2 message indicates an error : unauthorized name\nError: Unable to establish IPMI v2 / RMCP+ "
             "session\n",
-            r"rejects user sundog .* \(it said: RAKP 2 message indicates an error : unauthorized name",
+            r"rejects user sundog .* \(output: RAKP 2 message indicates an error : unauthorized name",
         ),
     ],
 )

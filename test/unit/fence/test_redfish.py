@@ -266,7 +266,7 @@ def test_a_controller_says_itself_why_it_refuses(device: Any, service: Service) 
     )
     with pytest.raises(
         LoginRefused,
-        match=r"does not let user sundog GET .* \(it said: status 403 The password must "
+        match=r"does not let user sundog GET .* \(output: status 403 The password must "
         r"be changed before access\.\)",
     ):
         device().status(5)

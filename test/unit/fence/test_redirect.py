@@ -90,6 +90,6 @@ def test_a_redirect_to_another_host_is_not(controller: Controller, device: Redfi
 
 def test_a_redirect_that_leads_to_another_one_is_a_refusal(controller: Controller, device: RedfishDevice) -> None:
     controller.to = "{}"
-    with pytest.raises(FenceFailed, match="refused GET /redfish/v1/Systems .it said: status 308"):
+    with pytest.raises(FenceFailed, match="refused GET /redfish/v1/Systems .output: status 308"):
         device.status(5)
     assert len(controller.asked) == 2

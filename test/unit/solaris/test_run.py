@@ -81,7 +81,7 @@ def test_no_descriptor_is_left_open() -> None:
 
 def test_a_failed_command_is_told_by_its_last_line() -> None:
     done = run(["/bin/sh", "-c", "echo first >&2; echo last >&2; exit 1"], timeout_s=10)
-    assert "failed with status 1 (it said: last)" in str(CommandFailed(done))
+    assert "failed with status 1 (output: last)" in str(CommandFailed(done))
 
 
 def test_a_command_without_its_interpreter_says_where_to_look(tmp_path: Path) -> None:

@@ -73,5 +73,5 @@ async def before(loop: asyncio.AbstractEventLoop, tell: Tell, step: Optional[Ste
 def _trouble(done: Done) -> str:
     if done.ok:
         return ""
-    said = f" (it said: {done.last_line})" if done.last_line else ""
+    said = f" (output: {done.last_line})" if done.last_line else ""
     return f"did not end within {WITHIN_S:g} s{said}" if done.timed_out else f"status {done.rc}{said}"

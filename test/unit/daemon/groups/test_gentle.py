@@ -114,7 +114,7 @@ def test_a_script_that_fails_is_told_and_stops_nothing(text: str, tmp_path: Any)
 
     play(scene, with_script(text, tmp_path / "script"))
     assert told[0][0] == "SCRIPT-FAILED"
-    assert "nowhere" in text or told[0][2].endswith("status 3 (it said: no space)")
+    assert "nowhere" in text or told[0][2].endswith("status 3 (output: no space)")
 
 
 def holding(stage: Stage, answer: Callable[[str], list[str]]) -> None:
