@@ -1,7 +1,7 @@
-"""Control requests to the coordinators of other nodes, over the sealed connection that also carries configurations.
+"""Sends control requests to the coordinators of other nodes, over the TLS connection that also carries configurations.
 
-Both ends prove the cluster's key, so a request has root's rights there: the asking host checks the user's. A request is
-sent at most once. The other end is daemon/answers/relay.py.
+Both ends prove that they have the cluster key, so a request runs with root's rights on the other node. The sending host
+must check the user's rights. A request is sent at most once. The server side is daemon/answers/relay.py.
 """
 
 import asyncio
@@ -24,31 +24,31 @@ REQUEST = hashlib.sha256(b"sundog: a control request follows").digest()
 LARGEST = MAX_MESSAGE_BYTES
 WITHIN_S = 5.0
 LONGEST_S = 25 * 3600.0
-#: The next link is tried beside the first when that has not connected by then.
+#: If a link has not connected after this time, the next link is tried in parallel.
 _NEXT_LINK_S = 0.25
-#: A dead host does not cost the whole limit of a long operation.
+#: Keeps a dead host from using up the whole timeout of a long operation.
 _CONNECTS_WITHIN_S = 10.0
 
 T = TypeVar("T")
 Opened = tuple[sealed.Ciphered, asyncio.StreamWriter]
-#: What a connection raises when it breaks or brings no JSON object.
+#: The errors of a connection that breaks or does not deliver a JSON object.
 BROKEN = (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, ValueError, RecursionError)
 
 
 class Unreachable(SundogError):
-    """No answer came from the node. The request may have been carried out."""
+    """The node did not answer. It may still have carried out the request."""
 
     code = "unreachable"
 
 
 class Older(Unreachable):
-    """The node runs a version that takes no requests from other nodes."""
+    """The node runs a version that accepts no requests from other nodes."""
 
     code = "older-version"
 
 
 class Peers:
-    """The nodes other than `name`. `members` gives those that the ledger has as joined."""
+    """Sends requests to the nodes other than `name`. `members` returns the nodes that the ledger lists as joined."""
 
     def __init__(
         self,
@@ -66,11 +66,15 @@ class Peers:
         return [node for node in self.cluster().nodes if node != self.name]
 
     def up(self) -> list[str]:
+        """Return the other nodes that have joined the cluster."""
         joined = set(self._members() if self._members else self.others())
         return [node for node in self.others() if node in joined]
 
     async def ask(self, node: str, request: Mapping[str, Any], within_s: float = WITHIN_S) -> Answer:
-        """Raises Unreachable, or Refused with the node's reason."""
+        """Send a request to one node and return its reply.
+
+        Raises `Unreachable`, or `Refused` with the node's reason.
+        """
         answer = await self._exchange(node, request, within_s)
         if answer.get("ok") is False:
             raise Refused.from_answer(answer, f"{node}: ")
@@ -79,26 +83,32 @@ class Peers:
     async def ask_all(
         self, request: Mapping[str, Any], nodes: Optional[Iterable[str]] = None, within_s: float = WITHIN_S
     ) -> dict[str, Answer]:
-        """Each node's answer. A failure has `"ok": false`, and `unreachable` and `older` where they apply."""
+        """Send a request to several nodes, by default all others, and return each node's reply.
+
+        A failure has `"ok": false`, and the keys `unreachable` and `older` where they apply.
+        """
         names = self.others() if nodes is None else [node for node in nodes if node != self.name]
         return dict(await asyncio.gather(*(self._outcome(node, request, within_s) for node in names)))
 
     async def ask_any(
         self, request: Mapping[str, Any], good: Callable[[Answer], bool] = bool, within_s: float = WITHIN_S
     ) -> tuple[str, Answer]:
-        """The first good answer and its node. All are asked, so the request must change nothing. Raises Unreachable."""
+        """Return the first acceptable reply and its node. Raises `Unreachable`.
+
+        The request goes to all other nodes, so it must not change anything.
+        """
         tasks = [asyncio.ensure_future(self._outcome(node, request, within_s)) for node in self.others()]
-        said = None
+        last_error = None
         try:
-            for done in asyncio.as_completed(tasks):
-                node, answer = await done
+            for finished in asyncio.as_completed(tasks):
+                node, answer = await finished
                 if answer.get("ok") and good(answer):
                     return node, answer
-                said = answer.get("error", said)
+                last_error = answer.get("error", last_error)
         finally:
             for task in tasks:
                 task.cancel()
-        raise Unreachable("no other host has an answer", said=said)
+        raise Unreachable("no other node returned a usable reply", said=last_error)
 
     async def _outcome(self, node: str, request: Mapping[str, Any], within_s: float) -> tuple[str, Answer]:
         try:
@@ -111,12 +121,15 @@ class Peers:
         if node not in cluster.nodes:
             raise Unreachable(f"there is no node {node}", "sundog status lists the nodes")
         own = paths.seats(cluster, self.name) if self.name in cluster.nodes else cluster.links
-        addresses = [seat for link, seat in paths.seats(cluster, node).items() if link in own]
+        addresses = [endpoint for link, endpoint in paths.seats(cluster, node).items() if link in own]
         return await exchange(node, addresses, self._key, request, within_s)
 
 
 def of_this_host(path: str = CLUSTER) -> Peers:
-    """For root's command where no coordinator answers. Raises ConfigProblem."""
+    """Build a client from the local configuration, for root's commands when no coordinator answers.
+
+    Raises ConfigProblem.
+    """
     from sundog.config.load import load
     from sundog.resource import parameters
 
@@ -126,55 +139,56 @@ def of_this_host(path: str = CLUSTER) -> Peers:
 
 
 async def exchange(
-    who: str, addresses: list[tuple[str, int]], key: bytes, request: Mapping[str, Any], within_s: float
+    peer_name: str, addresses: list[tuple[str, int]], key: bytes, request: Mapping[str, Any], within_s: float
 ) -> Answer:
-    """One request to the first of `addresses` that proves the key. Raises Unreachable."""
+    """Send one request to the first of `addresses` that proves the key. Raises `Unreachable`."""
 
-    async def talk() -> Answer:
-        line, writer = await asyncio.wait_for(_as_task(_first(who, addresses, key)), _CONNECTS_WITHIN_S)
+    async def send_and_receive() -> Answer:
+        stream, writer = await asyncio.wait_for(_as_task(_first(peer_name, addresses, key)), _CONNECTS_WITHIN_S)
         try:
-            await write(line, request)
-            return await read(line)
+            await write(stream, request)
+            return await read(stream)
         finally:
             writer.close()
 
     try:
-        return await asyncio.wait_for(_as_task(talk()), min(within_s, LONGEST_S))
+        return await asyncio.wait_for(_as_task(send_and_receive()), min(within_s, LONGEST_S))
     except BROKEN as error:
         raise Unreachable(
-            f"{who} does not answer: {_reason(error)}", "look at its coordinator and the network"
+            f"{peer_name} does not answer: {_reason(error)}", "check its coordinator and the network"
         ) from None
 
 
 def _as_task(work: Coroutine[Any, Any, T]) -> "asyncio.Task[T]":
     """Start a task whose error counts as handled even if its caller has been cancelled.
 
-    Before Python 3.12, wait_for does not fetch that error then, and the loop's handler would be told of it.
+    Before Python 3.12, wait_for does not retrieve the error in that case, and the loop's exception handler would report
+    it.
     """
     task = asyncio.ensure_future(work)
     task.add_done_callback(lambda done: done.cancelled() or done.exception())
     return task
 
 
-async def _first(who: str, addresses: list[tuple[str, int]], key: bytes) -> Opened:
+async def _first(peer_name: str, addresses: list[tuple[str, int]], key: bytes) -> Opened:
     waiting = list(addresses)
     tried = []
     chosen = None
-    error: BaseException = Unreachable(f"{who} has no address on a network of this host")
+    error: BaseException = Unreachable(f"{peer_name} has no address on a network of this host")
     try:
         running: "set[asyncio.Future[Opened]]" = set()
         while waiting or running:
             if waiting:
-                tried.append(asyncio.ensure_future(_open(who, *waiting.pop(0), key)))
+                tried.append(asyncio.ensure_future(_open(peer_name, *waiting.pop(0), key)))
                 running.add(tried[-1])
             done, running = await asyncio.wait(
                 running, timeout=_NEXT_LINK_S if waiting else None, return_when=asyncio.FIRST_COMPLETED
             )
-            for one in done:
-                if one.exception() is None:
-                    chosen = one
-                    return one.result()
-                error = one.exception() or error
+            for attempt in done:
+                if attempt.exception() is None:
+                    chosen = attempt
+                    return attempt.result()
+                error = attempt.exception() or error
         raise error
     finally:
         for task in tried:
@@ -188,39 +202,44 @@ def _discard(task: "asyncio.Future[Opened]") -> None:
         task.result()[1].close()
 
 
-async def _open(who: str, address: str, port: int, key: bytes) -> Opened:
+async def _open(peer_name: str, address: str, port: int, key: bytes) -> Opened:
     reader, writer = await asyncio.open_connection(address, port)
     try:
         challenge = await reader.readexactly(sealed.SIZE)
         if not sealed.offered(key, challenge):
-            raise Older(f"{who} offers no sealed connection: it has an earlier version, another key, or no openssl")
-        line = await sealed.asked(reader, writer, key, challenge, REQUEST)
-        if line is None:
-            raise Unreachable(f"{who} has another key")
-        if not await read(line):
-            raise Older(f"{who} runs an earlier version of Sundog, which cannot be asked", "upgrade it")
-        return line, writer
+            raise Older(
+                f"{peer_name} offers no encrypted connection: it has an earlier version, another key, or no openssl"
+            )
+        stream = await sealed.asked(reader, writer, key, challenge, REQUEST)
+        if stream is None:
+            raise Unreachable(f"{peer_name} has another key")
+        if not await read(stream):
+            raise Older(
+                f"{peer_name} runs an earlier version of Sundog, which accepts no requests from other nodes",
+                "upgrade it",
+            )
+        return stream, writer
     except BaseException:
         writer.close()
         raise
 
 
-async def write(line: sealed.Ciphered, message: Mapping[str, Any]) -> None:
-    """Raises one of BROKEN."""
+async def write(stream: sealed.Ciphered, message: Mapping[str, Any]) -> None:
+    """Send one length-prefixed JSON message. Raises one of `BROKEN`."""
     text = json.dumps(message, separators=(",", ":")).encode()
     if len(text) > LARGEST:
         raise ValueError(f"a message is longer than {LARGEST} bytes")
-    await line.write(len(text).to_bytes(4, "big") + text)
+    await stream.write(len(text).to_bytes(4, "big") + text)
 
 
-async def read(line: sealed.Ciphered, largest: int = LARGEST) -> Answer:
-    """Raises one of BROKEN."""
-    size = int.from_bytes(await line.readexactly(4), "big")
+async def read(stream: sealed.Ciphered, largest: int = LARGEST) -> Answer:
+    """Read one length-prefixed JSON message. Raises one of `BROKEN`."""
+    size = int.from_bytes(await stream.readexactly(4), "big")
     if size > largest:
         raise ValueError(f"a message is longer than {largest} bytes")
-    message = json.loads(await line.readexactly(size)) if size else {}
+    message = json.loads(await stream.readexactly(size)) if size else {}
     if not isinstance(message, dict):
-        raise ValueError("a message is no JSON object")
+        raise ValueError("a message is not a JSON object")
     return message
 
 

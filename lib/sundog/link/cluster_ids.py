@@ -1,16 +1,25 @@
-"""Which cluster id a frame bears: hosts with two values of L must not hear each other, unless the ledger has L."""
+"""Selects the cluster ID that a frame carries.
+
+Nodes with different values of `timing.timeout` must not accept each other's frames, so the timeout is part of the ID.
+Once the ledger stores the timeouts, a node uses an ID that does not depend on its configured timeout.
+"""
 
 from sundog.config.model import Cluster
 from sundog.link.frame import cluster_id
 
 
 class ClusterIds:
-    """`by_ledger`: this node's ledger has the time-outs, so it speaks with hosts of any `timing.timeout`."""
+    """The cluster IDs that this node sends and accepts.
+
+    `by_ledger` is True if this node's ledger stores the timeouts. The node then communicates with nodes that have any
+    `timing.timeout`.
+    """
 
     def __init__(self, cluster: Cluster) -> None:
         self.by_ledger = False
         self._any = cluster_id(f"{cluster.name}, any L")
-        # Answers have an id of their own, or two nodes would keep each other on the first one for ever.
+        # Replies have an ID of their own. Otherwise two nodes would keep each other on the timeout-independent ID
+        # forever.
         self._answer = cluster_id(f"{cluster.name}, answer")
         self._answered: set[str] = set()
         self.follow(cluster)
@@ -19,14 +28,17 @@ class ClusterIds:
         self.own = cluster_id(f"{cluster.name}, L {cluster.timing.timeout_s:g} s")
 
     def to(self, peer: str) -> bytes:
-        return self._any if self.by_ledger else self._answer if peer in self._answered else self.own
+        """Return the ID to put into frames for `peer`."""
+        if self.by_ledger:
+            return self._any
+        return self._answer if peer in self._answered else self.own
 
     def expected(self, named: bytes) -> bytes:
-        """The id by which a frame that bears this one is checked."""
+        """Return the ID against which to verify a frame that carries the ID `named`."""
         return named if named in (self._any, self._answer) else self.own
 
     def heard(self, peer: str, named: bytes) -> None:
-        """An authentic frame has borne this id."""
+        """Record the ID that an authenticated frame from `peer` carried."""
         if named == self._any:
             self._answered.add(peer)
         else:

@@ -1,9 +1,10 @@
-"""Dataclasses to bytes and back: compact JSON, positional fields, decoded strictly by their type annotations.
+"""Serialises dataclasses as compact JSON with positional fields, and decodes them strictly by their type annotations.
 
-A class travels as the list of its fields in order of declaration; the body of a frame has its class name in front.
-What does not fit the annotation exactly is a FrameError: nothing is converted or guessed. Left out are the last fields
-alone, those that a later format has added (core/ledger/formats.py), while they hold their defaults. A sentence that
-is rendered from a stored cause travels empty, and is rendered again by the reader.
+A dataclass is encoded as the list of its fields in order of declaration. The body of a frame is preceded by its class
+name. A value that does not match its annotation exactly raises FrameError: nothing is converted or guessed.
+
+Only trailing fields that a later format added (core/ledger/formats.py) may be omitted, and only while they hold their
+defaults. A sentence that is rendered from a stored cause is sent empty, and the reader renders it again.
 """
 
 import collections.abc
@@ -23,18 +24,19 @@ from sundog.errors import SundogError
 
 Decode = Callable[[Any], Any]
 
-#: Made once: json.dumps and json.loads make one for every call.
+#: Created once, because json.dumps and json.loads would create an encoder or decoder for every call.
 _ENCODER = json.JSONEncoder(separators=(",", ":"), allow_nan=False, check_circular=False)
 
-#: No text that a peer sends may unpack to more than this many bytes.
+#: The limit on the decompressed size of a peer's message, in bytes.
 LARGEST = 8 << 20
-#: What a datagram of 1200 bytes holds beside its header, names and MAC. Every path carries as much whole (RFC 9000,
-#: section 14); what is larger may be lost each time, where fragments are dropped or a switch has no jumbo frames.
+#: The payload of a 1200-byte datagram, after its header, names and MAC. Every network path carries 1200 bytes
+#: unfragmented (RFC 9000, section 14). A larger datagram may be lost every time, if the path drops fragments or a
+#: switch has no jumbo frames.
 ROOM = 1050
-#: A longer text is compressed harder: the ledger of 500 groups has to fit into a slot of a vote disk.
+#: Longer text is compressed harder, because the ledger of 500 groups must fit into one slot of a quorum disk.
 _LONG = 32 << 10
-_REMEMBERED = 4  # ledgers
-_ENTRIES = 2048  # of groups, remembered: from one ledger to the next nearly all stay the same
+_REMEMBERED = 4  # encoded ledgers that are cached
+_ENTRIES = 2048  # group entries that are cached; nearly all stay the same from one ledger to the next
 _PLAIN = b"j"
 _PACKED = b"z"
 _WITH_CAUSES = (GroupEntry, Failure, frames.GroupReport)
@@ -42,7 +44,7 @@ _BODIES: dict[str, type] = {kind.__name__: kind for kind in typing.get_args(fram
 
 
 class FrameError(SundogError):
-    """Bytes that are not what they should be: `reason` is the counter they go under (key, stale, garbage, unknown)."""
+    """Received bytes are invalid. `reason` names the drop counter: key, stale, garbage or unknown."""
 
     def __init__(self, reason: str, what: str) -> None:
         super().__init__(what)
@@ -54,21 +56,25 @@ def garbage(what: str) -> FrameError:
 
 
 def pack(value: Any) -> bytes:
-    """A dataclass as bytes, compressed when that pays."""
+    """Encode a dataclass as bytes, compressed if it is too large for one datagram."""
     return _written(_plain(value))
 
 
 def unpack(kind: type, packed: bytes) -> Any:
-    """The dataclass of class `kind` that `pack` made `packed` from. Raises FrameError."""
+    """Decode the output of `pack` into an instance of the dataclass `kind`. Raises FrameError."""
     return decoder(kind)(_parse(packed))
 
 
 def pack_body(body: frames.Body) -> bytes:
+    """Encode a frame body, preceded by its class name."""
     return _written([type(body).__name__, _plain(body)])
 
 
 class BodyPacker:
-    """Packs a body with a ledger once, though it goes to every node in turn: with 500 groups each time costs 10 ms."""
+    """Caches the last encoded body that contains a ledger.
+
+    The same body is sent to every node in turn, and with 500 groups each encoding costs 10 ms.
+    """
 
     def __init__(self) -> None:
         self._last: tuple[Optional[frames.Body], bytes] = (None, b"")
@@ -87,13 +93,13 @@ def _written(plain: Any) -> bytes:
         return _PLAIN + text
     if len(text) < _LONG:
         return _PACKED + zlib.compress(text, 1)
-    # A large ledger is full of random digits, for which short matches are worse than none.
+    # A large ledger is full of random digits, which compress better when short matches are ignored.
     deflate = zlib.compressobj(8, zlib.DEFLATED, zlib.MAX_WBITS, 9, zlib.Z_FILTERED)
     return _PACKED + deflate.compress(text) + deflate.flush()
 
 
 def unpack_body(packed: bytes) -> frames.Body:
-    """One of the bodies of core/ledger/frames.py. Raises FrameError."""
+    """Decode one of the frame bodies of core/ledger/frames.py. Raises FrameError."""
     beat = _BEAT.fullmatch(packed)
     if beat is not None:
         kind, seq, sent_at, rest = beat.groups()
@@ -107,13 +113,13 @@ def unpack_body(packed: bytes) -> frames.Body:
     return decoder(kind)(tagged[1])  # type: ignore[no-any-return]
 
 
-#: A heartbeat and its answer: from one beat to the next most of them differ in nothing but these two numbers.
+#: Matches a heartbeat or its reply. Most consecutive ones differ only in the sequence number and the send time.
 _BEAT = re.compile(rb'j\["(Heartbeat|Grant)",\[(0|[1-9]\d{0,17}),((?:0|[1-9]\d{0,17})\.\d{1,17}),(.*)\]\]', re.DOTALL)
 
 
 @lru_cache(maxsize=256)
 def _rest(kind: bytes, text: bytes) -> Sequence[Any]:
-    """What follows the number and the time in such a body. Raises FrameError, each time anew."""
+    """Decode the fields after the sequence number and the send time. Raises FrameError; errors are not cached."""
     parts, least = _parts(_BODIES[kind.decode()])
     return _fixed(parts[2:], least - 2)(_parse(_PLAIN + b"[" + text + b"]"))  # type: ignore[no-any-return]
 
@@ -128,9 +134,9 @@ def _plain(value: Any) -> Any:
 
 @lru_cache(maxsize=None)
 def _form(kind: Any) -> Callable[[Any], Any]:
-    """What turns a value of this class into plain JSON."""
+    """Return the function that converts a value of this class to plain JSON."""
     if issubclass(kind, str):
-        return str.__str__  # a member of a string enum travels as its value
+        return str.__str__  # a member of a string enum is encoded as its value
     if issubclass(kind, (tuple, list)):
         return _listed
     if issubclass(kind, collections.abc.Mapping):
@@ -149,38 +155,41 @@ def _form(kind: Any) -> Callable[[Any], Any]:
 
 
 def _remembering(form: Callable[[Any], Any]) -> Callable[[Any], Any]:
-    """One frozen ledger is stored, sent, and written to vote disks at every beat. Threads share the memory."""
+    """Cache the most recently encoded ledgers, by identity. All threads share the cache.
+
+    The same frozen ledger is stored, sent and written to quorum disks in every heartbeat interval.
+    """
     recent: tuple[tuple[Any, Any], ...] = ()
 
     def plain(value: Any) -> Any:
         nonlocal recent
-        found = next((pair for pair in recent if pair[0] is value), None)
-        if found is None:
-            found = (value, form(value))
-            recent = (found, *recent[: _REMEMBERED - 1])
-        return found[1]
+        cached = next((pair for pair in recent if pair[0] is value), None)
+        if cached is None:
+            cached = (value, form(value))
+            recent = (cached, *recent[: _REMEMBERED - 1])
+        return cached[1]
 
     return plain
 
 
 def _once_for_each(key_of: Callable[[Any], Any], convert: Callable[[Any], Any]) -> Callable[[Any], Any]:
-    """Values with one key share one result. Each value is kept, so that no other gets its id."""
-    known: dict[Any, tuple[Any, Any]] = {}
+    """Cache the results of `convert` by key. The cache keeps each value alive, so that its id() cannot be reused."""
+    cache: dict[Any, tuple[Any, Any]] = {}
 
     def converted(value: Any) -> Any:
         key = key_of(value)
-        found = known.get(key)
-        if found is None:
-            if len(known) >= _ENTRIES:
-                known.clear()
-            found = known[key] = (value, convert(value))
-        return found[1]
+        cached = cache.get(key)
+        if cached is None:
+            if len(cache) >= _ENTRIES:
+                cache.clear()
+            cached = cache[key] = (value, convert(value))
+        return cached[1]
 
     return converted
 
 
 def _spelled(plain: Any) -> str:
-    """Unlike ==, it tells 1 from 1.0 and true."""
+    """Return a cache key that, unlike ==, distinguishes 1 from 1.0 and true."""
     try:
         return repr(plain)
     except RecursionError:
@@ -188,7 +197,7 @@ def _spelled(plain: Any) -> str:
 
 
 def _grown(read: Callable[[Any], tuple[Any, ...]], defaults: Mapping[str, Any]) -> Callable[[Any], Any]:
-    """Without the last of the added fields, as long as they hold their defaults."""
+    """Return an encoder that omits the trailing fields of later formats while they hold their defaults."""
     last = tuple(defaults.values())[::-1]
 
     def plain(value: Any) -> Any:
@@ -224,19 +233,19 @@ def _text(packed: bytes) -> bytes:
     if form == _PLAIN:
         return rest
     if form != _PACKED:
-        raise garbage("neither plain nor packed")
+        raise garbage("neither plain nor compressed")
     inflate = zlib.decompressobj()
     try:
         text = inflate.decompress(rest, LARGEST)
     except zlib.error as error:
         raise garbage(f"does not unpack: {error}") from None
     if not inflate.eof or inflate.unused_data:
-        raise garbage("does not unpack to one whole text of bearable size")
+        raise garbage("the compressed data is incomplete, too large, or followed by more data")
     return text
 
 
 def _no_constant(name: str) -> None:
-    raise ValueError(f"{name} is no number")
+    raise ValueError(f"{name} is not a number")
 
 
 _DECODER = json.JSONDecoder(parse_constant=_no_constant)
@@ -244,7 +253,7 @@ _DECODER = json.JSONDecoder(parse_constant=_no_constant)
 
 @lru_cache(maxsize=None)
 def decoder(kind: Any) -> Decode:
-    """The function that turns plain JSON into a value of the annotation `kind`, or raises FrameError."""
+    """Return the function that converts plain JSON to a value of the annotation `kind`, or raises FrameError."""
     if kind is GroupEntry:
         return _once_for_each(_spelled, _dataclass(kind))
     if is_dataclass(kind):
@@ -303,13 +312,13 @@ def _sequence(item: Decode) -> Decode:
 
 
 def _fixed(items: tuple[Decode, ...], least: Optional[int] = None) -> Decode:
-    """`least`: how many there are at least; None: all of them."""
+    """Return a decoder for a list of fixed length. `least` is the minimum number of items; None requires all."""
     fewest = len(items) if least is None else least
 
     def decode(plain: Any) -> tuple[Any, ...]:
         if type(plain) is not list or not fewest <= len(plain) <= len(items):
             raise garbage(f"list of {len(items)} expected")
-        return tuple([item(one) for item, one in zip(items, plain)])
+        return tuple([item(element) for item, element in zip(items, plain)])
 
     return decode
 
@@ -318,19 +327,19 @@ def _mapping(item: Decode) -> Decode:
     def decode(plain: Any) -> dict[str, Any]:
         if type(plain) is not dict:
             raise garbage("mapping expected")
-        return {key: item(one) for key, one in plain.items()}
+        return {key: item(element) for key, element in plain.items()}
 
     return decode
 
 
 @lru_cache(maxsize=None)
 def _parts(kind: Any) -> tuple[tuple[Decode, ...], int]:
-    """One for each field of the dataclass, and how many of them are there in any format."""
+    """Return a decoder for each field of the dataclass, and the number of fields that every format has."""
     hints = typing.get_type_hints(kind)
     parts = []
     for field in fields(kind):
         part = decoder(hints[field.name])
-        # A default of None outside Optional is read as empty by the core and travels as null.
+        # The core reads a default of None outside Optional as empty. It is encoded as null.
         parts.append(_optional(part) if field.default is not MISSING and field.default is None else part)
     return tuple(parts), len(parts) - len(formats.added(kind))
 
@@ -341,6 +350,6 @@ def _dataclass(kind: Any) -> Decode:
     def decode(plain: Any) -> Any:
         if type(plain) is not list or not least <= len(plain) <= len(parts):
             raise garbage(f"{kind.__name__} expected")
-        return kind(*[part(one) for part, one in zip(parts, plain)])
+        return kind(*[part(element) for part, element in zip(parts, plain)])
 
     return (lambda plain: decode(plain).with_sentence()) if kind in _WITH_CAUSES else decode

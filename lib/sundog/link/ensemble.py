@@ -1,7 +1,10 @@
-"""Sessions with an ensemble's servers, one at a time: one that is silent is left for the next before a lease ends.
+"""Manages the session with a ZooKeeper ensemble, and switches from a silent server to the next before a lease expires.
 
-kazoo by itself gives each server the whole timeout of a session, seconds, in an order by chance, and gives up for good
-when a login was refused. A session keeps nothing here that is lost with it. Blocking; kazoo is imported when needed.
+Left to itself, kazoo tries the servers in random order, waits the whole session timeout of several seconds for each,
+and gives up permanently after a refused login. This module therefore gives kazoo one server at a time. Sundog stores
+nothing that ends with a session.
+
+All calls block. kazoo is imported on first use.
 """
 
 import contextlib
@@ -19,35 +22,38 @@ from sundog.link import pinned
 from sundog.link.key import must_be_private, password_of
 
 SCHEME = "digest"
-#: A server's session, in seconds, and the longest that one is waited for when none has answered for long.
+#: The session timeout in seconds, and the longest wait for one server after all have been silent for a while.
 _SESSION_S = 4.0
-#: Between two rounds of all servers.
+#: The pause between two rounds over all servers.
 _REST_S = 0.25
 
 
 def login_of(holder: ZooKeeperHolder) -> list[tuple[str, str]]:
-    """What a session says first. Raises ConfigProblem."""
+    """Return the credentials that a new session sends. Raises ConfigProblem."""
     return [(SCHEME, f"{holder.user}:{password_of(holder.password_file)}")] if holder.user else []
 
 
 def tls_of(holder: ZooKeeperHolder) -> Optional[ssl.SSLContext]:
-    """None: in the clear. Raises ConfigProblem."""
+    """Return the TLS context, or None for unencrypted connections. Raises ConfigProblem."""
     if not holder.certificate:
         return None
     file = holder.certificate
     try:
-        made = pinned.context(file)
+        context = pinned.context(file)
         if holder.client_certificate:
             file = holder.client_certificate
             must_be_private(file)
-            made.load_cert_chain(file)
+            context.load_cert_chain(file)
     except (OSError, ssl.SSLError) as error:
-        raise ConfigProblem(f"zookeeper.tls: {file}: {error}", "write it as PEM, a client's with its key") from None
-    return made
+        raise ConfigProblem(
+            f"zookeeper.tls: {file}: {error}",
+            "use PEM format; a client certificate's file must also contain its private key",
+        ) from None
+    return context
 
 
 class Session:
-    """One try at one server. `news`: it has answered, or it failed."""
+    """One attempt to connect to one server. An event is set when the server answers or the attempt fails."""
 
     def __init__(self, holder: ZooKeeperHolder, server: str, within_s: float, patience_s: float) -> None:
         from kazoo.client import KazooClient
@@ -77,7 +83,7 @@ class Session:
         self.news.set()
 
     def _dial(self, address: Any, *_: Any, **__: Any) -> socket.socket:
-        """For kazoo, whose own way with TLS trusts every authority that the host knows."""
+        """Open the socket for kazoo, whose own TLS setup would trust every certificate authority of the host."""
         try:
             sock = socket.create_connection(address, self.patience_s)
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -88,7 +94,7 @@ class Session:
             raise
 
     def end(self) -> None:
-        """Does not wait for the server to say good-bye."""
+        """Close the session without waiting for the server."""
         threading.Thread(target=self._end, name="zookeeper-end", daemon=True).start()
 
     def _end(self) -> None:
@@ -100,22 +106,28 @@ class Session:
 
 
 class Ensemble:
-    """`within_s`: how long an exchange may take; a silent server costs half of one at first."""
+    """The servers of one ensemble, of which one is in use at a time.
+
+    `within_s` is the timeout of one exchange. In the first round, a silent server is given half of that time.
+    """
 
     def __init__(self, holder: ZooKeeperHolder, within_s: float) -> None:
         logging.getLogger("kazoo").addHandler(logging.NullHandler())
         self.holder = holder
         self.within_s = within_s
         self.session: Optional[Session] = None
-        self._turn = random.randrange(len(holder.servers))  # not all nodes ask the same server
-        self._in_vain = 0  # servers since one has answered
-        # after a round of refusals; the last of them
+        self._turn = random.randrange(len(holder.servers))  # spreads the nodes over the servers
+        self._in_vain = 0  # servers tried since the last one that answered
+        # Set after a round in which every server failed.
         self._rests_until = 0.0
         self._said = ""
 
     def client(self, end: float) -> Any:
-        """A client with a session. Raises KazooTimeoutError when there is none by the instant `end`, and
-        AuthFailedError."""
+        """Return a client with an established session.
+
+        Raises KazooTimeoutError if there is none by the monotonic time `end`, and AuthFailedError if the login is
+        refused.
+        """
         from kazoo.exceptions import AuthFailedError
         from kazoo.handlers.threading import KazooTimeoutError
 
@@ -146,7 +158,7 @@ class Ensemble:
         return Session(self.holder, servers[self._turn % len(servers)], self.within_s, patience_s)
 
     def pass_on(self) -> None:
-        """Leave the server for the next."""
+        """Close the session, so that the next attempt uses the next server."""
         self.close()
         self._turn += 1
         self._in_vain += 1

@@ -1,9 +1,10 @@
-"""A datagram: header, body, HMAC-SHA256 over both.
+"""The format of a heartbeat datagram: header, body, and an HMAC-SHA256 over both.
 
-The header names the cluster, the sender and its boot, and two sessions: the sender's own (random at each start of its
-daemon) and, as `echo`, the receiver's as far as the sender knows it. A frame whose echo is not the receiver's session
-may be a replay from an earlier run and is only good for an answer (see gate.py). A frame without a body is such an
-answer: a hello.
+The header names the cluster, the sender and its boot ID, and two sessions. `session` is the sender's own, chosen at
+random whenever its daemon starts. `echo` is the receiver's session, as far as the sender knows it.
+
+A frame whose echo is not the receiver's session may be a replay from an earlier run, so the receiver only replies to it
+(see link/gate.py). That reply is a hello: a frame without a body.
 """
 
 import hashlib
@@ -30,11 +31,11 @@ class Frame(NamedTuple):
     session: bytes  # 8 bytes
     echo: bytes  # 8 bytes, NO_SESSION when not known
     seq: int
-    packed: bytes = b""  # its body by pack_body, or a part of one (parts.py); empty: hello
+    packed: bytes = b""  # the output of `pack_body`, or a fragment of it (link/parts.py); empty in a hello
 
     @property
     def body(self) -> Optional[Body]:
-        """What it says, None for a hello. Raises FrameError."""
+        """The decoded body, or None for a hello. Raises FrameError."""
         return unpack_body(self.packed) if self.packed else None
 
 
@@ -48,14 +49,14 @@ def _keyed(key: bytes) -> hmac.HMAC:
 
 
 def mac(key: bytes, text: bytes) -> bytes:
-    """HMAC-SHA256 (RFC 2104). What depends on the key alone is worked out once: half the time of hmac.digest."""
-    one = _keyed(key).copy()
-    one.update(text)
-    return one.digest()
+    """Return the HMAC-SHA256 (RFC 2104) of `text`. Caching the keyed state halves the time of hmac.digest."""
+    keyed = _keyed(key).copy()
+    keyed.update(text)
+    return keyed.digest()
 
 
 def seal(frame: Frame, cluster: bytes, key: bytes) -> bytes:
-    """The datagram for `frame`."""
+    """Return the authenticated datagram for `frame`."""
     sender = frame.sender.encode()
     boot_id = frame.boot_id.encode()
     head = _HEAD.pack(
@@ -66,21 +67,24 @@ def seal(frame: Frame, cluster: bytes, key: bytes) -> bytes:
 
 
 def named_cluster(datagram: bytes) -> bytes:
-    """The cluster that a datagram claims to be of; `unseal` checks it."""
+    """Return the cluster ID in a datagram's header, unverified. `unseal` verifies it."""
     return datagram[len(MAGIC) + 1 : len(MAGIC) + 9]
 
 
 def unseal(datagram: bytes, cluster: bytes, key: bytes) -> Frame:
-    """The frame in `datagram`, its body still packed. Raises FrameError: garbage, unknown (another cluster) or key."""
+    """Verify `datagram` and return its frame, with the body still encoded.
+
+    Raises FrameError with the reason garbage, unknown (another cluster) or key.
+    """
     if len(datagram) < _HEAD.size + _MAC or datagram[:4] != MAGIC:
-        raise garbage("no Sundog frame")
-    _, version, theirs, incarnation, session, echo, seq, name_size, boot_size = _HEAD.unpack_from(datagram)
+        raise garbage("not a Sundog frame")
+    _, version, sender_cluster, incarnation, session, echo, seq, name_size, boot_size = _HEAD.unpack_from(datagram)
     if version != VERSION:
         raise garbage(f"frame version {version}")
-    if theirs != cluster:
+    if sender_cluster != cluster:
         raise FrameError("unknown", "frame of another cluster")
     text = datagram[:-_MAC]
-    if not any(hmac.compare_digest(mac(one, text), datagram[-_MAC:]) for one in accepted(key)):
+    if not any(hmac.compare_digest(mac(candidate, text), datagram[-_MAC:]) for candidate in accepted(key)):
         raise FrameError("key", "the frame's authentication does not match")
     body_at = _HEAD.size + name_size + boot_size
     if body_at > len(text):

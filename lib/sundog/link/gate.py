@@ -1,9 +1,11 @@
-"""Which authentic frames are new? Replay protection and what is known of each peer's runs. Pure: time comes in.
+"""Replay protection for authenticated frames. Pure: the caller passes the time.
 
-A run is one life of one daemon: (boot id, incarnation) with a random session. Bodies are let through only when the
-frame echoes our own session, so that nothing recorded before we started can be played to us; within a run every
-sequence number counts once per link.
-Two hosts that use the same name have two runs side by side: both are heard, so that the core can refuse one of them.
+A run is the lifetime of one daemon process. It is identified by boot ID, incarnation and a random session. A body is
+delivered only if its frame echoes this node's session, so a frame that was recorded before this daemon started cannot
+be replayed. Within a run, each sequence number is accepted once per link.
+
+Two hosts that use the same node name appear as two concurrent runs. The frames of both are delivered, so that the core
+can refuse one of them.
 """
 
 from dataclasses import dataclass, field
@@ -25,20 +27,25 @@ GREET = "greet"
 
 @dataclass
 class Run:
+    """One run of a peer's daemon, and the sequence numbers received from it."""
+
     boot_id: str
     incarnation: int
     session: bytes
     heard_at: float
-    sources: dict[str, Any] = field(default_factory=dict)  # link -> address it was heard from
+    sources: dict[str, Any] = field(default_factory=dict)  # link -> source address
     top: int = 0
-    seen: dict[int, tuple[str, ...]] = field(default_factory=dict)  # sequence number -> links it came over
+    seen: dict[int, tuple[str, ...]] = field(default_factory=dict)  # sequence number -> links on which it arrived
     parts: Parts = field(default_factory=Parts)
 
     def first_seen(self, seq: int, link: str) -> bool:
-        """Is this number new at all? Raises FrameError when it came over this link before, or is too old to tell."""
+        """Record a sequence number, and return whether it is new on all links.
+
+        Raises FrameError if it has already arrived on this link, or is older than the window.
+        """
         links = self.seen.get(seq, ())
         if seq <= self.top - WINDOW or link in links:
-            raise FrameError("stale", f"sequence {seq} was there before")
+            raise FrameError("stale", f"sequence {seq} was already received")
         self.seen[seq] = (*links, link)
         self.top = max(self.top, seq)
         if len(self.seen) > 2 * WINDOW:
@@ -47,23 +54,25 @@ class Run:
 
 
 class Gate:
-    """Everything heard from the peers, by name."""
+    """The known runs of each peer, by node name."""
 
     def __init__(self, session: bytes) -> None:
         self.session = session
         self.runs: dict[str, list[Run]] = {}
 
     def admit(self, now: float, link: str, source: Any, frame: Frame) -> str:
-        """What to do with an authentic frame.
+        """Decide what to do with an authenticated frame, and return one of these:
+        * `NEW`: deliver the body.
+        * `FIRST`: deliver the body and reply with a hello, because the sender may not know this node's session yet.
+        * `AGAIN`: the body has already arrived on another link.
+        * `GREET`: reply with a hello and deliver nothing.
 
-        NEW: deliver its body. FIRST: the same, and answer with a hello, for its sender may not know us yet. AGAIN: its
-        body came over another link before. GREET: answer with a hello and deliver nothing.
-        Raises FrameError("stale") for a replay and for a run that a later one of the same boot has replaced.
+        Raises FrameError("stale") for a replay, and for a run that a later run of the same boot has replaced.
         """
         runs = self.runs.setdefault(frame.sender, [])
         for run in runs:
             if run.boot_id == frame.boot_id and run.incarnation > frame.incarnation:
-                raise FrameError("stale", f"{frame.sender}: incarnation {frame.incarnation} is over")
+                raise FrameError("stale", f"{frame.sender}: incarnation {frame.incarnation} has been replaced")
         if frame.echo != self.session:
             return GREET
         run = self._run(now, frame)
@@ -73,12 +82,15 @@ class Gate:
         run.sources[link] = source
         if len(runs) > 1:
             self._forget(now, frame.sender, run)
-        return FIRST if unknown else NEW if first else AGAIN
+        if unknown:
+            return FIRST
+        return NEW if first else AGAIN
 
     def joined(self, frame: Frame) -> Frame:
-        """A frame that was FIRST or NEW; if it is a part, with the body that it makes whole, or none while others miss.
+        """Reassemble a frame that was admitted as FIRST or NEW. Raises FrameError.
 
-        Raises FrameError.
+        A frame that is not a fragment is returned unchanged. A fragment is returned with the complete body, or with an
+        empty body while other fragments are missing.
         """
         if not frame.packed.startswith(MARK):
             return frame
@@ -95,7 +107,7 @@ class Gate:
         return run
 
     def _forget(self, now: float, sender: str, newest: Run) -> None:
-        """Drop the runs that `newest` has replaced: same boot, or the same address, or silent for long."""
+        """Drop the runs that have the same boot ID or source address as `newest`, or have long been silent."""
 
         def stays(run: Run) -> bool:
             moved = any(newest.sources.get(link) == address for link, address in run.sources.items())
@@ -104,5 +116,5 @@ class Gate:
         self.runs[sender] = [run for run in self.runs[sender] if stays(run)][-_MOST_RUNS:]
 
     def known(self, name: str, boot_id: Optional[str] = None) -> list[Run]:
-        """The live runs of `name`, or only the one of a certain boot."""
+        """Return the live runs of node `name`; with `boot_id`, only those of that boot."""
         return [run for run in self.runs.get(name, ()) if boot_id is None or run.boot_id == boot_id]

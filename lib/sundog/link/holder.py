@@ -1,4 +1,4 @@
-"""What every passive holder offers, and how it fails. Blocking: each is called from a thread of its own."""
+"""The interface and the errors of a quorum device client. Calls block, so each client runs in its own thread."""
 
 from typing import Optional
 
@@ -7,25 +7,27 @@ from sundog.errors import SundogError
 
 
 class HolderFailed(SundogError):
-    """The exchange failed, and may be tried again. Whether what was to be written stands there is not known."""
+    """The exchange failed and may be retried. It is unknown whether the block was written."""
 
 
 class HolderRefused(SundogError):
-    """The holder is there, and a human has to mend something before it can vote."""
+    """The quorum device is reachable, but an operator must fix something before it can vote."""
 
 
 class Passive:
-    """One node's access to one holder. `life`: of the store that answered last, "" while none has."""
+    """One node's client for one quorum device."""
 
+    # The store ID in the device's last reply; empty before the first reply.
     life = ""
 
     def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
-        """Write `block` durably into our place, then read everybody's newest; None: only read.
+        """Write `block` durably as this node's block, then return the newest block of every node. With None, only read.
 
-        Raises SundogError: HolderFailed, HolderRefused or the holder's own kind. A failure is never taken for success.
+        Raises SundogError: `HolderFailed`, `HolderRefused` or an error specific to the device. A failure is never
+        reported as success.
         """
         raise NotImplementedError
 
     def close(self) -> None:
-        """Give up what is open; another exchange opens it again."""
+        """Close the device or the connection. The next exchange opens it again."""
         raise NotImplementedError

@@ -1,4 +1,4 @@
-"""Secrets, each in a file that only its owner can read: the cluster's key (32 random bytes, base64), and passwords."""
+"""Reads the cluster key (32 random bytes in base64) and passwords from files that only their owner may read."""
 
 import base64
 import binascii
@@ -15,63 +15,71 @@ _LARGEST = 4096
 
 
 class Key(bytes):
-    """The cluster's key. While it is being changed `also` has the other one, which is accepted and not used."""
+    """The cluster key. During a key rotation, `also` holds the second key, which is accepted but not used
+    for signing.
+    """
 
     also: tuple[bytes, ...] = ()
 
 
 def accepted(key: bytes) -> tuple[bytes, ...]:
-    """All keys that count, the own one first."""
+    """Return all accepted keys, the signing key first."""
     return (bytes(key), *getattr(key, "also", ()))
 
 
 def load_key(path: str) -> Key:
-    """The key in `path`, and the other one where there are two lines. Raises ConfigProblem when there is none, when
-    others can read it, or when it is not 32 bytes of base64."""
+    """Load the key from `path`, with the second key if the file has two lines.
+
+    Raises ConfigProblem if the file is missing, is readable by others, or does not hold 32 bytes in base64.
+    """
     return parse_key(_owned(f"key file {path}", path, _make_key(path)), path)
 
 
 def _make_key(path: str) -> str:
-    return f"make one with: (umask 077; openssl rand -base64 32 > {path}), the same on every node"
+    return f"create one with: (umask 077; openssl rand -base64 32 > {path}), and copy it to every node"
 
 
 def parse_key(text: bytes, path: str) -> Key:
-    """The key in the text of the key file `path`. Raises ConfigProblem."""
+    """Parse the contents of the key file `path`. Raises ConfigProblem."""
     lines = text.split()
-    make = _make_key(path)
+    remedy = _make_key(path)
     if len(lines) > 2:
-        raise ConfigProblem(f"key file {path}: {len(lines)} keys", "there are two at most, while the key changes")
-    keys = [_key(path, line, make) for line in lines or [b""]]
+        raise ConfigProblem(
+            f"key file {path}: {len(lines)} keys", "a key file holds one key, or two during a key rotation"
+        )
+    keys = [_key(path, line, remedy) for line in lines or [b""]]
     key = Key(keys[0])
     key.also = tuple(keys[1:])
     return key
 
 
-def _key(path: str, line: bytes, make: str) -> bytes:
+def _key(path: str, line: bytes, remedy: str) -> bytes:
     try:
         key = base64.b64decode(line, validate=True)
     except binascii.Error:
-        raise ConfigProblem(f"key file {path}: not base64", make) from None
+        raise ConfigProblem(f"key file {path}: not base64", remedy) from None
     if len(key) != KEY_BYTES:
-        raise ConfigProblem(f"key file {path}: {len(key)} bytes, not {KEY_BYTES}", make)
+        raise ConfigProblem(f"key file {path}: {len(key)} bytes, not {KEY_BYTES}", remedy)
     return key
 
 
 def written(key: bytes) -> bytes:
-    """The text of a key file."""
-    return b"".join(base64.b64encode(one) + b"\n" for one in accepted(key))
+    """Return the contents of a key file for `key`."""
+    return b"".join(base64.b64encode(each_key) + b"\n" for each_key in accepted(key))
 
 
 def witness_key(key: bytes, holder: str) -> bytes:
-    """What a witness is given, by its name in the configuration: it cannot speak as a node with that, nor to another
-    witness."""
+    """Derive the key for the witness that is named `holder` in the configuration.
+
+    With this key, a witness can neither impersonate a node nor authenticate to another witness.
+    """
     return hmac.digest(key, b"key of the witness " + holder.encode(), "sha256")
 
 
 def must_be_ours(path: str) -> None:
-    """Raises ConfigProblem when the key file belongs to a user who is neither root nor who runs this: he can read it.
+    """Raise ConfigProblem if the key file's owner, who can read it, is neither root nor the current user.
 
-    Apart from load_key: a cluster that runs must not stop for it.
+    This check is separate from `load_key`, because it must not stop a running cluster.
     """
     with contextlib.suppress(FileNotFoundError):
         owner = os.stat(path).st_uid
@@ -80,19 +88,22 @@ def must_be_ours(path: str) -> None:
 
 
 def password_of(path: str) -> str:
-    """The first line of `path`, with its blanks. Raises ConfigProblem when there is none, or others can read it."""
-    make = f"write the password into it{_how_to_write(path)}"
+    """Return the first line of `path`, including any spaces.
+
+    Raises ConfigProblem if the file is missing, is empty or is readable by others.
+    """
+    remedy = f"write the password into it{_how_to_write(path)}"
     try:
-        line = _owned(f"password file {path}", path, make).split(b"\n")[0].rstrip(b"\r").decode("utf-8-sig")
+        line = _owned(f"password file {path}", path, remedy).split(b"\n")[0].rstrip(b"\r").decode("utf-8-sig")
     except UnicodeDecodeError:
-        raise ConfigProblem(f"password file {path}: it is not UTF-8", make) from None
+        raise ConfigProblem(f"password file {path}: it is not UTF-8", remedy) from None
     if not line:
-        raise ConfigProblem(f"password file {path}: its first line is empty", make)
+        raise ConfigProblem(f"password file {path}: its first line is empty", remedy)
     return line
 
 
 def must_be_private(path: str) -> None:
-    """Raises ConfigProblem when there is no such file, or others can read it."""
+    """Raise ConfigProblem if the file is missing or is readable by others."""
     _owned(f"file {path}", path, f"write the private key into it{_how_to_write(path)}")
 
 
@@ -103,14 +114,17 @@ def _how_to_write(path: str) -> str:
     return f": (umask 077; cat > {path}); or use /etc/sundog/NAME, which 'sundog secret set NAME' writes on every node"
 
 
-def _owned(name: str, path: str, make: str) -> bytes:
-    """What is in a file that only its owner can read. Raises ConfigProblem, with `make` where there is none."""
+def _owned(name: str, path: str, remedy: str) -> bytes:
+    """Return the contents of a file that only its owner may access.
+
+    Raises ConfigProblem, with the given remedy if the file cannot be read.
+    """
     try:
         with open(path, "rb") as file:
             mode = stat.S_IMODE(os.fstat(file.fileno()).st_mode)
             text = file.read(_LARGEST)
     except OSError as error:
-        raise ConfigProblem(f"{name}: {error.strerror}", make) from None
+        raise ConfigProblem(f"{name}: {error.strerror}", remedy) from None
     if mode & 0o077:
-        raise ConfigProblem(f"{name}: mode {mode:04o} lets others than its owner use it", f"chmod 600 {path}")
+        raise ConfigProblem(f"{name}: mode {mode:04o} gives access to users other than its owner", f"chmod 600 {path}")
     return text

@@ -1,7 +1,7 @@
-"""Heartbeat paths that carry frames: UDP on each network, bound to this node's own address on it (IPv4 or IPv6), and
-serial lines. What is sent goes out on every link that both ends share.
+"""Sends and receives frames on the heartbeat links: UDP networks and serial lines.
 
-Counts what it drops, by reason: key, stale, garbage, unknown.
+Each UDP socket is bound to this node's own IPv4 or IPv6 address on its network. A frame is sent on every link that both
+nodes share. Dropped frames are counted by reason: key, stale, garbage or unknown.
 """
 
 import asyncio
@@ -27,28 +27,29 @@ from sundog.link.serial import SerialLine
 _RETRY_BIND_S = 1.0
 _MOST_AT_ONCE = 64
 _BUFFER = 1 << 18
-SO_EXCLBIND = 0x1015  # of Solaris and illumos; Python has no name for it
-#: So many datagrams are known again when their copies come over other links: what 32 nodes send in a beat, twice.
+SO_EXCLBIND = 0x1015  # Solaris and illumos only; Python has no constant for it
+#: The number of verified datagrams that are cached, so that their copies on other links need no second verification.
+#: This is twice what 32 nodes send in one heartbeat interval.
 _COPIES = 256
-_LAST_WORDS = b"w"  # no packed body and no part begins so
-_MOST_TOLD = 16  # addresses, which can be forged
+_LAST_WORDS = b"w"  # no encoded body or fragment begins with this byte
+_MOST_TOLD = 16  # limited, because source addresses can be forged
 
-Deliver = Callable[..., None]  # of Heard, in order; no fewer than one
+Deliver = Callable[..., None]  # takes one or more Heard events, in order
 Tell = Callable[[str, str, str], None]  # code, severity, text
 
 
 def _remedy(error: OSError) -> str:
-    """What to look at when an address cannot be bound."""
+    """Return the remedy for an address that cannot be bound."""
     if error.errno == errno.EADDRINUSE:
-        return "'netstat -an' shows that port in use: end what uses it, or give the link another port"
+        return "'netstat -an' shows that port in use: stop the process that uses it, or give the link another port"
     return "'ipadm show-addr' lists the addresses of this host and whether they are up"
 
 
 class Lan:
-    """All links of this node that carry frames.
+    """All UDP and serial heartbeat links of this node.
 
-    `deliver` gets every authentic frame as an event, all that one look at a socket finds at once; `tell` gets journal
-    lines.
+    `deliver` receives an event for every authenticated frame; the frames of one socket read are passed in one call. The
+    last callback receives journal entries.
     """
 
     def __init__(
@@ -82,14 +83,14 @@ class Lan:
         self._packer = BodyPacker()
         self._pace = Pace(cluster.timing.beat_s)
         self._polling: Optional[asyncio.TimerHandle] = None
-        self._strangers: set[str] = set()  # addresses that were told of
-        self._copies: dict[bytes, Frame] = {}  # authentic datagrams that came lately
+        self._strangers: set[str] = set()  # senders already reported in the journal
+        self._copies: dict[bytes, Frame] = {}  # recently verified datagrams
         self._lines: dict[str, SerialLine] = {}
         self._peers: dict[str, dict[str, Any]] = {}
         self._find()
 
     def _find(self) -> None:
-        """The serial lines and the peers of the configuration; those that stay are kept."""
+        """Update the serial lines and the peers from the configuration. Lines that are still configured are kept."""
         named = {
             link.name: link
             for link in self.cluster.links.values()
@@ -103,9 +104,9 @@ class Lan:
         self._peers = {peer: dict(self._paths(spec)) for peer, spec in self.cluster.nodes.items() if peer != self.name}
 
     def follow(self, cluster: Cluster) -> None:
-        """Another configuration is in force: links and nodes that stay as they were are not disturbed."""
+        """Apply a new configuration without disturbing unchanged links and nodes."""
         old = self.cluster
-        known = self._peers
+        old_peers = self._peers
         self.cluster = cluster
         self.ids.follow(cluster)
         for name in [name for name in self._lines if cluster.links.get(name) != old.links[name]]:
@@ -115,8 +116,8 @@ class Lan:
         self._reseat(paths.seats(old, self.name), paths.seats(cluster, self.name))
         for name in self._lines.keys() - lines:
             self._lines[name].open()
-        for peer, ways in self._peers.items():
-            for link, _ in ways.items() - known.get(peer, {}).items():
+        for peer, peer_links in self._peers.items():
+            for link, _ in peer_links.items() - old_peers.get(peer, {}).items():
                 for run in self.gate.known(peer):
                     run.sources.pop(link, None)
                 self.greet(link, peer)
@@ -128,8 +129,8 @@ class Lan:
                 self._retries.pop(link).cancel()
             if link in self._sockets:
                 self._unbind(link)
-        for link, seat in new.items() - old.items():
-            self._bind(link, seat)
+        for link, endpoint in new.items() - old.items():
+            self._bind(link, endpoint)
 
     def retime(self, beat_s: float) -> None:
         self._pace.retime(beat_s)
@@ -143,21 +144,21 @@ class Lan:
         )
 
     def _paths(self, peer: NodeSpec) -> Iterator[tuple[str, Any]]:
-        """Each link to `peer`, and where to send on it: an address, or the device of a line."""
-        seats = paths.seats(self.cluster, peer.name)
+        """Yield each link to `peer` with its destination: an address, or the device of a serial line."""
+        endpoints = paths.seats(self.cluster, peer.name)
         for name in paths.shared(self.cluster, self.name, peer.name):
             link = self.cluster.links[name]
-            yield name, link.devices[self.name] if isinstance(link, SerialLink) else seats[name]
+            yield name, link.devices[self.name] if isinstance(link, SerialLink) else endpoints[name]
 
     @property
     def damaged(self) -> int:
-        """Packets of serial lines that noise has hit."""
+        """The number of corrupt packets received on serial lines."""
         return sum(line.receiver.damaged for line in self._lines.values())
 
     def open(self) -> None:
-        """Bind every link's socket and greet all peers; an address that is not there yet is tried again each second."""
-        for name, seat in paths.seats(self.cluster, self.name).items():
-            self._bind(name, seat)
+        """Bind every link's socket and greet all peers. An address that does not exist yet is retried every second."""
+        for name, endpoint in paths.seats(self.cluster, self.name).items():
+            self._bind(name, endpoint)
         for line in self._lines.values():
             line.open()
 
@@ -171,25 +172,25 @@ class Lan:
         for line in self._lines.values():
             line.close()
 
-    def _bind(self, link: str, seat: tuple[str, int]) -> None:
+    def _bind(self, link: str, endpoint: tuple[str, int]) -> None:
         self._retries.pop(link, None)
-        address, port = seat
+        address, port = endpoint
         family = socket.AF_INET6 if ":" in address else socket.AF_INET
         sock = socket.socket(family, socket.SOCK_DGRAM)
         sock.setblocking(False)
         try:
             if sys.platform.startswith("sunos"):
-                # Without it any user can bind the same address with SO_REUSEADDR, and take the heartbeats.
+                # Without this option, any user could bind the same address with SO_REUSEADDR and steal the heartbeats.
                 sock.setsockopt(socket.SOL_SOCKET, SO_EXCLBIND, 1)
-            sock.bind(seat)
+            sock.bind(endpoint)
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, _BUFFER)
         except OSError as error:
             sock.close()
             self._say_once(link, f"link {link}: cannot use {address} port {port}: {error.strerror}; {_remedy(error)}")
-            self._retries[link] = self.loop.call_later(_RETRY_BIND_S, self._bind, link, seat)
+            self._retries[link] = self.loop.call_later(_RETRY_BIND_S, self._bind, link, endpoint)
             return
         if self._told.pop(link, None):
-            self.tell("LINK-BOUND", "notice", f"link {link}: {address} is there now")
+            self.tell("LINK-BOUND", "notice", f"link {link}: {address} is available now")
         self._sockets[link] = sock
         if not self._pace.polls:
             self._listen(link, sock)
@@ -212,13 +213,14 @@ class Lan:
 
     def _readable(self, link: str, sock: socket.socket) -> None:
         if self._pace.woken(self.loop.time()):
-            for one in self._sockets.values():
-                self.loop.remove_reader(one.fileno())
+            for other in self._sockets.values():
+                self.loop.remove_reader(other.fileno())
             self._polling = self.loop.call_at(self._pace.look_at(self.loop.time()), self._look)
         self._drain(link, sock)
 
     def _look(self) -> None:
-        self._polling, before = None, self.received
+        self._polling = None
+        before = self.received
         more = [self._drain(link, sock) for link, sock in tuple(self._sockets.items())]
         now = self.loop.time()
         if self._pace.looked(now, self.received - before):
@@ -228,7 +230,7 @@ class Lan:
                 self._listen(link, sock)
 
     def beats_at(self, at: float) -> None:
-        """The node is going to do something by itself then: what comes before is to be known by that time."""
+        """Note the time of the node's next timer, so that frames that arrive earlier are read before it fires."""
         self._pace.beats_at(at)
         self._look_sooner()
 
@@ -240,23 +242,23 @@ class Lan:
                 self._polling = self.loop.call_at(at, self._look)
 
     def _drain(self, link: str, sock: socket.socket) -> bool:
-        """Take what is there, not too much at once; says whether there may be more."""
-        found = []
+        """Read and deliver one batch of waiting datagrams. Return whether more may be waiting."""
+        received_events = []
         for _ in range(_MOST_AT_ONCE):
             try:
                 datagram, source = sock.recvfrom(65536)
             except (BlockingIOError, InterruptedError):
                 break
             except OSError as error:
-                # An ICMP answer to something sent before; the socket itself is well.
+                # An ICMP error for an earlier send. The socket itself still works.
                 self.unsent[error.strerror or "unknown"] += 1
                 continue
-            found.append(self._receive(link, source, datagram))
-        self._deliver(*found)
-        return len(found) == _MOST_AT_ONCE
+            received_events.append(self._receive(link, source, datagram))
+        self._deliver(*received_events)
+        return len(received_events) == _MOST_AT_ONCE
 
-    def _deliver(self, *found: Optional[Heard]) -> None:
-        events = [event for event in found if event is not None]
+    def _deliver(self, *received_events: Optional[Heard]) -> None:
+        events = [event for event in received_events if event is not None]
         if events:
             self.deliver(*events)
 
@@ -267,7 +269,8 @@ class Lan:
             if frame.sender == self.name:
                 raise FrameError("unknown", f"{frame.sender} is this node")
             verdict = self.gate.admit(self.loop.time(), link, source, frame)
-            new, last = verdict in (NEW, FIRST), frame.packed.startswith(_LAST_WORDS)
+            new = verdict in (NEW, FIRST)
+            last = frame.packed.startswith(_LAST_WORDS)
             body = self.gate.joined(frame).body if new and not last else None
         except FrameError as error:
             self.dropped[error.reason] += 1
@@ -278,21 +281,26 @@ class Lan:
             self._hello(frame.sender, link, source, frame.session)
         if new and last:
             self.last_words(frame.sender, frame.packed[1:])
-        # Last words are no sign of life: the takeover would wait for them.
+        # Final log lines do not count as a heartbeat, because they would delay the failover.
         if verdict == GREET or last:
             return None
         return Heard(link, frame.sender, frame.boot_id, frame.incarnation, body)
 
     def _say_stranger(self, link: str, source: Any, reason: str) -> None:
-        """Once of each address: whoever names our cluster and has not its key is a mistake, or worse; and so is a node
-        of ours that names another one.
+        """Log a sender with the wrong key, or a configured node with the wrong cluster ID, once per address.
+
+        Either indicates a configuration error or an attack.
         """
         address = source[0] if isinstance(source, tuple) else source
         if address in self._strangers or len(self._strangers) >= _MOST_TOLD:
             return
         if reason == "unknown":
             node = next(
-                (peer for peer, ways in self._peers.items() if link in ways and address in (ways[link], ways[link][0])),
+                (
+                    peer
+                    for peer, peer_links in self._peers.items()
+                    if link in peer_links and address in (peer_links[link], peer_links[link][0])
+                ),
                 None,
             )
             if node is not None and not self.ids.by_ledger:
@@ -300,20 +308,20 @@ class Lan:
                 self.tell(
                     "WRONG-CLUSTER",
                     "error",
-                    f"link {link}: {node} sends frames of another cluster, or has "
-                    "another timing.timeout: give both the same cluster.yaml, and restart the coordinator there",
+                    f"link {link}: {node} sends frames of another cluster, or has a different timing.timeout; give "
+                    "both nodes the same cluster.yaml, and restart the coordinator on that node",
                 )
         else:
             self._strangers.add(address)
             self.tell(
                 "WRONG-KEY",
                 "warning",
-                f"link {link}: {address} sends frames of cluster {self.cluster.name} "
-                "with another key: give both hosts one key file, or the other cluster another name",
+                f"link {link}: {address} sends frames of cluster {self.cluster.name} with another key; give both hosts "
+                "the same key file, or rename the other cluster",
             )
 
     def _unseal(self, datagram: bytes) -> Frame:
-        """The frame in it. The same bytes over another link are as authentic as they were over the first."""
+        """Verify a datagram and return its frame. An identical datagram on another link is not verified again."""
         frame = self._copies.pop(datagram, None)
         if frame is None:
             named = named_cluster(datagram)
@@ -326,11 +334,11 @@ class Lan:
     # ---- sending
 
     def send(self, to: str, body: Body) -> None:
-        """Send to every live run of `to` over every shared link; a node not heard yet gets a hello.
+        """Send `body` to every live run of `to` on every shared link. A node with no known run gets a hello instead.
 
-        Raises FrameTooLarge.
+        Raises `FrameTooLarge`.
         """
-        # A refusal is for one boot: the rightful bearer of the name must not get it.
+        # A refusal is meant for one boot only: the legitimate node of that name must not receive it.
         runs = self.gate.known(to, (body.boot_id or None) if isinstance(body, Refused) else None)
         if not runs:
             for link in self._peers.get(to, ()):
@@ -344,19 +352,22 @@ class Lan:
             self._look_sooner()
 
     def send_last_words(self, kind: str, packed: bytes) -> None:
-        """To every node, beside the core (daemon/guard/last_words.py). `packed` must fit one datagram."""
+        """Send final log lines to every node, bypassing the core (daemon/guard/last_words.py).
+
+        `packed` must fit into one datagram.
+        """
         for peer in self._peers:
             for run in self.gate.known(peer):
                 self._send_run(peer, run, _LAST_WORDS + packed, kind)
 
     def _send_run(self, to: str, run: Run, packed: bytes, kind: str) -> None:
         datagrams = [seal(self._frame(run.session, part), self.ids.to(to), self.key) for part in cut(packed)]
-        # One that our configuration does not have is answered where it speaks from.
+        # A node that is not in this node's configuration is answered at its source addresses.
         for link, configured in (self._peers.get(to) or run.sources).items():
             self._put(link, run.sources.get(link, configured), kind, *datagrams)
 
     def hail(self, to: str) -> None:
-        """A frame without a body to every live run of `to`, so that each link is known to work; else a hello."""
+        """Send an empty frame to every live run of `to`, to show that each link works. Without a run, send a hello."""
         for run in self.gate.known(to) if to in self._peers else ():
             self._send_run(to, run, b"", "hail")
         if to in self._peers and not self.gate.known(to):
@@ -364,10 +375,10 @@ class Lan:
                 self.greet(link, to)
 
     def greet(self, link: str, to: Optional[str] = None) -> None:
-        """A hello over one link, to one peer or all: the answer brings the peer's session."""
-        for peer, ways in self._peers.items():
-            if link in ways and to in (None, peer):
-                self._hello(peer, link, ways[link], NO_SESSION)
+        """Send a hello on one link, to one peer or to all. The reply carries the peer's session."""
+        for peer, peer_links in self._peers.items():
+            if link in peer_links and to in (None, peer):
+                self._hello(peer, link, peer_links[link], NO_SESSION)
 
     def _hello(self, to: str, link: str, address: Any, echo: bytes) -> None:
         self._put(link, address, "", seal(self._frame(echo, b""), self.ids.to(to), self.key))
@@ -388,5 +399,5 @@ class Lan:
                 sock.sendto(datagram, address)
                 self.sent += 1
             except OSError as error:
-                # A datagram may always be lost: silence is judged by the receiver, the reason is kept for status.
+                # Any datagram may be lost, and the receiver detects the silence. The error is kept for the status.
                 self.unsent[f"{link}: {error.strerror}"] += 1

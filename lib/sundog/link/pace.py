@@ -1,43 +1,46 @@
-"""When to be woken for every datagram, and when to look for many at once (as a NIC's interrupt moderation does).
+"""Switches between waking for every datagram and polling for batches, like a NIC's interrupt moderation.
 
-The leader of 32 nodes gets some 370 datagrams a second at L = 2 s. To be woken for each costs it more than what they
-say. Three looks in a beat do when they come at the right time: soon after a write to the vote holders, which answer at
-once; just before the node beats, so that what came until then counts in that beat; and one between.
+With a `timing.timeout` of 2 s, the leader of 32 nodes receives about 370 datagrams a second. Waking for each one costs
+more than processing it. Three well-timed polls per heartbeat interval are enough:
+* soon after a write to the voters, which reply at once;
+* just before the node's next heartbeat, so that everything received until then counts for it;
+* once in between.
 """
 
-# of a beat
+# Fractions of the heartbeat interval.
 _SOON = 0.06
 _BEFORE = 0.025
 _PAUSE = 0.5
-_MANY = 14  # wake-ups in a beat: from here on looking is cheaper
-_FEW = 10  # datagrams in a beat: so few, or less, cost less when they wake us
-#: A longer beat counts as this: fewer looks would save next to nothing, and each change of the ledger waits for two.
+_MANY = 14  # wake-ups per interval, from which polling is cheaper
+_FEW = 10  # datagrams per interval, up to which waking is cheaper
+#: Longer intervals are capped at this value. Fewer polls would save almost nothing, and each ledger change waits for
+#: two polls.
 _LONGEST_BEAT_S = 0.4
 _NEVER = float("-inf")
 
 
 class Pace:
-    """`polls`: look at `look_at`, and do not be woken. Instants are seconds of one monotonic clock."""
+    """Decides whether and when to poll the sockets. Times are seconds on one monotonic clock."""
 
     def __init__(self, beat_s: float) -> None:
         self.polls = False
         self.retime(beat_s)
         self._since = self._wrote_at = self._beats_at = _NEVER
-        self._count = 0  # of wake-ups, or of datagrams found, since then
+        self._count = 0  # wake-ups or polled datagrams since `_since`
 
     def retime(self, beat_s: float) -> None:
         self._beat_s = min(beat_s, _LONGEST_BEAT_S)
 
     def wrote(self, now: float) -> None:
-        """A vote holder was written to."""
+        """Record a write to a voter."""
         self._wrote_at = now
 
     def beats_at(self, at: float) -> None:
-        """When the node is going to do something by itself."""
+        """Record when the node's next timer fires."""
         self._beats_at = at
 
     def look_at(self, now: float) -> float:
-        """When to look next."""
+        """Return the time of the next poll."""
         due = (
             self._wrote_at + _SOON * self._beat_s,
             self._beats_at - _BEFORE * self._beat_s,
@@ -46,7 +49,7 @@ class Pace:
         return min(at for at in due if at > now)
 
     def woken(self, now: float) -> bool:
-        """A datagram has woken us; says whether to look from now on."""
+        """Record a wake-up by a datagram. Return whether to poll from now on."""
         if now > self._since + self._beat_s:
             self._since = now
             self._count = 0
@@ -57,9 +60,9 @@ class Pace:
             self._count = 0
         return self.polls
 
-    def looked(self, now: float, found: int) -> bool:
-        """A look has found so many datagrams; says whether to go on looking."""
-        self._count += found
+    def looked(self, now: float, datagrams: int) -> bool:
+        """Record a poll that read the given number of datagrams. Return whether to keep polling."""
+        self._count += datagrams
         beats = (now - self._since) / self._beat_s
         if beats >= 2:
             self.polls = self._count > _FEW * beats

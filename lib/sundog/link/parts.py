@@ -1,7 +1,7 @@
-"""A packed body that is too large for one datagram travels in parts, each in a frame of its own.
+"""Splits a body that is too large for one datagram into fragments, one per frame, and reassembles it.
 
-The sequence numbers of these frames follow each other, so a part that says which of how many it is names all others.
-They may come in any order and over any links: the gate lets each of them in once.
+The fragments have consecutive sequence numbers, so the index and count in one fragment identify all the others. They
+may arrive in any order and on any link; the replay filter admits each of them once.
 """
 
 import struct
@@ -10,42 +10,42 @@ from typing import Sequence
 from sundog.errors import SundogError
 from sundog.link.codec import ROOM, garbage
 
-MARK = b"p"  # no packed body begins so
-#: The largest packed body.
+MARK = b"p"  # no encoded body begins with this byte
+#: The size limit of an encoded body.
 LARGEST = 60_000
 _HEAD = struct.Struct(">cBB")  # MARK, index, count
 _SIZE = ROOM - _HEAD.size
-#: So many parts of one run wait for others, two of the largest bodies; then the oldest is given up.
+#: The number of fragments buffered per run, enough for two bodies of the maximum size. The oldest is then dropped.
 MOST = 128
 
 
 class FrameTooLarge(SundogError):
-    """A body that is not sent even when compressed."""
+    """A body exceeds the size limit even after compression."""
 
 
 def cut(packed: bytes) -> Sequence[bytes]:
-    """What goes into one frame each: the body itself if it has room there. Raises FrameTooLarge."""
+    """Return the payload of each frame: the body itself if it fits, else its fragments. Raises `FrameTooLarge`."""
     if len(packed) <= ROOM:
         return (packed,)
     if len(packed) > LARGEST:
         raise FrameTooLarge(
             f"a message of {len(packed)} bytes is larger than {LARGEST} bytes",
-            "make the configuration smaller: fewer groups in one cluster",
+            "reduce the number of groups in the cluster",
         )
     count = -(-len(packed) // _SIZE)
     return [_HEAD.pack(MARK, index, count) + packed[index * _SIZE : (index + 1) * _SIZE] for index in range(count)]
 
 
 class Parts:
-    """Those of one run of a sender that wait for others."""
+    """Buffers the fragments from one run of a sender until their body is complete."""
 
     def __init__(self) -> None:
         self.waiting: dict[int, bytes] = {}  # by sequence number
 
     def join(self, seq: int, part: bytes) -> bytes:
-        """The body that this part makes whole; empty while others are missing. Raises FrameError."""
+        """Add a fragment. Return the body that it completes, or b"" while others are missing. Raises FrameError."""
         if not _HEAD.size < len(part) <= ROOM:
-            raise garbage(f"a part of {len(part)} bytes")
+            raise garbage(f"a fragment of {len(part)} bytes")
         _, index, count = _HEAD.unpack_from(part)
         self.waiting[seq] = part[_HEAD.size :]
         if len(self.waiting) > MOST:

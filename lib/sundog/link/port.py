@@ -21,7 +21,7 @@ def opened(device: str, speed: int) -> int:
     # On Solaris, pyserial would set the port to 38400 before it refuses an unknown speed.
     baud = getattr(termios, f"B{speed}", None)
     if baud is None:
-        raise ValueError(f"this host's ports know no speed of {speed}")
+        raise ValueError(f"this host's serial ports do not support the speed {speed}")
     with _open_with_pyserial(device, speed) as line:
         fd = os.dup(line.fileno())
     try:
@@ -68,7 +68,7 @@ def _clear_inherited_modes(fd: int, baud: int) -> None:
 
 
 def closed(fd: int) -> None:
-    """Without what a pulled cable has not taken: close(2) may wait for that."""
+    """Close the port. Pending output is discarded first, because close(2) may wait for it if the cable is pulled."""
     try:
         termios.tcflush(fd, termios.TCIOFLUSH)
     except termios.error:
@@ -85,7 +85,7 @@ def _close_to_users(fd: int) -> None:
 
 
 def _take(fd: int) -> None:
-    """Raises OSError when another process has it."""
+    """Lock the port. Raises OSError if another process holds the lock."""
     try:
         fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except OSError as error:

@@ -1,11 +1,13 @@
-"""A serial line between two nodes as heartbeat path: packets that survive noise.
+"""A heartbeat link over a serial line between two nodes, with framing that tolerates noise.
 
-A datagram travels in pieces of at most 400 bytes. A piece is: datagram number, index, count, bytes, CRC-32 of all
-that; 0x7E before and after it, 0x7E and 0x7D inside it as 0x7D and the byte xor 0x20 (byte stuffing of RFC 1662,
-section 4.2). What is damaged is dropped, and the next 0x7E begins anew; whether a datagram is authentic is known
-further up.
-The line is slow: of messages that wait only the newest of a kind is sent, short ones before the rest of a long one. A
-message is all datagrams of one body (parts.py): newer ones do not take the place of some of them.
+A datagram is sent in packets of at most 400 payload bytes. A packet holds the datagram number, its index, the packet
+count, the payload, and a CRC-32 of all these. The flag byte 0x7E precedes and follows each packet. Inside a packet,
+0x7E and 0x7D are sent as 0x7D and the byte XOR 0x20 (the byte stuffing of RFC 1662, section 4.2). A corrupt packet is
+dropped, and the receiver resynchronises at the next flag. Datagrams are authenticated by the layer above.
+
+The line is slow, so only the newest waiting message of each kind is sent, and short messages overtake the remainder of
+a long one. A message comprises all datagrams of one body (link/parts.py), so a newer message never replaces only some
+of them.
 """
 
 import asyncio
@@ -20,7 +22,7 @@ from typing import Callable, Optional
 from sundog.link import port
 
 PIECE = 400
-#: The largest message that a line carries: some seconds of it.
+#: The size limit of a message, which takes several seconds to transmit.
 LARGEST = 32_000
 _ESCAPE = 0x7D
 _FLIP = 0x20
@@ -34,13 +36,13 @@ Tell = Callable[[str, str, str], None]  # code, severity, text
 
 
 def stuffed(packet: bytes) -> bytes:
-    """The packet as it goes over the line, between its flags."""
+    """Escape a packet and enclose it in flags."""
     text = packet.replace(b"\x7d", b"\x7d\x5d").replace(b"\x7e", b"\x7d\x5e")
     return b"\x7e" + text + b"\x7e"
 
 
 def plain(packet: bytes) -> Optional[bytes]:
-    """The packet that came between two flags; None when it ends in the middle of an escape."""
+    """Unescape the bytes between two flags. Return None if they end in the middle of an escape."""
     out = bytearray()
     escaped = False
     for byte in packet:
@@ -55,11 +57,11 @@ def plain(packet: bytes) -> Optional[bytes]:
 
 
 def pieces(number: int, datagram: bytes) -> list[bytes]:
-    """The datagram as stuffed packets, in order."""
-    cut = [datagram[at : at + PIECE] for at in range(0, len(datagram), PIECE)] or [b""]
+    """Split a datagram into stuffed packets, in order."""
+    chunks = [datagram[at : at + PIECE] for at in range(0, len(datagram), PIECE)] or [b""]
     packets = []
-    for index, part in enumerate(cut):
-        text = _HEAD.pack(number & 0xFFFF, index, len(cut)) + part
+    for index, part in enumerate(chunks):
+        text = _HEAD.pack(number & 0xFFFF, index, len(chunks)) + part
         packets.append(stuffed(text + _CRC.pack(zlib.crc32(text))))
     return packets
 
@@ -71,7 +73,7 @@ class Partial:
 
 
 class Receiver:
-    """Bytes in, datagrams out. `damaged`: packets that were dropped."""
+    """Reassembles datagrams from the bytes of a serial line. `damaged` counts the dropped packets."""
 
     def __init__(self) -> None:
         self.damaged = 0
@@ -79,24 +81,24 @@ class Receiver:
         self._partial: dict[int, Partial] = {}
 
     def begin(self) -> None:
-        """The line was opened anew: what came before is no beginning of what comes now."""
+        """Discard all partial input, because the line was reopened."""
         self._rest.clear()
         self._partial.clear()
 
     def feed(self, data: bytes) -> list[bytes]:
-        """The datagrams that are whole now."""
-        whole = []
+        """Add received bytes, and return the datagrams that they complete."""
+        datagrams = []
         self._rest += data
         *packets, self._rest = self._rest.split(b"\x7e")
         if len(self._rest) > _LONGEST_PACKET:
-            self._rest.clear()  # noise without an end: what comes before the next flag is not read
+            self._rest.clear()  # too long for a packet: discard it as noise
             self.damaged += 1
         for packet in packets:
             if packet:
                 datagram = self._packet(bytes(packet))
                 if datagram is not None:
-                    whole.append(datagram)
-        return whole
+                    datagrams.append(datagram)
+        return datagrams
 
     def _packet(self, packet: bytes) -> Optional[bytes]:
         text = plain(packet) if len(packet) <= _LONGEST_PACKET else None
@@ -124,22 +126,24 @@ class Receiver:
 
 
 class Outbox:
-    """What waits for the line: the newest message of each kind, short ones first, then the pieces of a long one."""
+    """The send queue of a line. It keeps the newest message of each kind, and sends short messages first."""
 
     def __init__(self) -> None:
         self._waiting: dict[str, tuple[bytes, ...]] = {}
-        self._long: list[bytes] = []  # the pieces that are left of the long one under way
+        self._long: list[bytes] = []  # the remaining packets of the long message in progress
         self._number = 0
 
     def put(self, kind: str, *datagrams: bytes) -> bool:
-        """Take a message; says whether it replaces one that has not been sent."""
-        late = self._waiting.pop(kind, None) is not None
+        """Queue a message. Return whether it replaces an unsent message of the same kind."""
+        replaces = self._waiting.pop(kind, None) is not None
         self._waiting[kind] = datagrams
-        return late
+        return replaces
 
     def take(self) -> bytes:
-        """What is to be written next; empty when nothing waits."""
-        kind = next((one for one, message in self._waiting.items() if sum(map(len, message)) <= PIECE), None)
+        """Return the next packet to write, or b"" if the queue is empty."""
+        kind = next(
+            (waiting_kind for waiting_kind, message in self._waiting.items() if sum(map(len, message)) <= PIECE), None
+        )
         if kind is None and self._long:
             return self._long.pop(0)
         if kind is None and self._waiting:
@@ -160,10 +164,10 @@ class Outbox:
 
 
 class SerialLine:
-    """This node's end of a line.
+    """This node's end of a serial line.
 
-    `deliver` gets datagrams, `opened` is called whenever the device is there, `tell` gets journal lines; what could not
-    be sent is counted in `unsent`.
+    The callbacks receive each datagram, each successful opening of the device, and journal entries. `unsent` counts the
+    messages that could not be sent.
     """
 
     def __init__(
@@ -193,17 +197,17 @@ class SerialLine:
         self._trouble = ""
 
     def open(self) -> None:
-        """Open the device; one that is not there or fails is tried again each second."""
+        """Open the device. If it is missing or fails, retry every second."""
         self._retry = None
         try:
             self._port = port.opened(self.device, self.speed)
         except (OSError, ValueError, ImportError, NotImplementedError, termios.error) as error:
-            # termios.error is no OSError, and has number and text.
+            # termios.error is not an OSError; its arguments are a number and a text.
             self._failed(str(error.args[-1] if error.args else error))
             return
         if self._trouble:
             self._trouble = ""
-            self.tell("LINK-BOUND", "notice", f"link {self.name}: {self.device} is there now")
+            self.tell("LINK-BOUND", "notice", f"link {self.name}: {self.device} is available now")
         self.receiver.begin()
         self.loop.add_reader(self._port, self._readable)
         self.opened()
@@ -224,20 +228,20 @@ class SerialLine:
         self._outbox.clear()
         self._writing = b""
 
-    def _failed(self, why: str) -> None:
+    def _failed(self, reason: str) -> None:
         self._shut()
-        if why != self._trouble:
-            self._trouble = why
+        if reason != self._trouble:
+            self._trouble = reason
             self.tell(
                 "LINK-NO-DEVICE",
                 "error",
-                f"link {self.name}: cannot use {self.device}: {why}; 'ls -lL {self.device}' shows whether it is "
-                f"there and whose it is, 'fuser {self.device}' who else uses it",
+                f"link {self.name}: cannot use {self.device}: {reason}; 'ls -lL {self.device}' shows whether it exists "
+                f"and who owns it, 'fuser {self.device}' shows which processes use it",
             )
         self._retry = self.loop.call_later(_AGAIN_S, self.open)
 
     def send(self, kind: str, *datagrams: bytes) -> bool:
-        """Put it on its way, instead of an older one of its kind; says whether the line can carry it."""
+        """Queue a message in place of an older one of the same kind. Return whether the line can carry it."""
         if self._port is None:
             return False
         if sum(map(len, datagrams)) > LARGEST:
@@ -277,7 +281,7 @@ class SerialLine:
             self._failed(error.strerror or "unknown")
             return
         if not data:
-            self._failed("it has been hung up")
+            self._failed("the line was hung up")
             return
         for datagram in self.receiver.feed(data):
             self.deliver(datagram)

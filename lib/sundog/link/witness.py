@@ -1,6 +1,6 @@
-"""A node's side of a witness: one TCP connection that stays, tried again with growing pauses while it cannot be had.
+"""A node's client for a witness: one persistent TCP connection, which is reopened with exponential backoff.
 
-Blocking, with a deadline for each exchange: runs in a thread of its own.
+Calls block until the deadline of the exchange, so the client runs in its own thread.
 """
 
 import hmac
@@ -24,10 +24,14 @@ _MAC = 32
 
 
 class Witness(Passive):
-    """`within_s`: how long an exchange may take, connecting included; `holder`: its name in the configuration.
+    """The connection to one witness.
 
-    A witness has a key of its own, made from the cluster's, or the cluster's as those of the first release have. What
-    is written to one with its own is sealed with a key that it has not got: it can keep blocks, and make none.
+    `within_s` is the timeout of an exchange, including the connect. `holder` is the witness's name in the
+    configuration.
+
+    A witness normally has its own key, derived from the cluster key; a witness of the first release has the cluster key
+    itself. For a witness with its own key, blocks are signed with a further key that the witness lacks, so it can store
+    blocks but cannot forge them.
     """
 
     def __init__(
@@ -40,12 +44,12 @@ class Witness(Passive):
         self.key = key
         self.within_s = within_s
         self.holder = holder
-        self._sealing = b""  # of the blocks; b"": they are not sealed
+        self._sealing = b""  # signs the blocks; b"" if they are unsigned
         self.where = f"witness {address} port {port}"
         self._sock: Optional[socket.socket] = None
         self._out: Seal
         self._in: Seal
-        self._reached = 0  # the highest number that this life is known to have had
+        self._reached = 0  # the highest write number seen for this store ID
         self._pause_s = 0.0
         self._again_at = float("-inf")
         self._trouble: SundogError = HolderFailed(self.where)
@@ -54,16 +58,16 @@ class Witness(Passive):
         return self._exchange(block, 0)
 
     def clear(self) -> None:
-        """Have the witness forget all blocks and take a new life, unless it was written to since the last exchange.
+        """Make the witness delete all blocks and take a new store ID, unless it was written to since the last exchange.
 
         Raises SundogError.
         """
-        life = self.life
+        store_id = self.life
         self._exchange(None, witness_messages.CLEAR)
-        if self.life == life:
+        if self.life == store_id:
             raise HolderRefused(
                 f"{self.where} has kept its old votes: it is in use, or runs an earlier version",
-                f"if no cluster uses it, stop the witness, remove the folder of {self.cluster} in its "
+                f"if no cluster uses it, stop the witness, remove the subdirectory of {self.cluster} from its "
                 "directory, and start it again",
             )
 
@@ -71,19 +75,21 @@ class Witness(Passive):
         now = time.monotonic()
         if self._sock is None and now < self._again_at:
             raise type(self._trouble)(self._trouble.what, self._trouble.remedy)
-        end = now + self.within_s
+        deadline = now + self.within_s
         try:
             if self._sock is None:
-                self._connect(end)
+                self._connect(deadline)
             written = None if block is None else self._sealed(pack(block))
-            asked = witness_messages.request(self._reached | flag, written)
-            self._send(proof.framed(self._out.seal(asked)), end)
-            raw = self._receive(end)
+            request = witness_messages.request(self._reached | flag, written)
+            self._send(proof.framed(self._out.seal(request)), deadline)
+            raw = self._receive(deadline)
             if raw[:1] == proof.REFUSAL:
                 raise HolderRefused(f"{self.where} refuses: {proof.printable(raw[1:])}")
             return self._take(witness_messages.answered(self._in.open(raw)))
         except OSError as error:
-            failed = HolderFailed(f"{self.where}: {error.strerror or error}", "is sundogd --witness running there?")
+            failed = HolderFailed(
+                f"{self.where}: {error.strerror or error}", "check that sundogd --witness is running there"
+            )
             self._give_up(failed)
             raise failed from None
         except (HolderRefused, NotProven) as error:
@@ -96,18 +102,18 @@ class Witness(Passive):
             self._sock = None
             sock.close()
 
-    # ---- the answer
+    # ---- the reply
 
-    def _take(self, kept: witness_messages.Kept) -> tuple[Block, ...]:
-        if kept.life == self.life and kept.number < self._reached:
+    def _take(self, state: witness_messages.Kept) -> tuple[Block, ...]:
+        if state.life == self.life and state.number < self._reached:
             raise HolderRefused(
-                f"{self.where} has gone back: it has write {kept.number}, and had {self._reached}",
-                f"an older copy of its files was put back: stop the witness, remove the folder of "
-                f"{self.cluster} in its directory, start it: it comes back with a new life",
+                f"{self.where} was rolled back: it is at write {state.number}, but had reached {self._reached}",
+                f"an older copy of its files was restored: stop the witness, remove the subdirectory of {self.cluster} "
+                "from its directory, and start it again; it then has a new store ID",
             )
-        self.life = kept.life
-        self._reached = kept.number
-        return tuple(self._block(name, raw) for name, raw in kept.blocks.items())
+        self.life = state.life
+        self._reached = state.number
+        return tuple(self._block(name, raw) for name, raw in state.blocks.items())
 
     def _sealed(self, text: bytes) -> bytes:
         return mac(self._sealing, text) + text if self._sealing else text
@@ -116,70 +122,74 @@ class Witness(Passive):
         text = raw[_MAC:] if self._sealing else raw
         if not hmac.compare_digest(self._sealed(text), raw):
             raise HolderRefused(
-                f"{self.where}: the block of {name} was not made with the cluster's key",
-                f"if the witness was given another key: stop it, remove the folder of {self.cluster} "
-                "in its directory, start it: it comes back with a new life",
+                f"{self.where}: the block of {name} was not signed with the cluster key",
+                f"if the witness was given another key, stop it, remove the subdirectory of {self.cluster} from its "
+                "directory, and start it again; it then has a new store ID",
             )
         try:
             block: Block = unpack(Block, text)
         except FrameError as error:
             raise HolderRefused(
-                f"{self.where}: the block of {name} is of another version of Sundog ({error})",
+                f"{self.where}: the block of {name} was written by another version of Sundog ({error})",
                 "run the same version on every node",
             ) from None
         if block.writer != name:
-            raise HolderRefused(f"{self.where}: the block of {name} says it is {block.writer}'s")
+            raise HolderRefused(f"{self.where}: the block of {name} names {block.writer} as its writer")
         return block
 
     # ---- the connection
 
-    def _connect(self, end: float) -> None:
-        self._sock = socket.create_connection((self.address, self.port), timeout=max(0.001, end - time.monotonic()))
+    def _connect(self, deadline: float) -> None:
+        self._sock = socket.create_connection(
+            (self.address, self.port), timeout=max(0.001, deadline - time.monotonic())
+        )
         self._sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        said = proof.hello(self.cluster)
-        self._send(said, end)
-        challenged = self._receive(end)
-        if challenged[:1] == proof.REFUSAL:
-            raise HolderRefused(f"{self.where} refuses: {proof.printable(challenged[1:])}")
-        key = self._shared(said, challenged)
+        hello = proof.hello(self.cluster)
+        self._send(hello, deadline)
+        challenge = self._receive(deadline)
+        if challenge[:1] == proof.REFUSAL:
+            raise HolderRefused(f"{self.where} refuses: {proof.printable(challenge[1:])}")
+        key = self._shared(hello, challenge)
         try:
-            self._send(proof.framed(proof.answer(key, said, challenged, self.name)), end)
+            self._send(proof.framed(proof.answer(key, hello, challenge, self.name)), deadline)
         except NotProven as error:
-            self._send(proof.refusal(f"node {self.name}: {error}"), end)
+            self._send(proof.refusal(f"node {self.name}: {error}"), deadline)
             raise HolderRefused(
                 f"{self.where}: {error}",
-                f"put the same key file on every node, and what 'sundog key witness {self.holder} "
-                f"FILE' writes on the witness, under clusters.{self.cluster}",
+                f"put the same key file on every node, and put the file from 'sundog key witness {self.holder} FILE' "
+                f"on the witness, under clusters.{self.cluster}",
             ) from None
-        self._out, self._in = proof.seals(key, said, challenged, self.name)
+        self._out, self._in = proof.seals(key, hello, challenge, self.name)
         self._pause_s = 0.0
 
-    def _shared(self, said: bytes, challenged: bytes) -> bytes:
-        """The key that the witness has proven to have, or any of ours."""
-        for one in accepted(self.key):
-            own = witness_key(one, self.holder)
-            if proof.proves(own, said, challenged):
-                self._sealing = hmac.digest(one, b"block of a witness", "sha256")
+    def _shared(self, hello: bytes, challenge: bytes) -> bytes:
+        """Return the key that the witness has proved to have, or the cluster key if none matches."""
+        for candidate in accepted(self.key):
+            own = witness_key(candidate, self.holder)
+            if proof.proves(own, hello, challenge):
+                self._sealing = hmac.digest(candidate, b"block of a witness", "sha256")
                 return own
         self._sealing = b""
-        return next((one for one in accepted(self.key) if proof.proves(one, said, challenged)), self.key)
+        return next(
+            (candidate for candidate in accepted(self.key) if proof.proves(candidate, hello, challenge)), self.key
+        )
 
-    def _send(self, raw: bytes, end: float) -> None:
+    def _send(self, raw: bytes, deadline: float) -> None:
         assert self._sock is not None
-        self._sock.settimeout(max(0.001, end - time.monotonic()))
+        self._sock.settimeout(max(0.001, deadline - time.monotonic()))
         self._sock.sendall(raw)
 
-    def _receive(self, end: float) -> bytes:
-        size = LENGTH.unpack(self._exactly(LENGTH.size, end))[0]
+    def _receive(self, deadline: float) -> bytes:
+        size = LENGTH.unpack(self._exactly(LENGTH.size, deadline))[0]
         if not 0 < size <= proof.LARGEST:
-            raise NotProven(f"{self.where}: a message of {size} bytes", "is it a witness that listens there?")
-        return self._exactly(size, end)
+            raise NotProven(f"{self.where}: a message of {size} bytes", "check that a witness listens on that port")
+        return self._exactly(size, deadline)
 
-    def _exactly(self, size: int, end: float) -> bytes:
+    def _exactly(self, size: int, deadline: float) -> bytes:
         assert self._sock is not None
         raw = bytearray()
         while len(raw) < size:
-            self._sock.settimeout(max(0.001, end - time.monotonic()))
+            self._sock.settimeout(max(0.001, deadline - time.monotonic()))
             part = self._sock.recv(size - len(raw))
             if not part:
                 raise ConnectionResetError("it closed the connection")

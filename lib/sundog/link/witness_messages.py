@@ -1,8 +1,8 @@
-"""What a node and a witness say once they have proven themselves: requests and answers as bytes.
+"""Encodes the requests and replies that a node and a witness exchange after authentication.
 
-A request: the highest number that this witness is known to have reached, and a block to write or none. An answer: the
-store's life and number, and the newest block of every writer. To the witness a block is bytes: nodes of two versions
-share a witness that knows neither.
+A request holds the highest write number that the node has seen from this witness, and optionally a block to write. A
+reply holds the store ID, the current write number, and the newest block of every writer. The witness treats blocks as
+opaque bytes, so nodes of two versions can share a witness that knows neither format.
 """
 
 import struct
@@ -12,8 +12,8 @@ from typing import Mapping, Optional
 from sundog.link.tcp.proof import NotProven
 
 LIFE = 16  # characters
-#: Added to the number of a request without a block: clear the store if it is at exactly that number. An earlier witness
-#: takes such a request for a read.
+#: A flag in the number of a request without a block: clear the store if it is at exactly that number. A witness of an
+#: earlier version treats such a request as a read.
 CLEAR = 1 << 63
 _REQUEST = struct.Struct(">Q?")
 _ANSWER = struct.Struct(f">{LIFE}sQH")
@@ -22,7 +22,7 @@ _BLOCK = struct.Struct(">BI")
 
 @dataclass(frozen=True)
 class Kept:
-    """What a witness has: `number` grows with every write, over all writers."""
+    """The contents of a witness's store. `number` increases with every write by any node."""
 
     life: str
     number: int
@@ -34,24 +34,24 @@ def request(reached: int, block: Optional[bytes]) -> bytes:
 
 
 def requested(text: bytes) -> tuple[int, Optional[bytes]]:
-    """(number, block) of a request. Raises NotProven."""
+    """Return (number, block) of a request. Raises `NotProven`."""
     if len(text) < _REQUEST.size:
-        raise NotProven("a request that is too short")
+        raise NotProven("the request is too short")
     reached, writes = _REQUEST.unpack_from(text)
     return reached, text[_REQUEST.size :] if writes else None
 
 
-def answer(kept: Kept) -> bytes:
-    parts = [_ANSWER.pack(kept.life.encode(), kept.number, len(kept.blocks))]
-    for name, block in sorted(kept.blocks.items()):
+def answer(state: Kept) -> bytes:
+    parts = [_ANSWER.pack(state.life.encode(), state.number, len(state.blocks))]
+    for name, block in sorted(state.blocks.items()):
         parts += [_BLOCK.pack(len(name), len(block)), name.encode(), block]
     return b"".join(parts)
 
 
 def answered(text: bytes) -> Kept:
-    """Raises NotProven for what is no whole answer."""
+    """Decode a reply. Raises `NotProven` if it is incomplete or malformed."""
     try:
-        life, number, count = _ANSWER.unpack_from(text)
+        store_id, number, count = _ANSWER.unpack_from(text)
         at = _ANSWER.size
         blocks = {}
         for _ in range(count):
@@ -59,9 +59,9 @@ def answered(text: bytes) -> Kept:
             at += _BLOCK.size
             blocks[text[at : at + size].decode()] = text[at + size : at + size + length]
             at += size + length
-        name = life.decode("ascii")
+        name = store_id.decode("ascii")
     except (struct.error, UnicodeDecodeError):
-        raise NotProven("an answer that is not whole") from None
+        raise NotProven("the reply is malformed") from None
     if at != len(text):
-        raise NotProven("an answer that is not whole")
+        raise NotProven("the reply is malformed")
     return Kept(name, number, blocks)

@@ -1,11 +1,13 @@
-"""A ZooKeeper ensemble as vote holder: one znode with everybody's block, changed by compare-and-set of its version.
+"""A ZooKeeper ensemble as a quorum device: one znode holds every node's block, and is updated by compare-and-set.
 
-A set that succeeds under the version that was read last is our write and the read that follows it in one: nobody wrote
-in between. So a leader's probe is one request. Only the block that the next ballot must carry on keeps its ledger,
-which keeps the znode small however many nodes there are.
-A set whose outcome is not known (ConnectionLoss, an expired session, no answer in time) is a failed exchange; should it
-land later all the same, its version lets it land only on what it was meant for.
-Blocking, with a deadline for each exchange. kazoo is imported when it is needed.
+A set that succeeds against the version last read proves that no other node wrote in between. It therefore serves as
+both the write and the following read, and a leader's probe takes one request. Only the block that the next ballot must
+carry forward keeps its ledger, so the znode stays small with any number of nodes.
+
+A set with an unknown outcome (ConnectionLoss, an expired session, a timeout) counts as a failed exchange. If it is
+still applied later, the version check ensures that it replaces only the state that it was based on.
+
+Calls block until the deadline of the exchange. kazoo is imported on first use.
 """
 
 import hmac
@@ -30,7 +32,7 @@ _MAC = 32
 
 @dataclass(frozen=True)
 class Slots:
-    """What the znode holds."""
+    """The blocks stored in the znode."""
 
     blocks: tuple[Block, ...] = ()
 
@@ -40,7 +42,7 @@ class PathGone(HolderRefused):
 
 
 def require_kazoo() -> None:
-    """Raises ConfigProblem when kazoo is not installed for this Python."""
+    """Raise ConfigProblem if kazoo is not installed for this Python."""
     try:
         import kazoo.client  # noqa: F401
     except ImportError:
@@ -51,16 +53,17 @@ def require_kazoo() -> None:
 
 
 def require_client(holder: ZooKeeperHolder) -> None:
-    """Raises ConfigProblem when kazoo, the password or a certificate is not there."""
+    """Raise ConfigProblem if kazoo, the password or a certificate is missing."""
     require_kazoo()
     login_of(holder)
     tls_of(holder)
 
 
 class ZooKeeper(Passive):
-    """`within_s`: how long an exchange may take. `anew`: no ledger depends on the path, so it may be made.
+    """One node's client for a ZooKeeper ensemble.
 
-    Raises ConfigProblem when kazoo, the password or a certificate is not there.
+    `within_s` is the timeout of an exchange. `anew` allows the client to create the path, because no ledger depends on
+    it yet. Raises ConfigProblem if kazoo, the password or a certificate is missing.
     """
 
     def __init__(self, holder: ZooKeeperHolder, cluster: str, key: bytes, within_s: float, anew: bool = True) -> None:
@@ -73,25 +76,25 @@ class ZooKeeper(Passive):
         self.where = f"ZooKeeper {', '.join(holder.servers)}"
         self._ensemble = Ensemble(holder, within_s)
         self._blocks_at = holder.path + "/blocks"
-        self._client: Any = None  # of the session that was used last
-        self._known = False  # is the path ours, by that session?
-        self._version: Optional[int] = None  # of the znode as `_blocks` has it
+        self._client: Any = None  # the kazoo client of the last session
+        self._known = False  # whether this session has verified that the path is the cluster's
+        self._version: Optional[int] = None  # the znode version that `_blocks` reflects
         self._blocks: dict[str, Block] = {}
 
     def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
         from kazoo.exceptions import BadVersionError, KazooException, NoAuthError, NoNodeError
         from kazoo.handlers.threading import KazooTimeoutError
 
-        end = time.monotonic() + self.within_s
+        deadline = time.monotonic() + self.within_s
         try:
-            self._connect(end)
+            self._connect(deadline)
             if block is None:
-                self._read(end)
+                self._read(deadline)
             while block is not None:
                 if self._version is None:
-                    self._read(end)
+                    self._read(deadline)
                 try:
-                    self._write(block, end)
+                    self._write(block, deadline)
                     break
                 except BadVersionError:
                     self._version = None
@@ -102,23 +105,23 @@ class ZooKeeper(Passive):
         except (KazooException, KazooTimeoutError) as error:
             self._version = None
             if self._ensemble.session is not None and not isinstance(error, NoAuthError):
-                # A server that is silent, gone, or refused the login for good: another one may answer.
+                # The server is silent or down, or has refused the login. Another server may answer.
                 self._ensemble.pass_on()
             raise self._failed(error) from None
 
     def clear(self) -> None:
-        """Delete the blocks, unless they were written since the last exchange. Raises HolderFailed.
+        """Delete the blocks, unless they were written since the last exchange. Raises `HolderFailed`.
 
-        The nodes of a new cluster create them again, which gives them a new life.
+        The nodes of a new cluster create the znode again, which gives it a new store ID.
         """
         from kazoo.exceptions import KazooException
         from kazoo.handlers.threading import KazooTimeoutError
 
         assert self._version is not None
-        end = time.monotonic() + self.within_s
+        deadline = time.monotonic() + self.within_s
         try:
-            self._connect(end)
-            self._ask(self._client.delete_async(self._blocks_at, self._version), end)
+            self._connect(deadline)
+            self._ask(self._client.delete_async(self._blocks_at, self._version), deadline)
         except (KazooException, KazooTimeoutError) as error:
             raise self._failed(error) from None
 
@@ -127,38 +130,38 @@ class ZooKeeper(Passive):
 
     # ---- the session
 
-    def _connect(self, end: float) -> None:
-        client = self._ensemble.client(end)
+    def _connect(self, deadline: float) -> None:
+        client = self._ensemble.client(deadline)
         if client is not self._client:
             self._client = client
             self._known = False
         if not self._known:
-            self._must_be_ours(end)
+            self._must_be_ours(deadline)
             self._known = True
 
-    def _must_be_ours(self, end: float) -> None:
-        """The path is this cluster's, or is made so. Raises HolderRefused."""
+    def _must_be_ours(self, deadline: float) -> None:
+        """Verify that the path belongs to this cluster, creating it if allowed. Raises `HolderRefused`."""
         from kazoo.exceptions import NodeExistsError, NoNodeError
 
         mark = json.dumps({"cluster": self.cluster, "format": FORMAT}).encode()
         acl = self._acl()
         try:
-            found, _ = self._ask(self._client.get_async(self.holder.path), end)
+            marker, _ = self._ask(self._client.get_async(self.holder.path), deadline)
         except NoNodeError:
             if not self.anew:
                 raise self._gone() from None
-            above = self.holder.path.rpartition("/")[0]
-            if above:
-                self._ask(self._client.ensure_path_async(above), end)
+            parent = self.holder.path.rpartition("/")[0]
+            if parent:
+                self._ask(self._client.ensure_path_async(parent), deadline)
             try:
-                self._ask(self._client.create_async(self.holder.path, mark, acl), end)
-                found = mark
+                self._ask(self._client.create_async(self.holder.path, mark, acl), deadline)
+                marker = mark
             except NodeExistsError:
-                found, _ = self._ask(self._client.get_async(self.holder.path), end)
-        self._judge(found)
+                marker, _ = self._ask(self._client.get_async(self.holder.path), deadline)
+        self._judge(marker)
         if self.anew:
             try:
-                self._ask(self._client.create_async(self._blocks_at, self._sealed({}), acl), end)
+                self._ask(self._client.create_async(self._blocks_at, self._sealed({}), acl), deadline)
             except NodeExistsError:
                 pass
             self.anew = False
@@ -166,7 +169,7 @@ class ZooKeeper(Passive):
     def _gone(self) -> HolderRefused:
         return PathGone(
             f"{self.where}: {self.holder.path} is gone, and the cluster's ledger with it",
-            "put it back; or go on from the nodes' copy of the ledger: sundog quorum force",
+            "restore it, or continue from the nodes' copy of the ledger: sundog quorum force",
         )
 
     def _acl(self) -> Any:
@@ -174,14 +177,15 @@ class ZooKeeper(Passive):
 
         return CREATOR_ALL_ACL if self.holder.user else OPEN_ACL_UNSAFE
 
-    def _judge(self, found: bytes) -> None:
+    def _judge(self, marker: bytes) -> None:
         path = self.holder.path
         try:
-            plain = json.loads(found)
-            cluster, form = str(plain["cluster"]), int(plain["format"])
+            plain = json.loads(marker)
+            cluster = str(plain["cluster"])
+            form = int(plain["format"])
         except (ValueError, KeyError, TypeError):
             raise HolderRefused(
-                f"{self.where}: {path} is something that is not Sundog's", "name another path under zookeeper"
+                f"{self.where}: {path} holds data that is not Sundog's", "set another path under zookeeper"
             ) from None
         if cluster != self.cluster:
             raise HolderRefused(
@@ -195,22 +199,22 @@ class ZooKeeper(Passive):
 
     # ---- the znode
 
-    def _read(self, end: float) -> None:
-        raw, stat = self._ask(self._client.get_async(self._blocks_at), end)
-        life = f"{stat.czxid:016x}"
-        if (stat.version, life) != (self._version, self.life):
+    def _read(self, deadline: float) -> None:
+        raw, stat = self._ask(self._client.get_async(self._blocks_at), deadline)
+        store_id = f"{stat.czxid:016x}"
+        if (stat.version, store_id) != (self._version, self.life):
             self._blocks = {block.writer: block for block in self._opened(raw).blocks}
             self._version = stat.version
-            self.life = life
+            self.life = store_id
 
-    def _write(self, block: Block, end: float) -> None:
+    def _write(self, block: Block, deadline: float) -> None:
         blocks = trimmed({**self._blocks, block.writer: block})
-        stat = self._ask(self._client.set_async(self._blocks_at, self._sealed(blocks), self._version), end)
+        stat = self._ask(self._client.set_async(self._blocks_at, self._sealed(blocks), self._version), deadline)
         if f"{stat.czxid:016x}" != self.life:
             self._version = None
             raise HolderRefused(
-                f"{self.where}: {self._blocks_at} was removed and made anew",
-                "it has another life now; see 'sundog log'",
+                f"{self.where}: {self._blocks_at} was deleted and created again",
+                "it now has a new store ID; see 'sundog log'",
             )
         self._blocks = blocks
         self._version = stat.version
@@ -219,24 +223,24 @@ class ZooKeeper(Passive):
         text = pack(Slots(tuple(blocks.values())))
         if len(text) + _MAC > LARGEST:
             raise HolderFailed(
-                f"{self.where}: {len(text)} bytes are more than a znode holds",
-                "make the configuration smaller: fewer groups in one cluster",
+                f"{self.where}: {len(text)} bytes exceed the size limit of a znode",
+                "reduce the number of groups in the cluster",
             )
         return self._mac(text, self.key) + text
 
     def _opened(self, raw: bytes) -> Slots:
         mac = raw[:_MAC]
         text = raw[_MAC:]
-        if not any(hmac.compare_digest(self._mac(text, one), mac) for one in accepted(self.key)):
+        if not any(hmac.compare_digest(self._mac(text, candidate), mac) for candidate in accepted(self.key)):
             raise HolderRefused(
                 f"{self.where}: {self._blocks_at} was written with another key",
-                "put the same key file on every node; see who else may write there",
+                "put the same key file on every node; check who else may write to that path",
             )
         try:
             slots: Slots = unpack(Slots, text)
         except FrameError as error:
             raise HolderRefused(
-                f"{self.where}: {self._blocks_at} is of another version of Sundog ({error})",
+                f"{self.where}: {self._blocks_at} was written by another version of Sundog ({error})",
                 "run the same version on every node",
             ) from None
         return slots
@@ -244,21 +248,24 @@ class ZooKeeper(Passive):
     def _mac(self, text: bytes, key: bytes) -> bytes:
         return hmac.digest(key, b"znode " + self.cluster.encode() + b"\0" + text, "sha256")
 
-    def _ask(self, result: Any, end: float) -> Any:
-        return result.get(timeout=max(0.001, end - time.monotonic()))
+    def _ask(self, result: Any, deadline: float) -> Any:
+        return result.get(timeout=max(0.001, deadline - time.monotonic()))
 
     def _failed(self, error: BaseException) -> HolderFailed:
-        said = str(error) or type(error).__name__
+        reason = str(error) or type(error).__name__
         remedy = (
-            "do user and password_file fit the path's ACL?"
+            "check that user and password_file match the path's ACL"
             if type(error).__name__ in ("NoAuthError", "AuthFailedError")
-            else "do a majority of its servers run? echo srvr | nc SERVER 2181"
+            else "check that a majority of its servers are running: echo srvr | nc SERVER 2181"
         )
-        return HolderFailed(f"{self.where}: {said}", remedy)
+        return HolderFailed(f"{self.where}: {reason}", remedy)
 
 
 def trimmed(blocks: dict[str, Block]) -> dict[str, Block]:
-    """The same for every candidate: of the ledgers only the one that the next ballot carries on (vote/paxos.py)."""
+    """Remove the ledger from every block except the one that the next ballot carries forward (core/vote/paxos.py).
+
+    Every candidate would choose that same block.
+    """
     newest = paxos.newest(blocks.values())
     return {
         name: block if newest is None or block is newest else replace(block, ledger=None)

@@ -1,21 +1,24 @@
-"""Monitors: a real question to what a group runs. Each file here is a type (sundog/kinds.py); parts/ is shared.
+"""Monitor types: health checks that send a real request to a service, or examine the host.
 
-A type has `Params` and `ask(p, call) -> str`: what the server has answered, in a few words, where that is good. It
-speaks by `call` alone (parts/talk.py), which keeps to the monitor's time. It raises (parts/verdicts.py)
+Each file in this package is one type (sundog/kinds.py); parts/ holds shared code. A type defines `Params` and
+`ask(p, call) -> str`, which returns a short description of a good result. It does all I/O through `call`
+(monitor/parts/talk.py), which enforces the monitor's timeout. It reports any other result by raising one of these
+(monitor/parts/verdicts.py):
 
-* NotServed: the server itself says no, or nobody listens: bad;
-* NotTold: nothing is said of whether it serves (silence, a login that it does not take): could not tell;
-* Missing: the server lacks what was asked for: bad once the same question has been good, else could not tell;
+* `NotServed`: the server reports a failure, or nothing listens. The result is bad.
+* `NotTold`: there is no evidence either way, as after a timeout or a refused login. The result is unknown.
+* `Missing`: the server lacks the requested object. The result is bad if the same check has been good before, and
+  unknown otherwise.
 
-and calls `call.warn` for what an operator should know though it serves.
+A type calls `call.warn` for anything that an operator should know although the service works.
 
-A type may have its own defaults EVERY_S, WITHIN_S, START_WAIT_S and RESTARTS, COMPARED (daemon/monitors/compare.py),
-and these functions:
+A type may define its own defaults EVERY_S, WITHIN_S, START_WAIT_S and RESTARTS, the flag COMPARED
+(daemon/monitors/compare.py), and these functions:
 
-* `objection(p, zone) -> str`: what is wrong with its keys taken together;
-* `is_per_host(p) -> bool`: a good result on one host does not show that the question is right on another.
+* `objection(params, zone) -> str` describes an invalid combination of keys, or returns "".
+* `is_per_host(params) -> bool` returns True if a good result on one host does not verify the monitor on another.
 
-NEWER_KEYS names what a node of an earlier version would refuse: "key", or "key: value".
+NEWER_KEYS lists the settings that a node of an earlier version would refuse, as "key" or "key: value".
 """
 
 from typing import Any, Optional
@@ -29,7 +32,8 @@ from sundog.monitor.parts.talk import Call
 from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold, Stalled, Untrusted
 from sundog.monitor.parts.words import Secret
 
-#: Who has said nothing three times is waited for once more, for so many times as long. It is bad if that is not enough.
+#: After three timeouts, one more check runs with the timeout multiplied by this factor. If that check also gets no
+#: answer, the result is bad.
 PATIENT = 6
 
 
@@ -43,26 +47,28 @@ def ask(
     overdue: bool = False,
     verified: bool = False,
 ) -> State:
-    """Ask once; `again`: after it could not be told several times. Blocks for `within_s`, or PATIENT times that.
+    """Run one check and return its result. Blocks for up to `within_s` seconds.
 
-    `zone`: ask from inside it. `reserve`: where a database's connection stays open until the next look.
-    `overdue`: several long looks have run out of time, so a stalled answer is bad too.
-    `verified`: the same question has had a good result, so something that is missing has been lost.
+    * `again`: several results were unknown, so the timeout is multiplied by `PATIENT`.
+    * `zone`: run the check from inside this zone.
+    * `reserve`: the pool in which a database connection stays open until the next check.
+    * `overdue`: several extended checks have timed out, so a stalled response is bad too.
+    * `verified`: the same check has been good before, so a missing object has been lost.
     """
-    lacking = MONITORS.lacking(type_name)
-    if lacking:
-        return State(Condition.UNKNOWN, lacking[0].what, warning=str(lacking[0]))
+    missing = MONITORS.lacking(type_name)
+    if missing:
+        return State(Condition.UNKNOWN, missing[0].what, warning=str(missing[0]))
     call = Call(within_s * (PATIENT if again else 1), zone)
     call.reserve = reserve
     call.verified = verified
     try:
         try:
-            said = MONITORS.module(type_name).ask(params, call)
+            summary = MONITORS.module(type_name).ask(params, call)
         except Untrusted as error:
-            # Its users are warned as well: neither a restart nor another host has a better certificate.
+            # Only warn and check again: neither a restart nor a failover would fix the certificate.
             call.warn(error.what)
             call.trusts = True
-            said = MONITORS.module(type_name).ask(params, call)
+            summary = MONITORS.module(type_name).ask(params, call)
     except NotServed as error:
         return State(Condition.FAILED, error.what, warning=call.warning)
     except NotTold as error:
@@ -73,19 +79,19 @@ def ask(
         if error.tells:
             call.warn(str(error))
         return State(Condition.UNKNOWN, error.what, warning=call.warning)
-    except SundogError as error:  # a password file that is absent, or open to others
+    except SundogError as error:  # a password file is missing or readable by others
         call.warn(str(error))
         return State(Condition.UNKNOWN, error.what, warning=call.warning)
-    return State(Condition.ONLINE, said, warning=call.warning)
+    return State(Condition.ONLINE, summary, warning=call.warning)
 
 
 def lacks(monitor: Monitor) -> list[str]:
-    """What this host lacks to ask it: a package, a password."""
-    found = list(map(str, MONITORS.lacking(monitor.type)))
-    for word in monitor.params:
-        if isinstance(word, Secret):
+    """Return the prerequisites of the monitor that this host is missing, such as a package or a password file."""
+    missing = list(map(str, MONITORS.lacking(monitor.type)))
+    for value in monitor.params:
+        if isinstance(value, Secret):
             try:
-                password_of(word)
+                password_of(value)
             except ConfigProblem as error:
-                found.append(f"monitor {monitor.name}: {error}")
-    return found
+                missing.append(f"monitor {monitor.name}: {error}")
+    return missing

@@ -1,4 +1,7 @@
-"""all: several monitors as one, which is good while all of them are. It asks nothing itself (parts/combined.py)."""
+"""Monitor type `all`: combines several monitors, and is good while all of them are.
+
+It runs no check of its own; see monitor/parts/combined.py.
+"""
 
 from typing import Annotated, NamedTuple
 
@@ -9,8 +12,9 @@ EXAMPLE = "{type: all, of: [page, port]}"
 
 
 class Params(NamedTuple):
-    of: Annotated[tuple[Name, ...], "monitors beside it; they no longer act by themselves"]
+    of: Annotated[tuple[Name, ...], "sibling monitors; they no longer start recovery on their own"]
 
 
-def needed(p: Params) -> int:
-    return len(p.of)
+def needed(params: Params) -> int:
+    """Return the number of members that must be good."""
+    return len(params.of)

@@ -1,4 +1,7 @@
-"""any: several monitors as one, which is good while any of them is. It asks nothing itself (parts/combined.py)."""
+"""Monitor type `any`: combines several monitors, and is good while at least `least` of them are.
+
+It runs no check of its own; see monitor/parts/combined.py.
+"""
 
 from typing import Annotated, NamedTuple
 
@@ -10,13 +13,16 @@ EXAMPLE = "{type: any, of: [page, port]}"
 
 
 class Params(NamedTuple):
-    of: Annotated[tuple[Name, ...], "monitors beside it; they no longer act by themselves"]
-    least: Annotated[Count, "this many of them must be good"] = Count("1")
+    of: Annotated[tuple[Name, ...], "sibling monitors; they no longer start recovery on their own"]
+    least: Annotated[Count, "how many of them must be good"] = Count("1")
 
 
-def needed(p: Params) -> int:
-    return int(p.least)
+def needed(params: Params) -> int:
+    """Return the number of members that must be good."""
+    return int(params.least)
 
 
-def objection(p: Params, zone: str) -> str:
-    return "" if 1 <= int(p.least) <= len(p.of) else "'least' must be from 1 to the number of monitors in 'of'"
+def objection(params: Params, zone: str) -> str:
+    return (
+        "" if 1 <= int(params.least) <= len(params.of) else "'least' must be from 1 to the number of monitors in 'of'"
+    )

@@ -1,4 +1,7 @@
-"""console: does a zone's console answer with its login prompt? The zone must schedule ttymon(8) for that."""
+"""Monitor type `console`: checks that a zone's console shows its login prompt.
+
+The prompt proves that the zone still schedules ttymon(8).
+"""
 
 import contextlib
 import os
@@ -19,18 +22,18 @@ NEEDS = ("pexpect",)
 EVERY_S = 60.0
 WITHIN_S = 10.0
 START_WAIT_S = 300.0
-#: Control-U first: a command that somebody has left half typed must not be run.
+#: Control-U comes first, so that a command that was left half typed is not run.
 KNOCK = b"\x15\r"
 SULOGIN = rb"for system maintenance"
 SHELL = rb"[#$%>] $"
 MOST_BYTES = 1 << 16
 AGAIN_S = 2.0
-#: zlogin makes its terminal raw just after it has said that it is connected.
+#: zlogin switches its terminal to raw mode just after it reports the connection.
 RAW_AFTER_S = 0.05
 
 
 class Params(NamedTuple):
-    prompt: Annotated[Field, "a text of the prompt"] = Field("login:")
+    prompt: Annotated[Field, "text that the prompt contains"] = Field("login:")
 
 
 def ask(p: Params, call: Call) -> str:
@@ -49,7 +52,7 @@ def ask(p: Params, call: Call) -> str:
     except pexpect.EOF:
         raise NotTold(f"the console of {call.zone} is not available: {shown(console.before)}") from None
     except pexpect.TIMEOUT:
-        raise NotTold(f"zlogin -C {call.zone} does not connect within {call.within_s:g} s") from None
+        raise NotTold(f"zlogin -C {call.zone} did not connect within {call.within_s:g} s") from None
     finally:
         os.close(terminal)
         with contextlib.suppress(ProcessLookupError):
@@ -58,40 +61,43 @@ def ask(p: Params, call: Call) -> str:
 
 
 def _start_zlogin(zone: str) -> tuple[int, int]:
-    """Our end of a new terminal, and the pid of zlogin at the other. Not by pexpect.spawn, which forks this process."""
-    ours, theirs = os.openpty()
+    """Start zlogin on a new pseudo-terminal, and return the master descriptor and the pid.
+
+    pexpect.spawn is not used, because it would fork this process.
+    """
+    master, slave = os.openpty()
     try:
-        return ours, spawn([ZLOGIN, "-C", zone], theirs, theirs, theirs)
+        return master, spawn([ZLOGIN, "-C", zone], slave, slave, slave)
     except OSError:
-        os.close(ours)
+        os.close(master)
         raise
     finally:
-        os.close(theirs)
+        os.close(slave)
 
 
-def _prompt(p: Params, call: Call, console: Any) -> str:
+def _prompt(params: Params, call: Call, console: Any) -> str:
     import pexpect
 
     where = f"the console of {call.zone}"
-    heard = b""
+    received = b""
     console.send(KNOCK)
-    while len(heard) < MOST_BYTES:
-        # The terminal driver echoes the knock even when no process of the zone runs.
-        alive = bool(heard.replace(b"^U", b"").replace(b"^M", b"").strip())
+    while len(received) < MOST_BYTES:
+        # The terminal driver echoes the keys even if no process in the zone runs.
+        alive = bool(received.replace(b"^U", b"").replace(b"^M", b"").strip())
         try:
-            heard += console.read_nonblocking(4096, min(AGAIN_S, call.left_s(where, alive)))
+            received += console.read_nonblocking(4096, min(AGAIN_S, call.left_s(where, alive)))
         except pexpect.TIMEOUT:
             if not alive:
-                console.send(KNOCK)  # zlogin discards what was typed before its terminal is raw
-        if p.prompt.encode() in heard:
+                console.send(KNOCK)  # zlogin discards input until its terminal is raw
+        if params.prompt.encode() in received:
             return f"{where} shows its login prompt"
-        if SULOGIN in heard:
+        if SULOGIN in received:
             raise NotServed(f"zone {call.zone} is in system maintenance mode")
-        if re.search(SHELL, heard):
-            call.warn(f"somebody has left a session open on {where}")
+        if re.search(SHELL, received):
+            call.warn(f"a login session was left open on {where}")
             return f"a shell answers on {where}"
     raise NotTold(f"{where} prints more than {MOST_BYTES >> 10} KiB and no prompt", tells=True)
 
 
-def objection(p: Params, zone: str) -> str:
-    return "" if zone else "it needs 'zone: NAME'"
+def objection(params: Params, zone: str) -> str:
+    return "" if zone else "'zone: NAME' is required"

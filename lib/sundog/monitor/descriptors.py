@@ -1,4 +1,7 @@
-"""descriptors: has a process too many open files? Counted in /proc: pfiles(1) and plimit(1) would stop it."""
+"""Monitor type `descriptors`: checks whether any process has too many open files.
+
+The files are counted in /proc, because pfiles(1) and plimit(1) would stop the process.
+"""
 
 import os
 from typing import Annotated, NamedTuple, Optional
@@ -16,7 +19,7 @@ WITHIN_S = 20.0
 
 class Params(NamedTuple):
     name: Annotated[Optional[Program], "only processes of this program", "all"] = None
-    warn: Annotated[Count, "a warning when one process has this many"] = Count("50000")
+    warn: Annotated[Count, "warn when one process has this many"] = Count("50000")
     bad: Annotated[Optional[Count], "bad when one process has this many", "never"] = None
 
 
@@ -26,7 +29,7 @@ def ask(p: Params, call: Call) -> str:
         try:
             counts.append((len(os.listdir(f"/proc/{pid}/fd")), pid))
         except OSError:
-            continue  # it has ended meanwhile
+            continue  # the process has exited
     if not counts:
         raise NotTold(f"no process {p.name or 'at all'} can be examined")
     most, pid = max(counts)

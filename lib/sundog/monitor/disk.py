@@ -1,4 +1,4 @@
-"""disk: can a raw device be read, and a directory be written, and how long does it take?"""
+"""Monitor type `disk`: times a read from a raw device and a write to a directory."""
 
 from typing import Annotated, NamedTuple, Optional
 
@@ -15,11 +15,11 @@ RESTARTS = 0
 class Params(NamedTuple):
     read: Annotated[Optional[RawPartition], "a raw device; 8 KiB are read", "no read"] = None
     write: Annotated[Optional[AbsPath], "a directory; 8 KiB are written to a file and synced", "no write"] = None
-    slow: Annotated[Duration, "a longer read or write is a warning"] = Duration("1s")
+    slow: Annotated[Duration, "warn when a read or write takes longer"] = Duration("1s")
 
 
-def is_per_host(p: Params) -> bool:
-    return p.read is not None
+def is_per_host(params: Params) -> bool:
+    return params.read is not None
 
 
 def ask(p: Params, call: Call) -> str:
@@ -30,5 +30,5 @@ def ask(p: Params, call: Call) -> str:
     )
 
 
-def objection(p: Params, zone: str) -> str:
-    return "" if p.read or p.write else "it needs 'read: DEVICE', 'write: DIRECTORY', or both"
+def objection(params: Params, zone: str) -> str:
+    return "" if params.read or params.write else "'read: DEVICE', 'write: DIRECTORY' or both are required"

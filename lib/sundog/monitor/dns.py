@@ -1,4 +1,7 @@
-"""dns: does a name server know a name? Ask for one of its own: what others know can be away with the internet."""
+"""Monitor type `dns`: checks that a name server resolves a name.
+
+Use a name from the server's own zones, because any other name can fail with the internet connection.
+"""
 
 import struct
 from typing import Annotated, Iterator, NamedTuple, Optional
@@ -13,17 +16,17 @@ EXAMPLE = "{type: dns, host: 10.0.0.100, name: www.example.com, expect: 10.0.0.8
 NEEDS = ("dns",)
 _A = 1
 _AAAA = 28
-#: Response codes (RFC 1035, 4.1.1). An authoritative server refuses a question about a zone that it does not have.
+#: Response codes (RFC 1035, 4.1.1). An authoritative server refuses a query for a zone that it does not have.
 _FORMAT_ERROR = 1
-_MISSING = {3: "it has no such name", 5: "it does not have the zone, or refuses to answer this host"}
+_MISSING = {3: "the server has no such name", 5: "the server does not have the zone, or refuses to answer this host"}
 _REMEDY = "correct the monitor's name, or the server's data"
 
 
 class Params(NamedTuple):
-    name: Annotated[Host, "the name to ask for"]
-    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
-    port: Annotated[Port, "where it listens (UDP; TCP for a truncated answer)"] = Port("53")
-    expect: Annotated[Optional[Address], "an address that the name has to have", "any answer is enough"] = None
+    name: Annotated[Host, "the name to look up"]
+    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    port: Annotated[Port, "the server's port (UDP; TCP for a truncated answer)"] = Port("53")
+    expect: Annotated[Optional[Address], "an address that the name must resolve to", "any answer is enough"] = None
 
 
 def ask(p: Params, call: Call) -> str:
@@ -34,11 +37,11 @@ def ask(p: Params, call: Call) -> str:
         query = dns_messages.build_query(p.name, kind, recursive=True)
     except dns_messages.MalformedMessage:
         raise _format_error(p) from None
-    reply = call.datagram(p.host, int(p.port), query, lambda said: answers(query, said))
+    reply = call.datagram(p.host, int(p.port), query, lambda datagram: answers(query, datagram))
     header = dns_messages.parse_header(reply)
     if header.is_truncated and not header.rcode:
         if p.expect is None:
-            return f"it answers for {p.name}"
+            return f"the server answers for {p.name}"
         reply = whole_answer(p, call, query)
     code = dns_messages.parse_header(reply).rcode
     if code in _MISSING:
@@ -46,26 +49,25 @@ def ask(p: Params, call: Call) -> str:
     if code == _FORMAT_ERROR:
         raise _format_error(p)
     if code:
-        raise NotServed(f"it answers error {code}" + (", server failure" if code == 2 else ""))
+        raise NotServed(f"the server returns error {code}" + (", server failure" if code == 2 else ""))
     try:
-        found = list(addresses(reply))
+        resolved = list(addresses(reply))
         refers = dns_messages.is_referral(reply)
     except dns_messages.MalformedMessage:
-        raise NotTold("its answer breaks off", tells=True) from None
-    if p.expect is not None and p.expect.identity not in found:
-        raise NotServed(f"{p.name} has {', '.join(found[:5]) or 'no address'}, and not {p.expect}")
+        raise NotTold("the server's answer is incomplete", tells=True) from None
+    if p.expect is not None and p.expect.identity not in resolved:
+        raise NotServed(f"{p.name} has {', '.join(resolved[:5]) or 'no address'}, and not {p.expect}")
     if refers:
-        raise Missing(f"it does not have {p.name}, and refers to another server", _REMEDY)
-    if not found:
+        raise Missing(f"the server does not have {p.name}, and refers to another server", _REMEDY)
+    if not resolved:
         call.warn(
-            f"its answer has no IPv4 address of {p.name}; ask for a name that has one, or set expect to its "
-            "IPv6 address"
+            f"the answer has no IPv4 address for {p.name}; query a name that has one, or set expect to its IPv6 address"
         )
-    return f"{p.name} has {', '.join(found[:5]) or 'no address'}"
+    return f"{p.name} has {', '.join(resolved[:5]) or 'no address'}"
 
 
-def _format_error(p: Params) -> NotTold:
-    return NotTold(f"it does not understand the question: {p.name}", _REMEDY, tells=True)
+def _format_error(params: Params) -> NotTold:
+    return NotTold(f"the server does not understand the query: {params.name}", _REMEDY, tells=True)
 
 
 def answers(query: bytes, said: bytes) -> bool:
@@ -74,22 +76,22 @@ def answers(query: bytes, said: bytes) -> bool:
     return dns_messages.is_reply_to(query, said)
 
 
-def whole_answer(p: Params, call: Call, query: bytes) -> bytes:
-    """By TCP (RFC 7766). The server has just answered by UDP, so no trouble here is its failure."""
+def whole_answer(params: Params, call: Call, query: bytes) -> bytes:
+    """Repeat the query over TCP (RFC 7766). The server has just answered over UDP, so an error here is never bad."""
     from sundog import dns_messages
 
     try:
-        with call.to(p.host, int(p.port)) as talk:
-            talk.send(len(query).to_bytes(2, "big") + query)
-            reply = talk.exactly(int.from_bytes(talk.exactly(2), "big"))
+        with call.to(params.host, int(params.port)) as conn:
+            conn.send(len(query).to_bytes(2, "big") + query)
+            reply = conn.exactly(int.from_bytes(conn.exactly(2), "big"))
         if answers(query, reply) and not dns_messages.parse_header(reply).is_truncated:
             return reply
-        trouble = "no whole one comes"
+        problem = "no complete answer arrives"
     except (NotServed, NotTold) as error:
-        trouble = error.what
+        problem = error.what
     raise NotTold(
-        f"its answer is truncated, and by TCP {trouble}",
-        "let it answer by TCP, or ask for a name with fewer addresses",
+        f"the answer is truncated, and over TCP {problem}",
+        "allow queries over TCP, or query a name with fewer addresses",
         tells=True,
     )
 

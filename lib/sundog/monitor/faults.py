@@ -1,4 +1,4 @@
-"""faults: has the fault manager, fmd(8), diagnosed something that nobody has repaired?"""
+"""Monitor type `faults`: reports unrepaired faults that the fault manager, fmd(8), has diagnosed."""
 
 import re
 from typing import Annotated, NamedTuple, Optional
@@ -14,9 +14,9 @@ EVERY_S = 60.0
 WITHIN_S = 30.0
 RESTARTS = 0
 FMADM = "/usr/sbin/fmadm"
-#: After the time, whose form depends on its age: EVENT-ID MSG-ID SEVERITY.
+#: Matches EVENT-ID MSG-ID SEVERITY. They follow the time, whose format depends on the fault's age.
 ROW = re.compile(r"\b[0-9a-f]{8}-[0-9a-f-]{27} +(\S+) +(\w+)")
-#: A service in maintenance is a case too; the type `services` reports these.
+#: A service in maintenance is also listed as a fault. The type `services` reports those.
 OF_SMF = "SMF-"
 
 
@@ -25,8 +25,8 @@ class Severity(Word):
 
 
 class Params(NamedTuple):
-    bad: Annotated[Optional[Severity], "bad from this severity on", "each fault is a warning"] = None
-    ignore: Annotated[Optional[tuple[Field, ...]], "beginnings of message ids to pass over", "none"] = None
+    bad: Annotated[Optional[Severity], "bad at this severity or higher", "each fault is a warning"] = None
+    ignore: Annotated[Optional[tuple[Field, ...]], "prefixes of message IDs to ignore", "none"] = None
 
 
 def ask(p: Params, call: Call) -> str:
@@ -34,12 +34,12 @@ def ask(p: Params, call: Call) -> str:
     rows = ROW.findall(text)
     if not rows and any(line.strip("- ") and "EVENT-ID" not in line for line in text.splitlines()):
         raise unreadable("fmadm faulty", text)
-    ignored = (OF_SMF, *(one.upper() for one in p.ignore or ()))
+    ignored = (OF_SMF, *(prefix.upper() for prefix in p.ignore or ()))
     faults = {code: severity.lower() for code, severity in rows if not code.startswith(ignored)}
     if not faults:
         return "no faults"
-    said = "fmadm faulty lists " + ", ".join(f"{code} ({severity})" for code, severity in faults.items())
+    summary = "fmadm faulty lists " + ", ".join(f"{code} ({severity})" for code, severity in faults.items())
     if p.bad is not None and set(faults.values()) & set(Severity.allowed[Severity.allowed.index(p.bad) :]):
-        raise NotServed(said)
-    call.warn(said)
-    return said
+        raise NotServed(summary)
+    call.warn(summary)
+    return summary

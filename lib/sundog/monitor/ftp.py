@@ -1,4 +1,4 @@
-"""ftp: does a file server greet, let a user in, and enter a directory? No data connection is opened."""
+"""Monitor type `ftp`: checks the server's greeting, a login and a change of directory. No data connection is opened."""
 
 from typing import Annotated, NamedTuple, Optional
 
@@ -24,29 +24,31 @@ FTP = Speech(
 
 
 class Params(NamedTuple):
-    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
-    port: Annotated[Optional[Port], "where it listens", "21; 990 with `tls: direct`"] = None
-    tls: Annotated[Optional[Tls], "speak TLS, from the beginning or after a greeting", "no TLS"] = None
-    certificate: Annotated[Certificate, "`trusted`: warn of one that clients do not trust"] = Certificate("any")
-    user: Annotated[Optional[Field], "who logs in", "nobody"] = None
-    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
+    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    port: Annotated[Optional[Port], "the server's port", "21; 990 with `tls: direct`"] = None
+    tls: Annotated[Optional[Tls], "use TLS, from the start or after the greeting", "no TLS"] = None
+    certificate: Annotated[Certificate, "`trusted`: warn if clients would not trust the certificate"] = Certificate(
+        "any"
+    )
+    user: Annotated[Optional[Field], "the user to log in as", "no login"] = None
+    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
     directory: Annotated[Optional[Field], "a directory to enter; needs `user`", "the login is enough"] = None
 
 
-def objection(p: Params, zone: str) -> str:
-    return "'directory' needs 'user'" if p.directory is not None and p.user is None else ""
+def objection(params: Params, zone: str) -> str:
+    return "'directory' needs 'user'" if params.directory is not None and params.user is None else ""
 
 
 def ask(p: Params, call: Call) -> str:
-    with greeted(call, FTP, p) as talk:
+    with greeted(call, FTP, p) as conn:
         if p.user is None:
-            asked(talk, FTP, "NOOP", b"2", b"5")  # some want a login before anything
-        elif login(talk, FTP, f"USER {p.user}", b"331", b"230").startswith(b"331"):
-            login(talk, FTP, f"PASS {password_of(p.password_file) if p.password_file else ''}", b"2")
-        entered = b"2" if p.directory is None else asked(talk, FTP, f"CWD {p.directory}", b"2", b"5")
-        bye(talk, FTP)
+            asked(conn, FTP, "NOOP", b"2", b"5")  # some servers require a login before any command
+        elif login(conn, FTP, f"USER {p.user}", b"331", b"230").startswith(b"331"):
+            login(conn, FTP, f"PASS {password_of(p.password_file) if p.password_file else ''}", b"2")
+        entered = b"2" if p.directory is None else asked(conn, FTP, f"CWD {p.directory}", b"2", b"5")
+        bye(conn, FTP)
     if entered.startswith(b"5"):
         what = f"{p.directory} cannot be entered: {shown(entered)}"
         remedy = "correct directory and user"
         raise Missing(what, remedy) if entered.startswith(b"550") else NotTold(what, remedy, tells=True)
-    return f"it lets {p.user} in" if p.user else "it greets"
+    return f"login as {p.user} succeeded" if p.user else "the server sent its greeting"

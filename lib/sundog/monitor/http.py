@@ -1,4 +1,4 @@
-"""http: is a page served, with the status and the text that it should have? Redirections are not followed."""
+"""Monitor type `http`: checks the status and the text of a web page. Redirects are not followed."""
 
 from contextlib import suppress
 from typing import Annotated, NamedTuple, Optional
@@ -11,18 +11,20 @@ from sundog.monitor.parts.words import Certificate, Host, Pattern, Secret, Statu
 
 TITLE = "web page"
 EXAMPLE = "{type: http, url: 'https://10.0.0.100/shop', name: shop.example.com, expect: Welcome}"
-#: The request is at fault: plain HTTP at a port for TLS, no client certificate, another site's name.
+#: The request is at fault: plain HTTP on a TLS port, a missing client certificate, or another site's name.
 MISDIRECTED = (400, 421, 426)
 
 
 class Params(NamedTuple):
-    url: Annotated[Url, "the page; by an address no name server can hide it"]
-    name: Annotated[Optional[Host], "the site's name, where one address has several", "as in `url`"] = None
+    url: Annotated[Url, "the page; use an IP address, so that the check does not depend on DNS"]
+    name: Annotated[Optional[Host], "the site's name, if one address serves several sites", "as in `url`"] = None
     status: Annotated[Optional[Status], "the only good status", "any below 400"] = None
-    expect: Annotated[Optional[Pattern], "a text on the page; `*` is anything", "the status is enough"] = None
-    user: Annotated[Optional[Field], "who logs in (Basic or Digest)", "nobody"] = None
-    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
-    certificate: Annotated[Certificate, "`trusted`: warn of one that clients do not trust"] = Certificate("any")
+    expect: Annotated[Optional[Pattern], "text on the page; `*` matches anything", "the status is enough"] = None
+    user: Annotated[Optional[Field], "the user to log in as (Basic or Digest)", "no login"] = None
+    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
+    certificate: Annotated[Certificate, "`trusted`: warn if clients would not trust the certificate"] = Certificate(
+        "any"
+    )
 
 
 def ask(p: Params, call: Call) -> str:
@@ -31,56 +33,61 @@ def ask(p: Params, call: Call) -> str:
     try:
         return judge_page(p, call, page, host_header)
     except (NotServed, NotTold):
-        # Some proxies know a site only by its bare name. A refused login is not repeated: it may lock the account.
+        # Some proxies know a site only by its name without a port. A refused login is not repeated, because that may
+        # lock the account.
         for other in others if page.status != 401 else ():
             with suppress(NotServed, NotTold):
                 return judge_page(p, call, get(call, p, p.url, other, reads=p.expect is not None), other)
         raise
 
 
-def host_headers(p: Params) -> list[str]:
-    """Return the Host header as a browser sends it, and then `name` alone if that differs. "": as in the URL."""
+def host_headers(params: Params) -> list[str]:
+    """Return the Host header as a browser sends it, then `name` alone if that differs. "" means the URL's host."""
     from urllib.parse import urlsplit
 
-    if p.name is None:
+    if params.name is None:
         return [""]
-    url = urlsplit(p.url)
-    name = f"[{p.name}]" if ":" in p.name else p.name
+    url = urlsplit(params.url)
+    name = f"[{params.name}]" if ":" in params.name else params.name
     is_default_port = url.port in (None, 443 if url.scheme == "https" else 80)
     return [name] if is_default_port else [f"{name}:{url.port}", name]
 
 
-def judge_page(p: Params, call: Call, page: Page, host_header: str) -> str:
-    """Return what to show of a good page. Raises NotServed or NotTold."""
+def judge_page(params: Params, call: Call, page: Page, host_header: str) -> str:
+    """Return the summary of a good page. Raises `NotServed` or `NotTold`."""
     status = page.status
-    said = page.said
-    expects_success = int(p.status or 200) < 400
+    summary = page.said
+    expects_success = int(params.status or 200) < 400
     if status in MISDIRECTED and expects_success:
-        raise NotTold(f"it answers {said}", "correct url (http or https) and name", tells=True)
+        raise NotTold(f"the server returns {summary}", "correct url (http or https) and name", tells=True)
     # nginx and Apache answer 403 for an empty document root, and some applications for a wrong password.
     if (
         status == 403
         and expects_success
-        and (p.user is None or (call.verified and refuses_logins_with_401(call, p, p.url, host_header)))
+        and (params.user is None or (call.verified and refuses_logins_with_401(call, params, params.url, host_header)))
     ):
         raise Missing(
-            f"it answers {said}",
+            f"the server returns {summary}",
             "check that the page exists and that this host may read it; if it needs "
             "a login, set user and password_file",
         )
     if status in REFUSALS and expects_success:
-        raise NotTold(f"it answers {said}", "correct user and password_file, or write which status is good", tells=True)
-    if status != int(p.status or status) or p.status is None and status >= 400:
-        raise NotServed(f"it answers {said}")
-    # As it came, too: a page in UTF-8 may declare something else.
-    if p.expect is not None and not p.expect.fits(page.body) and not p.expect.fits(page.in_utf8()):
+        raise NotTold(
+            f"the server returns {summary}",
+            "correct user and password_file, or set status to the expected value",
+            tells=True,
+        )
+    if status != int(params.status or status) or params.status is None and status >= 400:
+        raise NotServed(f"the server returns {summary}")
+    # Also search the raw bytes, because a page in UTF-8 may declare another character set.
+    if params.expect is not None and not params.expect.fits(page.body) and not params.expect.fits(page.in_utf8()):
         if page.encoding:
             raise NotTold(
                 f"the page has the Content-Encoding {shown(page.encoding)}, which cannot be unpacked",
-                "serve it plain or by gzip, or leave out expect",
+                "serve it uncompressed or with gzip, or remove expect",
                 tells=True,
             )
         if page.is_cut:
-            raise NotTold(f"'{p.expect}' is not in the first {MOST_BYTES >> 10} KiB of the page", tells=True)
-        raise NotServed(f"it answers {said}, and the page is without '{p.expect}'")
-    return said
+            raise NotTold(f"'{params.expect}' is not in the first {MOST_BYTES >> 10} KiB of the page", tells=True)
+        raise NotServed(f"the server returns {summary}, and the page does not contain '{params.expect}'")
+    return summary

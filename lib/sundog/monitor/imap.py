@@ -1,4 +1,4 @@
-"""imap: does a mailbox server greet, and let a user in? No mailbox is opened."""
+"""Monitor type `imap`: checks the server's greeting and a login. No mailbox is opened."""
 
 from typing import Annotated, NamedTuple, Optional
 
@@ -13,7 +13,7 @@ EXAMPLE = "{type: imap, host: 10.0.0.100, tls: direct, user: monitor, password_f
 
 
 def ends(line: bytes, is_first: bool) -> bool:
-    """The greeting, an end that nobody has asked for, or the reply to what was said, which bears its mark."""
+    """Return whether the line ends a reply: a greeting, an unsolicited BYE, or the tagged response to a command."""
     return line.startswith((b"* OK", b"* PREAUTH", b"* BYE", b"a ")) or not line.startswith((b"* ", b"+"))
 
 
@@ -31,23 +31,25 @@ IMAP = Speech(
 
 
 class Params(NamedTuple):
-    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
-    port: Annotated[Optional[Port], "where it listens", "143; 993 with `tls: direct`"] = None
-    tls: Annotated[Optional[Tls], "speak TLS, from the beginning or after a greeting", "no TLS"] = None
-    certificate: Annotated[Certificate, "`trusted`: warn of one that clients do not trust"] = Certificate("any")
-    user: Annotated[Optional[Field], "who logs in", "nobody"] = None
-    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
+    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    port: Annotated[Optional[Port], "the server's port", "143; 993 with `tls: direct`"] = None
+    tls: Annotated[Optional[Tls], "use TLS, from the start or after the greeting", "no TLS"] = None
+    certificate: Annotated[Certificate, "`trusted`: warn if clients would not trust the certificate"] = Certificate(
+        "any"
+    )
+    user: Annotated[Optional[Field], "the user to log in as", "no login"] = None
+    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
 
 
 def ask(p: Params, call: Call) -> str:
-    with greeted(call, IMAP, p) as talk:
+    with greeted(call, IMAP, p) as conn:
         if p.user is None:
-            asked(talk, IMAP, "a NOOP", b"a OK")
+            asked(conn, IMAP, "a NOOP", b"a OK")
         else:
             password = password_of(p.password_file) if p.password_file else ""
-            login(talk, IMAP, f"a LOGIN {quoted(p.user)} {quoted(password)}", b"a OK")
-        bye(talk, IMAP)
-    return f"it lets {p.user} in" if p.user else "it answers"
+            login(conn, IMAP, f"a LOGIN {quoted(p.user)} {quoted(password)}", b"a OK")
+        bye(conn, IMAP)
+    return f"login as {p.user} succeeded" if p.user else "the server responds"
 
 
 def quoted(text: str) -> str:

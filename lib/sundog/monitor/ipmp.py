@@ -1,4 +1,4 @@
-"""ipmp: has an IPMP group a working interface, and do all of them work?"""
+"""Monitor type `ipmp`: is bad if an IPMP group has failed, and warns if any of its interfaces is unusable."""
 
 import re
 from typing import Annotated, NamedTuple
@@ -18,7 +18,7 @@ class Params(NamedTuple):
     interface: Annotated[SystemName, "the IPMP interface"]
 
 
-def is_per_host(p: Params) -> bool:
+def is_per_host(params: Params) -> bool:
     return True
 
 
@@ -29,9 +29,9 @@ def ask(p: Params, call: Call) -> str:
         raise Missing(f"there is no IPMP group {p.interface}", "ipmpstat -g lists them")
     state, members = groups[p.interface]
     unusable = " ".join(re.findall(r"\[(.*?)\]", members))
-    said = f"IPMP group {p.interface} is {state}" + (f"; unusable: {unusable}" if unusable else "")
+    summary = f"IPMP group {p.interface} is {state}" + (f"; unusable: {unusable}" if unusable else "")
     if state == "failed":
-        raise NotServed(said)
+        raise NotServed(summary)
     if state != "ok":
-        call.warn(said)
-    return said
+        call.warn(summary)
+    return summary

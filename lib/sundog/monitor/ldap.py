@@ -1,4 +1,4 @@
-"""ldap: does a directory let a user in, and find an entry? (RFC 4511)"""
+"""Monitor type `ldap`: binds to a directory server and searches for one entry (RFC 4511)."""
 
 from typing import Annotated, NamedTuple, Optional
 
@@ -20,46 +20,48 @@ _UNBIND = 0x42
 _EXTENDED = 0x77
 _EXTENDED_DONE = 0x78
 _START_TLS = b"1.3.6.1.4.1.1466.20037"
-#: Result codes: what may pass; what a login or the configuration is to blame for.
-_BUSY = {3: "no time", 11: "too much", 51: "busy"}
+#: Result codes of transient conditions, and of errors in the login or the monitor's configuration.
+_BUSY = {3: "time limit exceeded", 11: "administrative limit exceeded", 51: "busy"}
 _OURS = {
     32: "no such entry",
-    34: "no name of an entry",
-    48: "no login without a password",
+    34: "invalid DN syntax",
+    48: "a password is required",
     49: "wrong user or password",
-    50: "no right to read it",
-    8: "a stronger login is wanted",
-    13: "TLS is wanted",
-    53: "unwilling",
-    1: "a login is wanted first, perhaps",
-    7: "no login of this kind",
-    10: "another server has it",
-    19: "the user is locked, perhaps",
+    50: "insufficient access rights",
+    8: "stronger authentication is required",
+    13: "TLS is required",
+    53: "unwilling to perform",
+    1: "operations error; a login may be required",
+    7: "authentication method not supported",
+    10: "referral to another server",
+    19: "constraint violation; the user may be locked",
 }
-#: The server does not hold the entry. As the result of a bind these mean a wrong user.
+#: The server does not hold the entry. In reply to a bind, these codes mean that the user is wrong.
 _MISSING = (32, 10)
 _WANTS_TLS = (8, 13)
 
 
 class Params(NamedTuple):
-    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
-    port: Annotated[Optional[Port], "where it listens", "389; 636 with `tls: direct`"] = None
-    tls: Annotated[Optional[Tls], "speak TLS, from the beginning or by StartTLS", "no TLS"] = None
-    certificate: Annotated[Certificate, "`trusted`: warn of one that clients do not trust"] = Certificate("any")
-    entry: Annotated[Optional[Field], "an entry that has to be there", "what the server says of itself"] = None
-    user: Annotated[Optional[Field], "the name of the entry that logs in", "nobody"] = None
-    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
+    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    port: Annotated[Optional[Port], "the server's port", "389; 636 with `tls: direct`"] = None
+    tls: Annotated[Optional[Tls], "use TLS, from the start or through StartTLS", "no TLS"] = None
+    certificate: Annotated[Certificate, "`trusted`: warn if clients would not trust the certificate"] = Certificate(
+        "any"
+    )
+    entry: Annotated[Optional[Field], "an entry that must exist", "the root DSE"] = None
+    user: Annotated[Optional[Field], "the DN to bind as", "no login"] = None
+    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
 
 
 def ask(p: Params, call: Call) -> str:
-    with call.to(p.host, int(p.port or (636 if p.tls == "direct" else 389))) as talk:
+    with call.to(p.host, int(p.port or (636 if p.tls == "direct" else 389))) as conn:
         if p.tls == "starttls":
-            request_tls(talk)
+            request_tls(conn)
         if p.tls:
-            talk.encrypt(p.certificate)
+            conn.encrypt(p.certificate)
         password = password_of(p.password_file).encode() if p.password_file else b""
         told(
-            talk,
+            conn,
             1,
             ber.value(
                 _BIND,
@@ -69,34 +71,34 @@ def ask(p: Params, call: Call) -> str:
             ),
             _BOUND,
         )
-        nothing = ber.value(ber.INTEGER, b"\0")
+        zero = ber.value(ber.INTEGER, b"\0")
         told(
-            talk,
+            conn,
             2,
             ber.value(
                 _SEARCH,
                 ber.value(ber.TEXT, (p.entry or "").encode()),
                 ber.value(ber.ENUMERATED, b"\0"),
                 ber.value(ber.ENUMERATED, b"\0"),
-                nothing,
-                nothing,
+                zero,
+                zero,
                 ber.value(0x01, b"\0"),
                 ber.value(0x87, b"objectClass"),
                 ber.value(ber.SEQUENCE, ber.value(ber.TEXT, b"1.1")),
             ),
             _FOUND,
         )
-        talk.send(message(3, ber.value(_UNBIND)))
-    return f"it has {shown(p.entry)}" if p.entry else "it answers"
+        conn.send(message(3, ber.value(_UNBIND)))
+    return f"entry {shown(p.entry)} exists" if p.entry else "the server responds"
 
 
-def request_tls(talk: Talk) -> None:
-    """Send StartTLS (RFC 4511, 4.14). A server that refuses it may serve all the same."""
-    code, said = result_of(talk, 4, ber.value(_EXTENDED, ber.value(0x80, _START_TLS)), _EXTENDED_DONE)
+def request_tls(conn: Talk) -> None:
+    """Send StartTLS (RFC 4511, 4.14). A server that refuses it may still be healthy."""
+    code, diagnostic = result_of(conn, 4, ber.value(_EXTENDED, ber.value(0x80, _START_TLS)), _EXTENDED_DONE)
     if code:
         raise NotTold(
-            f"it refuses StartTLS with error {code}" + (f": {shown(said)}" if said else ""),
-            "give the server a certificate, or leave out tls",
+            f"the server refuses StartTLS with error {code}" + (f": {shown(diagnostic)}" if diagnostic else ""),
+            "give the server a certificate, or remove tls",
             tells=code not in _BUSY,
         )
 
@@ -105,38 +107,38 @@ def message(number: int, operation: bytes) -> bytes:
     return ber.value(ber.SEQUENCE, ber.value(ber.INTEGER, bytes((number,))), operation)
 
 
-def result_of(talk: Talk, number: int, operation: bytes, answer: int) -> tuple[int, str]:
-    """Send a request, and wait for the end of its answer. Return the result code and the server's message."""
-    talk.send(message(number, operation))
+def result_of(conn: Talk, number: int, operation: bytes, answer: int) -> tuple[int, str]:
+    """Send a request and wait for its final response. Return the result code and the server's message."""
+    conn.send(message(number, operation))
     while True:
-        kind, parts = received(talk)
+        kind, parts = received(conn)
         if kind == answer:
             break
     return int.from_bytes(parts[0][1], "big"), parts[2][1].decode("utf-8", "replace")
 
 
-def told(talk: Talk, number: int, operation: bytes, answer: int) -> None:
-    """As `result_of`. Raises NotServed or NotTold for any result but success."""
-    code, said = result_of(talk, number, operation, answer)
+def told(conn: Talk, number: int, operation: bytes, answer: int) -> None:
+    """Send a request. Raises `NotServed` or `NotTold` for any result but success."""
+    code, diagnostic = result_of(conn, number, operation, answer)
     if code in _BUSY or code in _OURS:
-        why = (_BUSY.get(code) or _OURS[code]) + (f", {shown(said)}" if said else "")
+        reason = (_BUSY.get(code) or _OURS[code]) + (f", {shown(diagnostic)}" if diagnostic else "")
         if answer == _FOUND and code in _MISSING:
-            raise Missing(f"it refuses: {why}", "correct entry, or restore the directory's data")
+            raise Missing(f"the server refuses: {reason}", "correct entry, or restore the directory's data")
         remedy = "set tls to starttls or direct" if code in _WANTS_TLS else "correct entry, user and password_file"
-        raise NotTold(f"it refuses: {why}", remedy, tells=code in _OURS)
+        raise NotTold(f"the server refuses: {reason}", remedy, tells=code in _OURS)
     if code:
-        raise NotServed(f"it answers error {code}" + (f": {shown(said)}" if said else ""))
+        raise NotServed(f"the server returns error {code}" + (f": {shown(diagnostic)}" if diagnostic else ""))
 
 
-def received(talk: Talk) -> tuple[int, list[tuple[int, bytes]]]:
-    """The next message: its kind, and what is in it."""
-    start = talk.exactly(2)
+def received(conn: Talk) -> tuple[int, list[tuple[int, bytes]]]:
+    """Read the next message, and return its operation tag and its elements."""
+    start = conn.exactly(2)
     if start[0] != ber.SEQUENCE:
-        raise foreign(start + talk.rest(), "LDAP")
-    start += talk.exactly(start[1] & 0x7F) if start[1] & 0x80 else b""
+        raise foreign(start + conn.rest(), "LDAP")
+    start += conn.exactly(start[1] & 0x7F) if start[1] & 0x80 else b""
     try:
-        _, (kind, inside), *_rest = ber.parts(talk.exactly(ber.head_of(start)[1]))
-        parts = list(ber.parts(inside))
+        _, (kind, content), *_rest = ber.parts(conn.exactly(ber.head_of(start)[1]))
+        parts = list(ber.parts(content))
         if kind in (_BOUND, _FOUND, _EXTENDED_DONE) and len(parts) < 3:
             raise ValueError
     except (IndexError, ValueError):

@@ -1,4 +1,4 @@
-"""memory: how much physical memory is in use? What the ZFS cache can give back counts as free."""
+"""Monitor type `memory`: checks the use of physical memory. Memory that the ZFS cache can release counts as free."""
 
 import mmap
 from typing import Annotated, NamedTuple, Optional
@@ -14,7 +14,7 @@ ARC = "zfs:0:arcstats"
 
 
 class Params(NamedTuple):
-    warn: Annotated[Percent, "a warning when this much is in use"] = Percent("90%")
+    warn: Annotated[Percent, "warn when this much is in use"] = Percent("90%")
     bad: Annotated[Optional[Percent], "bad when this much is in use", "never"] = None
 
 

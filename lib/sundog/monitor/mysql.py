@@ -1,4 +1,6 @@
-"""mysql: does the database (MySQL, MariaDB) let a user in, read, and write one row of a table of its own?"""
+"""Monitor type `mysql`: logs in to MySQL or MariaDB, reads, and optionally writes one row of the monitor's
+own table.
+"""
 
 from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
@@ -24,7 +26,7 @@ TITLE = "database (MySQL, MariaDB)"
 EXAMPLE = "{type: mysql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"
 NEEDS = ("pymysql",)
 NEWER_KEYS = ("socket",)
-#: Error numbers; any other is for an operator to correct.
+#: Error numbers by cause. Any other error is a setup problem for an operator to correct.
 CAUSES = {
     Cause.FULL: (1040, 1135, 1203, 1226),
     Cause.PASSING: (1041, 1047, 1053, 1205, 1213, 1317, 1927, 1969, 3024),
@@ -32,7 +34,7 @@ CAUSES = {
     Cause.READ_ONLY: (1290, 1792, 1836),
     Cause.NO_TABLE: (1146,),
     Cause.NO_DATABASE: (1049,),
-    # Files of a table that are lost, unreadable or corrupt; an internal error; a lost connection.
+    # Lost, unreadable or corrupt table files; an internal error; a lost connection.
     Cause.FAILURE: (
         126,
         127,
@@ -59,11 +61,11 @@ CAUSES = {
 
 
 class Params(NamedTuple):
-    user: Annotated[Field, "who logs in"]
-    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
-    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
-    port: Annotated[Port, "where it listens"] = Port("3306")
-    database: Annotated[Optional[Field], "which database; `write` needs one", "none"] = None
+    user: Annotated[Field, "the user to log in as"]
+    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
+    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    port: Annotated[Port, "the server's port"] = Port("3306")
+    database: Annotated[Optional[Field], "the database; `write` needs one", "none"] = None
     level: LevelKey = Level("read")
     certificate: Annotated[Optional[Certificate], "the TLS certificate to accept", "any, if it offers TLS"] = None
     table: TableKey = None
@@ -73,8 +75,8 @@ class Params(NamedTuple):
     socket: SocketKey = None
 
 
-def objection(p: Params, zone: str) -> str:
-    return socket_objection(p.socket, zone)
+def objection(params: Params, zone: str) -> str:
+    return socket_objection(params.socket, zone)
 
 
 def ask(p: Params, call: Call) -> str:
@@ -82,33 +84,36 @@ def ask(p: Params, call: Call) -> str:
 
 
 class OfferedTlsFailed(SundogError):
-    """The handshake failed, and the monitor does not ask for TLS."""
+    """The TLS handshake failed, but the monitor's configuration does not require TLS."""
 
 
 class Encrypts:
-    """In place of an SSLContext: the driver says when."""
+    """Stands in for an SSLContext, so that the driver starts TLS on the monitor's connection."""
 
-    def __init__(self, p: Params) -> None:
-        self._certificate = p.certificate
+    def __init__(self, params: Params) -> None:
+        self._certificate = params.certificate
 
-    def wrap_socket(self, talk: Talk, server_hostname: str = "") -> Talk:
+    def wrap_socket(self, transport: Talk, server_hostname: str = "") -> Talk:
         try:
-            talk.encrypt(self._certificate or "any")
+            transport.encrypt(self._certificate or "any")
         except (NotServed, NotTold) as error:
             timed_out = isinstance(error, NotTold) and not error.tells
             if self._certificate is None and not timed_out:
                 raise OfferedTlsFailed(error.what) from None
             raise
-        return talk
+        return transport
 
 
 class MySQL(Direct):
     CREATE = "create table if not exists sundog_monitor (id int primary key, at datetime)"
-    _columns: list[str]  # of the last statement's rows
+    _columns: list[str]  # the column names of the last result
     _tries_tls = True
 
     def login(self, call: Call, password: str) -> None:
-        """Use TLS if the server offers it: without, MySQL 8 lets a user in only while it has the password cached."""
+        """Log in, with TLS if the server offers it.
+
+        Without TLS, MySQL 8 accepts a login only if the password is cached.
+        """
         self._tries_tls = True
         try:
             super().login(call, password)
@@ -120,25 +125,25 @@ class MySQL(Direct):
         from pymysql import Connection
         from pymysql.constants import CLIENT
 
-        greeting = talk.until(lambda said: len(said) >= 5)
-        if greeting[4] not in (0x0A, 0xFF):  # its protocol, or an error
+        greeting = talk.until(lambda received: len(received) >= 5)
+        if greeting[4] not in (0x0A, 0xFF):  # the protocol version, or an error packet
             raise foreign(greeting, "MySQL")
-        # The password goes as bytes, since the driver would encode a text as Latin-1.
+        # Pass the password as bytes, because the driver would encode a str as Latin-1.
         connection = Connection(
-            user=self.p.user,
+            user=self.params.user,
             password=password.encode(),
-            host=self.p.host,
+            host=self.params.host,
             ssl_disabled=True,
-            database=self.p.database,
+            database=self.params.database,
             defer_connect=True,
             autocommit=True,
         )
         if self._tries_tls:
             connection.ssl = True
-            connection.ctx = Encrypts(self.p)
+            connection.ctx = Encrypts(self.params)
         connection.connect(talk)
-        if self.p.certificate is not None and not connection.server_capabilities & CLIENT.SSL:
-            talk.call.warn("it speaks no TLS, so the monitor has logged in without")
+        if self.params.certificate is not None and not connection.server_capabilities & CLIENT.SSL:
+            talk.call.warn("the server does not offer TLS, so the monitor logged in unencrypted")
         return connection
 
     def execute(self, connection: Any, call: Call, statement: str) -> Rows:
@@ -157,10 +162,10 @@ class MySQL(Direct):
             return list(cursor.fetchall())
 
     def read(self, call: Call) -> None:
-        self.run(call, f"select 1 from {self.p.table or 'information_schema.schemata'} limit 1")
+        self.run(call, f"select 1 from {self.params.table or 'information_schema.schemata'} limit 1")
 
     def write(self, call: Call) -> None:
-        # A user with many rights could write on a replica, and so break its replication.
+        # A privileged user could write to a replica, which would break its replication.
         if self.run(call, "select @@read_only")[0][0] not in (0, "OFF"):
             raise Refused(Cause.READ_ONLY, "", "read_only is set")
         self.run(call, "replace into sundog_monitor values (1, now())")
@@ -169,11 +174,11 @@ class MySQL(Direct):
         for row in self._show(call, "slave status", "replica status"):
             status = dict(zip(self._columns, row))
             yield Replica("", status.get("Seconds_Behind_Master", status.get("Seconds_Behind_Source")))
-        if self.p.replicas is not None and int(self.p.replicas):
+        if self.params.replicas is not None and int(self.params.replicas):
             yield from (Replica(str(row[0]), 0) for row in self._show(call, "slave hosts", "replicas"))
 
     def _show(self, call: Call, old: str, new: str) -> Rows:
-        """MySQL 8.4 knows only the new words."""
+        """Run SHOW with the old keywords, then with the new ones, which are the only ones that MySQL 8.4 accepts."""
         try:
             return self.run(call, f"show {old}")
         except Refused as error:
@@ -185,7 +190,7 @@ class MySQL(Direct):
         if len(error.args) != 2 or not isinstance(error.args[0], int):
             # Without TLS, caching_sha2_password needs `cryptography`, which the package cannot carry.
             return NotTold(
-                f"its login is not understood: {quoted(str(error))}",
+                f"the driver cannot complete the login: {quoted(str(error))}",
                 "turn on TLS in the server, or give the monitor a user with mysql_native_password",
                 tells=True,
             )

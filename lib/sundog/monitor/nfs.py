@@ -1,6 +1,7 @@
-"""nfs: does each daemon answer a null call, and can a share be read and written? (RFC 1813, RFC 7530)
+"""Monitor type `nfs`: sends a null call to each daemon, and reads or writes a share (RFC 1813, RFC 7530).
 
-The monitor is its own NFS client: a mount of the host's own share can hang in the kernel, and a socket cannot.
+The monitor implements its own NFS client, because a mount of the host's own share can hang in the kernel and a socket
+cannot.
 """
 
 from contextlib import suppress
@@ -22,7 +23,7 @@ _PORTS_AT = 111
 _OF_PORTS = 100000
 _TCP = 6
 _NFS = 100003
-#: The daemons that NFSv3 has besides nfsd: program and version.
+#: The daemons of NFSv3 other than nfsd, with program number and version.
 _DAEMONS = {"mountd": (100005, 3), "lockd": (100021, 4), "statd": (100024, 1)}
 _MOUNT = 1
 _UNMOUNT = 3
@@ -37,10 +38,10 @@ _PUTROOTFH4 = 24
 _READDIR4 = 26
 _REMOVE4 = 28
 _DIRECTORY4 = 2
-#: Cookie and verifier of a directory's beginning, and how much of it is read.
+#: The cookie and verifier that select the start of a directory, and the number of bytes to list.
 _FROM_START = bytes(16)
 _LISTED_BYTES = 4096
-#: A new directory is on disk before the server answers, and needs no open state that the server would have to keep.
+#: The write test creates a directory, because that is on disk before the server replies and leaves no open state.
 _WRITTEN = opaque(b".sundog-monitor")
 #: Status codes, which both versions and mountd share.
 _ABSENT = 2
@@ -48,7 +49,11 @@ _DENIED = 13
 _EXISTS = 17
 _NOT_DIRECTORY = 20
 _FAILS = {5: "I/O error", 6: "no such device", 19: "no such device", 70: "stale file handle", 10006: "server fault"}
-_PASSES = {10008: "it is busy", 10013: "it is in its grace period", 10018: "it is out of resources"}
+_PASSES = {
+    10008: "the server is busy",
+    10013: "the server is in its grace period",
+    10018: "the server is out of resources",
+}
 _REFUSES = {
     1: "not permitted",
     2: "no such share",
@@ -58,12 +63,12 @@ _REFUSES = {
     30: "read-only",
     69: "over quota",
     10016: "sec=sys is not allowed",
-    10021: "NFS 4.0 is switched off",
+    10021: "NFS 4.0 is disabled",
 }
 
 
 class Version(Word):
-    """What clients speak."""
+    """The NFS version that clients use."""
 
     allowed = ("3", "4")
 
@@ -75,68 +80,68 @@ class LockManager(Word):
 
 
 class Uid(Field):
-    """A user as NFS names it."""
+    """A numeric user ID."""
 
-    kind = "a user's number"
+    kind = "a numeric user ID"
     example = "1001"
 
     @classmethod
     def objection(cls, text: str) -> str:
         is_number = text.isascii() and text.isdigit() and len(text) <= 10
-        return "" if is_number and int(text) < 2**32 else "it is no whole number, or too large"
+        return "" if is_number and int(text) < 2**32 else "it is not a whole number, or is too large"
 
 
 class Params(NamedTuple):
-    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
-    port: Annotated[Port, "where it listens"] = Port("2049")
-    version: Annotated[Version, "`3` asks rpcbind, mountd, lockd and statd as well"] = Version("4")
+    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    port: Annotated[Port, "the server's port"] = Port("2049")
+    version: Annotated[Version, "the NFS version; `3` also checks rpcbind, mountd, lockd and statd"] = Version("4")
     share: Annotated[Optional[AbsPath], "a shared directory to list", "only null calls"] = None
     level: Annotated[FileLevel, "`write`: create and remove `.sundog-monitor` in the share"] = FileLevel("read")
-    uid: Annotated[Uid, "as which user"] = Uid("0")
+    uid: Annotated[Uid, "the user ID for file operations"] = Uid("0")
     lock_manager: Annotated[
         Optional[LockManager], "version 3 without lockd or statd: `required` is bad, `unused` good", "a warning"
     ] = None
 
 
-def objection(p: Params, zone: str) -> str:
-    if p.lock_manager is not None and p.version != "3":
+def objection(params: Params, zone: str) -> str:
+    if params.lock_manager is not None and params.version != "3":
         return "'lock_manager' needs version 3"
-    return "level write needs 'share'" if p.level == "write" and p.share is None else ""
+    return "level write needs 'share'" if params.level == "write" and params.share is None else ""
 
 
 def ask(p: Params, call: Call) -> str:
-    with call.to(p.host, int(p.port)) as talk:
-        called(talk, "nfsd", _NFS, int(p.version), 0)
+    with call.to(p.host, int(p.port)) as conn:
+        called(conn, "nfsd", _NFS, int(p.version), 0)
     ports = check_daemons(p, call) if p.version == "3" else {}
     if p.share is None:
         return ", ".join(["nfsd", *ports]) + " answers"
     return use_version3(p, call, p.share, ports["mountd"]) if ports else use_version4(p, call, p.share)
 
 
-def check_daemons(p: Params, call: Call) -> dict[str, int]:
+def check_daemons(params: Params, call: Call) -> dict[str, int]:
     """Make a null call to each daemon of version 3. Return the ports of those that run."""
     ports = {}
-    for name in ["mountd"] if p.lock_manager == "unused" else _DAEMONS:
-        port = registered_port(p, call, name)
+    for name in ["mountd"] if params.lock_manager == "unused" else _DAEMONS:
+        port = registered_port(params, call, name)
         if 0 < port < 65536:
-            with call.to(p.host, port) as talk:
-                talk.where = f"{name} at {talk.where}"
-                called(talk, name, *_DAEMONS[name], 0)
+            with call.to(params.host, port) as conn:
+                conn.where = f"{name} at {conn.where}"
+                called(conn, name, *_DAEMONS[name], 0)
             ports[name] = port
-        elif name == "mountd" or p.lock_manager == "required":
-            raise NotServed(f"{name} is not there: rpcbind knows no port of it")
+        elif name == "mountd" or params.lock_manager == "required":
+            raise NotServed(f"{name} is not registered with rpcbind")
         else:
-            call.warn(f"{name} does not run, so clients cannot lock files; start it, or set 'lock_manager: unused'")
+            call.warn(f"{name} is not running, so clients cannot lock files; start it, or set 'lock_manager: unused'")
     return ports
 
 
-def registered_port(p: Params, call: Call, name: str) -> int:
+def registered_port(params: Params, call: Call, name: str) -> int:
     """Return the daemon's TCP port; 0 if it has none. Version 2 of rpcbind knows only IPv4 (RFC 1833)."""
-    with call.to(p.host, _PORTS_AT) as talk:
-        if not talk.is_ipv6:
-            return called(talk, "rpcbind", _OF_PORTS, 2, _FIND, packed(*_DAEMONS[name], _TCP, 0)).word()
+    with call.to(params.host, _PORTS_AT) as conn:
+        if not conn.is_ipv6:
+            return called(conn, "rpcbind", _OF_PORTS, 2, _FIND, packed(*_DAEMONS[name], _TCP, 0)).word()
         service = packed(*_DAEMONS[name]) + opaque(b"tcp6") + opaque(b"") + opaque(b"")
-        address = called(talk, "rpcbind", _OF_PORTS, 3, _FIND, service).opaque()
+        address = called(conn, "rpcbind", _OF_PORTS, 3, _FIND, service).opaque()
     if not address:
         return 0
     try:
@@ -146,31 +151,31 @@ def registered_port(p: Params, call: Call, name: str) -> int:
         raise foreign(address, "rpcbind") from None
 
 
-def use_version3(p: Params, call: Call, share: str, mountd: int) -> str:
-    with call.to(p.host, mountd) as talk:
-        mounted = called(talk, "mountd", *_DAEMONS["mountd"], _MOUNT, opaque(share.encode()), 0)
+def use_version3(params: Params, call: Call, share: str, mountd: int) -> str:
+    with call.to(params.host, mountd) as conn:
+        mounted = called(conn, "mountd", *_DAEMONS["mountd"], _MOUNT, opaque(share.encode()), 0)
         result = mounted.word()
         # mountd denies a path that is not shared, as it denies a client that is not allowed.
-        if result == _DENIED and not is_exported(talk, share):
+        if result == _DENIED and not is_exported(conn, share):
             result = _ABSENT
         check(result, f"{share} cannot be mounted")
         handle = opaque(mounted.opaque())
-        with suppress(SundogError):  # this only clears the entry that showmount lists
-            called(talk, "mountd", *_DAEMONS["mountd"], _UNMOUNT, opaque(share.encode()), 0)
+        with suppress(SundogError):  # this only removes the entry that showmount lists
+            called(conn, "mountd", *_DAEMONS["mountd"], _UNMOUNT, opaque(share.encode()), 0)
 
     def status(procedure: int, arguments: bytes) -> int:
-        return operate(p, call, procedure, handle + arguments).word()
+        return operate(params, call, procedure, handle + arguments).word()
 
     check(status(_READDIR3, _FROM_START + packed(_LISTED_BYTES)), f"{share} cannot be read")
     only_mode = packed(1, 0o700, 0, 0, 0, 0, 0)
-    return write(p, call, lambda: status(_MKDIR3, _WRITTEN + only_mode), lambda: status(_RMDIR3, _WRITTEN))
+    return write(params, call, lambda: status(_MKDIR3, _WRITTEN + only_mode), lambda: status(_RMDIR3, _WRITTEN))
 
 
-def is_exported(talk: Talk, share: str) -> bool:
-    """Does mountd list the directory? True as well if mountd gives no list."""
+def is_exported(conn: Talk, share: str) -> bool:
+    """Return whether mountd exports the directory. Also True if mountd returns no list."""
     wanted = share.rstrip("/").encode()
     try:
-        exports = called(talk, "mountd", *_DAEMONS["mountd"], _EXPORT, uid=0)
+        exports = called(conn, "mountd", *_DAEMONS["mountd"], _EXPORT, uid=0)
         while exports.word():
             if exports.opaque().rstrip(b"/") == wanted:
                 return True
@@ -181,11 +186,13 @@ def is_exported(talk: Talk, share: str) -> bool:
     return False
 
 
-def use_version4(p: Params, call: Call, share: str) -> str:
+def use_version4(params: Params, call: Call, share: str) -> str:
     path = [packed(_PUTROOTFH4), *(packed(_LOOKUP4) + opaque(name.encode()) for name in share.split("/") if name)]
 
     def status(operation: bytes) -> int:
-        return operate(p, call, _COMPOUND, opaque(b"") + packed(0, len(path) + 1) + b"".join(path) + operation).word()
+        return operate(
+            params, call, _COMPOUND, opaque(b"") + packed(0, len(path) + 1) + b"".join(path) + operation
+        ).word()
 
     only_type = packed(1, 2)
     only_mode = packed(2, 0, 2) + opaque(packed(0o700))
@@ -194,31 +201,34 @@ def use_version4(p: Params, call: Call, share: str) -> str:
         f"{share} cannot be read",
     )
     return write(
-        p,
+        params,
         call,
         lambda: status(packed(_CREATE4, _DIRECTORY4) + _WRITTEN + only_mode),
         lambda: status(packed(_REMOVE4) + _WRITTEN),
     )
 
 
-def operate(p: Params, call: Call, procedure: int, arguments: bytes) -> Reply:
-    """Each file operation has a new connection, so its silence counts even though the null call was answered."""
-    with call.to(p.host, int(p.port)) as talk:
-        talk.where = f"{p.share} at {talk.where}"
-        return called(talk, "nfsd", _NFS, int(p.version), procedure, arguments, int(p.uid))
+def operate(params: Params, call: Call, procedure: int, arguments: bytes) -> Reply:
+    """Run a file operation on a new connection, so that a timeout counts as silence even after a good null call."""
+    with call.to(params.host, int(params.port)) as conn:
+        conn.where = f"{params.share} at {conn.where}"
+        return called(conn, "nfsd", _NFS, int(params.version), procedure, arguments, int(params.uid))
 
 
-def write(p: Params, call: Call, create: Callable[[], int], remove: Callable[[], int]) -> str:
-    if p.level == "write":
+def write(params: Params, call: Call, create: Callable[[], int], remove: Callable[[], int]) -> str:
+    if params.level == "write":
         status = create()
         if status in (0, _EXISTS):
             status = remove()
         if status in (0, _ABSENT):  # another monitor may have removed it
-            return f"it reads and writes {p.share}"
+            return f"read and write on {params.share} succeeded"
         if status not in _REFUSES:
-            check(status, f"{p.share} cannot be written")
-        call.warn(f"uid {p.uid} cannot write {p.share} ({_REFUSES[status]}), so the monitor falls back to level read")
-    return f"it reads {p.share}"
+            check(status, f"{params.share} cannot be written")
+        call.warn(
+            f"uid {params.uid} cannot write {params.share} ({_REFUSES[status]}), so the monitor falls back to "
+            "level read"
+        )
+    return f"read on {params.share} succeeded"
 
 
 def check(status: int, what: str) -> None:

@@ -1,4 +1,4 @@
-"""nic: is a data link up, and each port of an aggregation?"""
+"""Monitor type `nic`: checks that a datalink is up, and warns about each port of an aggregation that is not."""
 
 from typing import Annotated, NamedTuple
 
@@ -11,7 +11,7 @@ EXAMPLE = "{type: nic, link: net1}"
 RESTARTS = 0
 COMPARED = True
 DLADM = "/usr/sbin/dladm"
-#: How versions of dladm say that there is no such link.
+#: The messages with which different versions of dladm report an unknown link.
 NO_LINK = ("object not found", "does not exist")
 
 
@@ -19,16 +19,16 @@ class Params(NamedTuple):
     link: Annotated[SystemName, "a physical link, VNIC or aggregation"]
 
 
-def is_per_host(p: Params) -> bool:
+def is_per_host(params: Params) -> bool:
     return True
 
 
 def ask(p: Params, call: Call) -> str:
     argv = DLADM, "show-link", "-p", "-o", "class,state", p.link
-    done = finished(call, *argv, inside=True)
-    if done.rc and any(words in done.err for words in NO_LINK):
+    result = finished(call, *argv, inside=True)
+    if result.rc and any(text in result.err for text in NO_LINK):
         raise Missing(f"there is no link {p.link}", "dladm show-link lists them")
-    kind, _, state = stdout_of(argv, done).strip().partition(":")
+    kind, _, state = stdout_of(argv, result).strip().partition(":")
     if state == "down":
         raise NotServed(f"link {p.link} is down")
     if state != "up":

@@ -1,4 +1,4 @@
-"""odbc: does a database with an ODBC driver (Db2, Sybase) let a user in, read, and write one row of its own table?"""
+"""Monitor type `odbc`: logs in through an ODBC driver (Db2, Sybase), reads, and optionally writes one row."""
 
 import re
 from contextlib import suppress
@@ -14,7 +14,7 @@ from sundog.monitor.parts.words import Host, Level, Port, Secret
 TITLE = "database (ODBC: Db2, Sybase)"
 EXAMPLE = "{type: odbc, source: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}"
 NEEDS = ("pyodbc",)
-#: Patterns for "SQLSTATE message"; the first match counts. Drivers give 08001 for nearly any failed login.
+#: Patterns for "SQLSTATE message"; the first match wins. Drivers report 08001 for nearly any failed login.
 CAUSES = {
     Cause.FULL: r"too many (clients|connections)|connection slots|SQL(1040|1226)N|not enough 'user connections'",
     Cause.PASSING: r"^(HYT0|HY008|40|57014|57033|55P03)|starting up|shutting down|not yet accepting|recovery mode"
@@ -35,7 +35,7 @@ class Dialect(NamedTuple):
     limits: str = ""
 
 
-#: By the beginning of SQL_DBMS_NAME, in lower case.
+#: Keyed by prefixes of SQL_DBMS_NAME, in lower case.
 DIALECTS = {
     ("db2",): Dialect("sysibm.sysdummy1", "select 1 from {} fetch first 1 rows only", "set current lock timeout {s}"),
     ("adaptive server", "ase", "sql server"): Dialect("sysobjects", "select top 1 1 from {}", "set lock wait {s}"),
@@ -58,16 +58,16 @@ class Source(Field):
 
     @classmethod
     def told(cls, text: str) -> str:
-        return "the source"  # it may hold a password
+        return "the source"  # the value may contain a password
 
     @classmethod
     def objection(cls, text: str) -> str:
         has_password = re.search(r"(?i)(^|;)\s*(pwd|password)\s*=", text)
-        return "it holds a password, which belongs in password_file" if has_password else super().objection(text)
+        return "it contains a password, which belongs in password_file" if has_password else super().objection(text)
 
 
 class Variable(Field):
-    """A variable of the driver's environment."""
+    """An environment variable for the driver."""
 
     kind = "a variable with its value"
     example = "DB2INSTANCE=db2inst1"
@@ -79,22 +79,28 @@ class Variable(Field):
 
 class Params(NamedTuple):
     source: Annotated[Source, "a name in odbc.ini, or a connection string"]
-    user: Annotated[Optional[Field], "who logs in", "as the source says"] = None
-    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
+    user: Annotated[Optional[Field], "the user to log in as", "as in the source"] = None
+    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
     host: Annotated[Host, "replaces `@HOST@` in the source"] = Host("127.0.0.1")
     port: Annotated[Optional[Port], "replaces `@PORT@`; `zone` needs both in the source", "none"] = None
     environment: Annotated[tuple[Variable, ...], "variables for the driver", "none"] = ()
     level: LevelKey = Level("read")
     table: TableKey = None
     connection: ConnectionKey = Keeping("keep")
-    lag_query: Annotated[Optional[Field], "gives the replica's lag in seconds; NULL: not connected", "none"] = None
+    lag_query: Annotated[
+        Optional[Field], "a query for the replica's lag in seconds; NULL means not connected", "none"
+    ] = None
     lag: LagKey = Duration("1m")
 
 
-def objection(p: Params, zone: str) -> str:
-    if zone and not ("@HOST@" in p.source and "@PORT@" in p.source):
+def objection(params: Params, zone: str) -> str:
+    if zone and not ("@HOST@" in params.source and "@PORT@" in params.source):
         return "'zone' needs @HOST@ and @PORT@ in the source"
-    return "" if ("@PORT@" in p.source) == (p.port is not None) else "'port' and @PORT@ in the source need each other"
+    return (
+        ""
+        if ("@PORT@" in params.source) == (params.port is not None)
+        else "'port' and @PORT@ in the source must be used together"
+    )
 
 
 def ask(p: Params, call: Call) -> str:
@@ -110,41 +116,41 @@ class Odbc(Isolated):
     CREATE = "create table sundog_monitor (id int not null primary key)"
 
     def environment(self) -> dict[str, str]:
-        return dict(variable.split("=", 1) for variable in self.p.environment)
+        return dict(variable.split("=", 1) for variable in self.params.environment)
 
     def read(self, call: Call) -> None:
         dialect = dialect_of(self.product)
-        self.run(call, dialect.first_row.format(self.p.table or dialect.catalogue))
+        self.run(call, dialect.first_row.format(self.params.table or dialect.catalogue))
 
     def write(self, call: Call) -> None:
         self.run(call, "delete from sundog_monitor where id = 1")
         self.run(call, "insert into sundog_monitor (id) values (1)")
 
     def replicas(self, call: Call) -> Iterator[Replica]:
-        if self.p.lag_query is not None:
+        if self.params.lag_query is not None:
             try:
-                rows = self.run(call, self.p.lag_query)
+                rows = self.run(call, self.params.lag_query)
                 yield Replica("", float(rows[0][0]) if rows and rows[0][0] is not None else None)
             except Refused as error:
                 call.warn(f"lag_query fails: {error.what}")
             except ValueError:
-                call.warn("lag_query gives no number of seconds")
+                call.warn("lag_query does not return a number of seconds")
 
 
 class Driver:
-    """pyodbc over unixODBC. Runs in parts/sql/worker.py."""
+    """The pyodbc driver over unixODBC. It runs in the process of monitor/parts/sql/worker.py."""
 
-    def __init__(self, p: Params) -> None:
+    def __init__(self, params: Params) -> None:
         import pyodbc
 
-        pyodbc.pooling = False  # a pooled connection is no new login
-        self._p = p
+        pyodbc.pooling = False  # a pooled connection would not test the login
+        self._params = params
         self._pyodbc = pyodbc
 
     def connect(self, host: str, port: int, password: str) -> Any:
-        source = self._p.source.replace("@HOST@", host).replace("@PORT@", str(port)).rstrip("; ")
+        source = self._params.source.replace("@HOST@", host).replace("@PORT@", str(port)).rstrip("; ")
         parts = [source if "=" in source else f"DSN={braced(source)}"]
-        parts += [f"{key}={braced(value)}" for key, value in (("UID", self._p.user), ("PWD", password)) if value]
+        parts += [f"{key}={braced(value)}" for key, value in (("UID", self._params.user), ("PWD", password)) if value]
         return self._pyodbc.connect(";".join(parts), autocommit=True)
 
     def product(self, connection: Any) -> str:
@@ -174,5 +180,5 @@ class Driver:
 
 
 def braced(value: str) -> str:
-    """A value of a connection string, which cannot end its attribute or add another."""
+    """Quote a value for a connection string, so that it cannot end its attribute or add another."""
     return value if re.fullmatch(r"[\w.@-]+", value) else "{" + value.replace("}", "}}") + "}"

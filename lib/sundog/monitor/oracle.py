@@ -1,4 +1,4 @@
-"""oracle: does the database let a user in through its listener, read, and write one row of a table of its own?"""
+"""Monitor type `oracle`: logs in through the listener, reads, and optionally writes one row of the monitor's table."""
 
 import re
 from typing import Annotated, Any, Iterator, NamedTuple, Optional
@@ -14,9 +14,9 @@ from sundog.monitor.parts.words import Host, Level, Port, Secret
 TITLE = "database (Oracle)"
 EXAMPLE = "{type: oracle, service: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}"
 NEEDS = ("oracledb",)
-#: A listener that starts after its instance learns the service up to 60 s later, and says ORA-12514 meanwhile.
+#: A listener that starts after its instance learns of the service up to 60 s later, and returns ORA-12514 until then.
 START_WAIT_S = 120.0
-#: ORA numbers; any other is for an operator to correct.
+#: ORA numbers by cause. Any other error is a setup problem for an operator to correct.
 CAUSES = {
     Cause.FULL: (18, 20, 2391, 12516, 12518, 12519, 12520),
     Cause.PASSING: (54, 60, 1013, 1033, 1089, 1090, 1109, 1219, 3156, 4021, 12526, 12527, 12528, 30006),
@@ -26,7 +26,7 @@ CAUSES = {
     # A listener forgets the service of an instance that has ended (12505, 12514).
     Cause.FAILURE: (376, 1034, 1092, 1114, 1115, 1578, 3113, 3114, 3135, 12505, 12514, 12541, 27101),
 }
-#: The driver's own errors: out of time; the server has hung up; nobody listens.
+#: The driver's own errors: a timeout, a connection closed by the server, and a refused connection.
 DRIVER_CAUSES = {"DPY-4024": Cause.PASSING, "DPY-4011": Cause.FAILURE, "Connection refused": Cause.FAILURE}
 #: On a standby, a lag that was computed from data more than five minutes old means that no redo arrives.
 OWN_LAG = """select case when to_date(datum_time, 'MM/DD/YYYY HH24:MI:SS') > sysdate - 5 / 1440
@@ -38,7 +38,7 @@ MOST_ROWS = 100
 
 
 class Service(Field):
-    """As `lsnrctl services` lists it."""
+    """A service name, as `lsnrctl services` lists it."""
 
     kind = "the name of a database service"
     example = "shop or shop.example.com"
@@ -56,11 +56,13 @@ class Role(Word):
 
 class Params(NamedTuple):
     service: Annotated[Service, "the service name at the listener"]
-    user: Annotated[Field, "who logs in"]
-    password_file: Annotated[Secret, "a file with the password, on each host"]
-    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
-    port: Annotated[Port, "where the listener is"] = Port("1521")
-    role: Annotated[Optional[Role], "a mounted standby needs one", "an ordinary login"] = None
+    user: Annotated[Field, "the user to log in as"]
+    password_file: Annotated[Secret, "the password file, on each node"]
+    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    port: Annotated[Port, "the listener's port"] = Port("1521")
+    role: Annotated[
+        Optional[Role], "an administrative privilege; required for a mounted standby", "an ordinary login"
+    ] = None
     level: LevelKey = Level("read")
     table: TableKey = None
     connection: ConnectionKey = Keeping("keep")
@@ -80,7 +82,7 @@ class Oracle(Isolated):
         return {}
 
     def read(self, call: Call) -> None:
-        table = self.p.table or ("v$database" if self.p.role else "all_users")
+        table = self.params.table or ("v$database" if self.params.role else "all_users")
         self.run(call, f"select 1 from {table} where rownum = 1")
 
     def write(self, call: Call) -> None:
@@ -98,32 +100,34 @@ class Oracle(Isolated):
 class Driver:
     """python-oracledb in thin mode, which needs no Oracle client. Runs in parts/sql/worker.py."""
 
-    def __init__(self, p: Params) -> None:
+    def __init__(self, params: Params) -> None:
         import oracledb
 
-        self._p = p
+        self._params = params
         self._oracledb = oracledb
 
     def connect(self, host: str, port: int, password: str) -> Any:
-        mode = getattr(self._oracledb, f"AUTH_MODE_{(self._p.role or 'default').upper()}")
-        # Urgent TCP data would not pass the relay. The monitor limits the time of a login itself.
+        mode = getattr(self._oracledb, f"AUTH_MODE_{(self._params.role or 'default').upper()}")
+        # Out-of-band TCP data would not pass the relay. The monitor enforces the login timeout itself.
         try:
             connection = self._oracledb.connect(
-                user=str(self._p.user),
+                user=str(self._params.user),
                 password=password,
                 host=host,
                 port=port,
                 mode=mode,
-                service_name=str(self._p.service),
+                service_name=str(self._params.service),
                 disable_oob=True,
                 tcp_connect_timeout=86400,
             )
         except self._oracledb.Error as error:
-            # A healthy server hangs up on a client that sqlnet.ora forbids; a lost instance gets an ORA number.
+            # A healthy server disconnects a client that sqlnet.ora forbids, whereas a lost instance gives an ORA
+            # number.
             if "DPY-4011" in str(error) and "ORA-" not in str(error):
                 raise NotTold(
-                    "it hangs up during the login (DPY-4011)",
-                    "let this host in without TLS and native network encryption (sqlnet.ora), or use type odbc",
+                    "the server closed the connection during the login (DPY-4011)",
+                    "allow this host to connect without TLS and native network encryption (sqlnet.ora), or use "
+                    "type odbc",
                     tells=True,
                 ) from None
             raise
@@ -132,7 +136,10 @@ class Driver:
 
     @staticmethod
     def check(first: bytes) -> None:
-        """The driver takes anything for a packet. A listener's has a type: accept, refuse, redirect or resend."""
+        """Reject the first bytes of another protocol, which the driver would parse as a packet.
+
+        A listener's first packet has the type accept, refuse, redirect or resend.
+        """
         if first[4:5] not in (b"", b"\x02", b"\x04", b"\x05", b"\x0b"):
             raise foreign(first, "Oracle Net")
 
@@ -147,7 +154,7 @@ class Driver:
 
     @staticmethod
     def explain(error: Exception) -> tuple[Cause, str, str]:
-        # The connection's id differs each time, and would make each answer a new one.
+        # Remove the connection ID, which would make every result look like a new one.
         message = re.sub(r"(?m)^Help: .*|^DPY-6005: .*\n| ?\(CONNECTION_ID=[^)]*\)", "", str(error)) or repr(error)
         numbers = {int(number) for number in re.findall(r"ORA-(\d{1,5})", message)}
         causes = [cause for cause, known in CAUSES.items() if numbers.intersection(known)]

@@ -1,4 +1,4 @@
-"""ping: do enough of some addresses answer? All are asked at the same time."""
+"""Monitor type `ping`: pings all targets in parallel, and checks that enough of them answer."""
 
 from concurrent.futures import ThreadPoolExecutor
 from typing import Annotated, NamedTuple
@@ -34,14 +34,14 @@ def ask(p: Params, call: Call) -> str:
 
 
 def _answers(call: Call, target: str) -> bool:
-    # ping(8) sends once a second until its time-out, which must end well before the monitor's.
-    done = finished(call, PING, target, str(max(1, int(call.within_s / 2))), inside=True)
-    if done.rc not in (0, 1) or done.err.startswith("zlogin: "):
-        raise NotTold(f"ping cannot be run: {clean(done.last_line, 200)}", tells=True)
-    return done.rc == 0
+    # ping(8) sends once a second until its timeout, which must expire well before the monitor's.
+    result = finished(call, PING, target, str(max(1, int(call.within_s / 2))), inside=True)
+    if result.rc not in (0, 1) or result.err.startswith("zlogin: "):
+        raise NotTold(f"ping cannot be run: {clean(result.last_line, 200)}", tells=True)
+    return result.rc == 0
 
 
-def objection(p: Params, zone: str) -> str:
-    if not 1 <= len(p.targets) <= 16:
-        return "it needs 1 to 16 targets"
-    return "" if 1 <= int(p.least) <= len(p.targets) else f"'least' must be 1 to {len(p.targets)}"
+def objection(params: Params, zone: str) -> str:
+    if not 1 <= len(params.targets) <= 16:
+        return "1 to 16 targets are required"
+    return "" if 1 <= int(params.least) <= len(params.targets) else f"'least' must be 1 to {len(params.targets)}"

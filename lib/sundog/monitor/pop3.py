@@ -1,4 +1,7 @@
-"""pop3: does a mailbox server greet, and let a user in? A login locks the mailbox: give the monitor its own."""
+"""Monitor type `pop3`: checks the server's greeting and a login.
+
+A login locks the mailbox, so the monitor needs a mailbox of its own.
+"""
 
 from typing import Annotated, NamedTuple, Optional
 
@@ -22,18 +25,20 @@ POP3 = Speech(
 
 
 class Params(NamedTuple):
-    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
-    port: Annotated[Optional[Port], "where it listens", "110; 995 with `tls: direct`"] = None
-    tls: Annotated[Optional[Tls], "speak TLS, from the beginning or after a greeting", "no TLS"] = None
-    certificate: Annotated[Certificate, "`trusted`: warn of one that clients do not trust"] = Certificate("any")
-    user: Annotated[Optional[Field], "who logs in", "nobody"] = None
-    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
+    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    port: Annotated[Optional[Port], "the server's port", "110; 995 with `tls: direct`"] = None
+    tls: Annotated[Optional[Tls], "use TLS, from the start or after the greeting", "no TLS"] = None
+    certificate: Annotated[Certificate, "`trusted`: warn if clients would not trust the certificate"] = Certificate(
+        "any"
+    )
+    user: Annotated[Optional[Field], "the user to log in as", "no login"] = None
+    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
 
 
 def ask(p: Params, call: Call) -> str:
-    with greeted(call, POP3, p) as talk:
+    with greeted(call, POP3, p) as conn:
         if p.user is not None:
-            login(talk, POP3, f"USER {p.user}", b"+OK")
-            login(talk, POP3, f"PASS {password_of(p.password_file) if p.password_file else ''}", b"+OK")
-        bye(talk, POP3)
-    return f"it lets {p.user} in" if p.user else "it greets"
+            login(conn, POP3, f"USER {p.user}", b"+OK")
+            login(conn, POP3, f"PASS {password_of(p.password_file) if p.password_file else ''}", b"+OK")
+        bye(conn, POP3)
+    return f"login as {p.user} succeeded" if p.user else "the server sent its greeting"

@@ -1,4 +1,4 @@
-"""postgresql: does the database let a user in, read, and write one row of a table of its own?"""
+"""Monitor type `postgresql`: logs in, reads, and optionally writes one row of the monitor's own table."""
 
 import re
 from typing import Annotated, Any, Iterable, Iterator, NamedTuple, Optional
@@ -25,7 +25,7 @@ TITLE = "database (PostgreSQL)"
 EXAMPLE = "{type: postgresql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"
 NEEDS = ("pg8000",)
 NEWER_KEYS = ("socket",)
-#: SQLSTATEs or their classes; the first match counts, and any other error is a failure.
+#: SQLSTATEs or their classes, by cause. The first match wins, and any other error is a failure.
 CAUSES = {
     Cause.FULL: ("53300",),
     Cause.PASSING: ("57P03", "57P01", "57P05", "57014", "55P03", "53200", "40"),
@@ -54,7 +54,8 @@ union all select coalesce(nullif(application_name, ''), 'unnamed'), coalesce(ext
     and not exists (select from pg_replication_slots where slot_type = 'logical' and active_pid = pid)
 union all select slot_name::text, null from pg_replication_slots where not active and slot_type = 'physical'
 order by 1"""
-#: No row if commits do not wait. It uses only columns that every user may read; a logical reader may be synchronous.
+#: Returns no row if commits do not wait. The query uses only columns that every user may read. A logical subscriber may
+#: also be synchronous.
 SYNCHRONOUS = """select current_setting('synchronous_standby_names'),
     array(select application_name from pg_stat_replication)
     from pg_settings where name = 'synchronous_commit' and reset_val not in ('off', 'local')
@@ -62,13 +63,13 @@ SYNCHRONOUS = """select current_setting('synchronous_standby_names'),
 
 
 class Params(NamedTuple):
-    user: Annotated[Field, "who logs in"]
-    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
-    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
-    port: Annotated[Port, "where it listens"] = Port("5432")
-    database: Annotated[Optional[Field], "which database", "the one that is called as the user"] = None
+    user: Annotated[Field, "the user to log in as"]
+    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
+    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    port: Annotated[Port, "the server's port"] = Port("5432")
+    database: Annotated[Optional[Field], "the database", "the user's name"] = None
     level: LevelKey = Level("read")
-    certificate: Annotated[Optional[Certificate], "speak TLS, and accept this one", "no TLS"] = None
+    certificate: Annotated[Optional[Certificate], "use TLS, with this certificate check", "no TLS"] = None
     table: TableKey = None
     connection: ConnectionKey = Keeping("keep")
     lag: LagKey = Duration("1m")
@@ -76,8 +77,8 @@ class Params(NamedTuple):
     socket: SocketKey = None
 
 
-def objection(p: Params, zone: str) -> str:
-    return socket_objection(p.socket, zone)
+def objection(params: Params, zone: str) -> str:
+    return socket_objection(params.socket, zone)
 
 
 def ask(p: Params, call: Call) -> str:
@@ -99,14 +100,14 @@ class PostgreSQL(Direct):
     def connect(self, talk: Talk, password: str) -> Any:
         from sundog.monitor.parts.sql import pg_connection
 
-        if self.p.certificate is not None and self.p.socket is None:
-            pg_connection.start_tls(talk, self.p.certificate)
-        return pg_connection.log_in(talk, self.p.user, password, self.p.database)
+        if self.params.certificate is not None and self.params.socket is None:
+            pg_connection.start_tls(talk, self.params.certificate)
+        return pg_connection.log_in(talk, self.params.user, password, self.params.database)
 
     def execute(self, connection: Any, call: Call, statement: str) -> Rows:
         limit_ms = int(limit_s(call) * 1000)
-        # One message is one transaction, which a pooler allows in every mode. Settings are local, as a pooler would
-        # pass a session's on. The commit waits for the disk, not for a standby.
+        # One message is one transaction, which a pooler allows in every mode. The settings are local, because a pooler
+        # would pass session settings on to other clients. The commit waits for the disk, but not for a standby.
         return (
             connection.run(
                 f"set local statement_timeout = {limit_ms}; set local lock_timeout = {limit_ms}; "
@@ -116,7 +117,7 @@ class PostgreSQL(Direct):
         )
 
     def read(self, call: Call) -> None:
-        self.run(call, f"select 1 from {self.p.table or 'pg_class'} limit 1")
+        self.run(call, f"select 1 from {self.params.table or 'pg_class'} limit 1")
 
     def write(self, call: Call) -> None:
         self.run(call, "insert into sundog_monitor values (1, now()) on conflict (id) do update set at = now()")

@@ -1,4 +1,4 @@
-"""process: do as many processes of a name run as should? In one zone, or of the host itself: never in all together."""
+"""Monitor type `process`: counts the processes of one program, either in one zone or in the global zone."""
 
 from typing import Annotated, NamedTuple
 
@@ -7,22 +7,22 @@ from sundog.monitor.parts.talk import Call
 from sundog.monitor.parts.verdicts import NotServed
 from sundog.monitor.parts.words import Count
 
-TITLE = "processes of a name"
+TITLE = "process count"
 EXAMPLE = "{type: process, name: httpd, least: 2, most: 500}"
 
 
 class Params(NamedTuple):
-    name: Annotated[Program, "the program's name, whole"]
-    least: Annotated[Count, "fewer are bad"] = Count("1")
-    most: Annotated[Count, "more are bad"] = Count("100000")
+    name: Annotated[Program, "the program's exact name"]
+    least: Annotated[Count, "bad when fewer are running"] = Count("1")
+    most: Annotated[Count, "bad when more are running"] = Count("100000")
 
 
 def ask(p: Params, call: Call) -> str:
     count = len(pids(call, p.name))
     if not int(p.least) <= count <= int(p.most):
         raise NotServed(
-            f"{count} processes {p.name} run, not {p.least} to {p.most}"
+            f"{count} {p.name} processes are running, expected {p.least} to {p.most}"
             if int(p.most) < 100000
-            else f"{count} processes {p.name} run, not {p.least}"
+            else f"{count} {p.name} processes are running, expected at least {p.least}"
         )
-    return f"{count} run"
+    return f"{count} running"

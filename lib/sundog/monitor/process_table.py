@@ -1,4 +1,4 @@
-"""process-table: how near is the number of processes to the host's limit, or to a zone's max-processes?"""
+"""Monitor type `process-table`: compares the number of processes with the host's limit or a zone's max-processes."""
 
 from typing import Annotated, NamedTuple, Optional
 
@@ -11,10 +11,10 @@ EVERY_S = 60.0
 
 
 class Params(NamedTuple):
-    warn: Annotated[Percent, "a warning when it is this full"] = Percent("80%")
+    warn: Annotated[Percent, "warn when it is this full"] = Percent("80%")
     bad: Annotated[Optional[Percent], "bad when it is this full", "never"] = None
 
 
 def ask(p: Params, call: Call) -> str:
     used, size = tightest(call, "nprocs", *kstats(call, "unix:0:system_misc:nproc", "unix:0:var:v_proc"))
-    return rated(call, f"{used} of at most {size} processes run", percent(used, size), p.warn, p.bad)
+    return rated(call, f"{used} of at most {size} processes are running", percent(used, size), p.warn, p.bad)

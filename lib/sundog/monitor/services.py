@@ -1,4 +1,7 @@
-"""services: are all that are enabled online, of the host or of a zone? As svcs -x tells. Sundog's own do not count."""
+"""Monitor type `services`: checks with `svcs -x` that all enabled SMF services of the host or a zone are online.
+
+Sundog's own services are ignored.
+"""
 
 import re
 from typing import Annotated, NamedTuple, Optional
@@ -7,7 +10,7 @@ from sundog.config.fields import Field
 from sundog.monitor.parts.talk import Call
 from sundog.monitor.parts.verdicts import NotServed, NotTold
 
-TITLE = "services of SMF"
+TITLE = "SMF services"
 EXAMPLE = "{type: services, zone: web1}"
 SVCS = "/usr/bin/svcs"
 OWN = "svc:/system/sundog"
@@ -17,16 +20,16 @@ IN_TRANSITION = re.compile(r"Reason: (Start method is running|Transitioning to s
 
 
 class Params(NamedTuple):
-    ignore: Annotated[Optional[tuple[Field, ...]], "names of services that may be ill", "none"] = None
+    ignore: Annotated[Optional[tuple[Field, ...]], "names of services to ignore", "none"] = None
 
 
 def ask(p: Params, call: Call) -> str:
-    done = call.run([SVCS, "-x"])
-    blocks = BLOCK.findall(done.out)
-    # Solaris may end with a status other than 0 because it has found something to explain.
-    if done.timed_out or done.rc and not blocks:
-        raise NotTold(f"SMF does not tell: {done.last_line or 'no answer'}")
-    ill = []
+    result = call.run([SVCS, "-x"])
+    blocks = BLOCK.findall(result.out)
+    # On Solaris, svcs may exit with a non-zero status just because it has something to explain.
+    if result.timed_out or result.rc and not blocks:
+        raise NotTold(f"svcs -x failed: {result.last_line or 'no answer'}")
+    failed = []
     changing = []
     for fmri, explanation in blocks:
         if any(name in fmri for name in (OWN, *(p.ignore or ()))):
@@ -36,9 +39,9 @@ def ask(p: Params, call: Call) -> str:
         elif IN_TRANSITION.search(explanation):
             changing.append(fmri)
         else:
-            ill.append(fmri)
-    if ill:
-        raise NotServed(f"{ill[0]} is not online" + (f", nor {len(ill) - 1} others" if len(ill) > 1 else ""))
+            failed.append(fmri)
+    if failed:
+        raise NotServed(f"{failed[0]} is not online" + (f", nor {len(failed) - 1} others" if len(failed) > 1 else ""))
     if changing:
         raise NotTold(f"{changing[0]} is starting or stopping")
-    return "all that are enabled are online"
+    return "all enabled services are online"

@@ -1,4 +1,4 @@
-"""smb: does the server of Windows shares let a user in, and can a share be read and written?"""
+"""Monitor type `smb`: negotiates the protocol, logs in, and reads or writes a share."""
 
 import os
 from typing import Annotated, Any, NamedTuple, Optional, Sequence
@@ -22,27 +22,29 @@ _SMB1_MARK = b"\xffSMB"
 
 
 class HungUpOnSmb2(NotServed):
-    """The server has taken the connection, and closed it without a reply."""
+    """The server accepted the connection and closed it without a reply."""
 
 
 class Params(NamedTuple):
-    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
-    port: Annotated[Port, "where it listens"] = Port("445")
-    user: Annotated[Optional[Field], "who logs in; also `DOMAIN\\user`", "only the protocol is negotiated"] = None
-    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
+    host: Annotated[Host, "the server's address"] = Host("127.0.0.1")
+    port: Annotated[Port, "the server's port"] = Port("445")
+    user: Annotated[
+        Optional[Field], "the user to log in as; also `DOMAIN\\user`", "only the protocol is negotiated"
+    ] = None
+    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
     share: Annotated[Optional[Field], "a share to open; needs `user`", "the login is enough"] = None
     level: Annotated[FileLevel, "`write`: write and delete `sundog-monitor.tmp` in the share"] = FileLevel("read")
 
 
-def objection(p: Params, zone: str) -> str:
-    if p.share is not None and p.user is None:
+def objection(params: Params, zone: str) -> str:
+    if params.share is not None and params.user is None:
         return "'share' needs 'user'"
-    return "level write needs 'share'" if p.level == "write" and p.share is None else ""
+    return "level write needs 'share'" if params.level == "write" and params.share is None else ""
 
 
 def ask(p: Params, call: Call) -> str:
     dialect = first_negotiation(p, call)
-    speaks = f"it speaks SMB {dialect}" if dialect else "it speaks SMB, and only newer than 3.0.2"
+    speaks = f"the server speaks SMB {dialect}" if dialect else "the server speaks only SMB dialects newer than 3.0.2"
     if p.user is None:
         return speaks
     try:
@@ -65,34 +67,34 @@ def ask(p: Params, call: Call) -> str:
     return speaks
 
 
-def first_negotiation(p: Params, call: Call) -> str:
-    """As `negotiate` with all dialects. A healthy server that speaks only SMB 1 hangs up on that."""
+def first_negotiation(params: Params, call: Call) -> str:
+    """Negotiate with all dialects. A healthy server that supports only SMB 1 closes the connection on this request."""
     try:
-        return negotiate(p, call, list(_DIALECTS))
+        return negotiate(params, call, list(_DIALECTS))
     except HungUpOnSmb2 as error:
-        if call.verified and not speaks_smb1(p, call):
+        if call.verified and not speaks_smb1(params, call):
             raise
         raise NotTold(
-            f"{error.what}, as a server does that speaks only SMB 1",
+            f"{error.what}, which suggests that it supports only SMB 1",
             "allow SMB 2 there, or use a monitor of type tcp",
             tells=True,
         ) from None
 
 
-def speaks_smb1(p: Params, call: Call) -> bool:
-    """Does it answer SMB_COM_NEGOTIATE (MS-CIFS, 2.2.4.52)?"""
+def speaks_smb1(params: Params, call: Call) -> bool:
+    """Return whether the server answers SMB_COM_NEGOTIATE (MS-CIFS, 2.2.4.52)."""
     dialects = b"\2NT LM 0.12\0"
     request = _SMB1_MARK + b"\x72" + bytes(28) + numbers(len(dialects)) + dialects
     try:
-        with call.to(p.host, int(p.port)) as talk:
-            talk.send(len(request).to_bytes(4, "big") + request)
-            return talk.exactly(8)[4:] == _SMB1_MARK
+        with call.to(params.host, int(params.port)) as conn:
+            conn.send(len(request).to_bytes(4, "big") + request)
+            return conn.exactly(8)[4:] == _SMB1_MARK
     except NotServed:
         return False
 
 
 def smb3_session() -> Any:
-    """Return the class. Raises LibraryError."""
+    """Import and return the session class that uses smbprotocol. Raises `LibraryError`."""
     try:
         from sundog.monitor.parts.smb3_session import Smb3Session
     except Exception as error:  # noqa: BLE001 (a cryptography that does not fit its OpenSSL raises other errors)
@@ -110,45 +112,45 @@ def pysmb_session() -> Any:
     return Session
 
 
-def allows_pysmb(p: Params, call: Call) -> bool:
+def allows_pysmb(params: Params, call: Call) -> bool:
     try:
-        return bool(negotiate(p, call, [_PYSMB_DIALECT]))
-    except NotServed:  # some servers hang up on a dialect that they do not allow
+        return bool(negotiate(params, call, [_PYSMB_DIALECT]))
+    except NotServed:  # some servers disconnect on a dialect that they do not allow
         return False
 
 
-def use_session(p: Params, call: Call, user: str, session_class: Any) -> str:
-    password = password_of(p.password_file) if p.password_file else ""
-    with call.to(p.host, int(p.port)) as talk:
-        session = session_class(talk, user, password)
+def use_session(params: Params, call: Call, user: str, session_class: Any) -> str:
+    password = password_of(params.password_file) if params.password_file else ""
+    with call.to(params.host, int(params.port)) as conn:
+        session = session_class(conn, user, password)
         session.login()
-        if p.share is None:
-            return f"it lets {user} in"
-        session.read_share(p.share)
-        if p.level == "write":
+        if params.share is None:
+            return f"login as {user} succeeded"
+        session.read_share(params.share)
+        if params.level == "write":
             try:
-                session.write_share(p.share)
-                return f"it reads and writes {p.share}"
+                session.write_share(params.share)
+                return f"read and write on {params.share} succeeded"
             except NotTold as error:
                 if not error.tells:
                     raise
                 call.warn(f"{error.what}, so the monitor falls back to level read")
-    return f"it reads {p.share}"
+    return f"read on {params.share} succeeded"
 
 
-def negotiate(p: Params, call: Call, dialects: Sequence[int]) -> str:
-    """The dialect that the server chooses (MS-SMB2, 2.2.3); "" if it speaks none of them."""
+def negotiate(params: Params, call: Call, dialects: Sequence[int]) -> str:
+    """Return the dialect that the server chooses (MS-SMB2, 2.2.3), or "" if it supports none of them."""
     header = _MARK + numbers(64, 0) + bytes(6) + numbers(1) + bytes(48)
     request = numbers(36, len(dialects), 1, 0) + bytes(4) + os.urandom(16) + bytes(8) + numbers(*dialects)
-    with call.to(p.host, int(p.port)) as talk:
+    with call.to(params.host, int(params.port)) as conn:
         try:
-            talk.send((len(header) + len(request)).to_bytes(4, "big") + header + request)
-            head = talk.exactly(4)
+            conn.send((len(header) + len(request)).to_bytes(4, "big") + header + request)
+            head = conn.exactly(4)
         except NotServed:
-            raise HungUpOnSmb2(f"{talk.where} hangs up on an SMB 2 request") from None
+            raise HungUpOnSmb2(f"{conn.where} closed the connection on an SMB 2 request") from None
         if head[0]:
-            raise foreign(head + talk.rest(), "SMB")
-        reply = talk.exactly(int.from_bytes(head, "big"))
+            raise foreign(head + conn.rest(), "SMB")
+        reply = conn.exactly(int.from_bytes(head, "big"))
     if reply[:4] != _MARK or len(reply) < 70:
         raise foreign(reply, "SMB 2")
     status = int.from_bytes(reply[8:12], "little")
@@ -156,7 +158,7 @@ def negotiate(p: Params, call: Call, dialects: Sequence[int]) -> str:
     if status in _OTHERS:
         return ""
     if status:
-        raise NotServed(f"it answers status 0x{status:08x}")
+        raise NotServed(f"the server returns status 0x{status:08x}")
     return _DIALECTS.get(dialect, hex(dialect))
 
 

@@ -1,4 +1,7 @@
-"""swap: how much virtual swap is reserved? At 100 % fork(2) and malloc(3C) fail, however much memory is free."""
+"""Monitor type `swap`: checks how much virtual swap is reserved.
+
+At 100 %, fork(2) and malloc(3C) fail regardless of free memory.
+"""
 
 import re
 from typing import Annotated, NamedTuple, Optional
@@ -13,15 +16,15 @@ SWAP = "/usr/sbin/swap"
 
 
 class Params(NamedTuple):
-    warn: Annotated[Percent, "a warning when this much is reserved"] = Percent("90%")
+    warn: Annotated[Percent, "warn when this much is reserved"] = Percent("90%")
     bad: Annotated[Optional[Percent], "bad when this much is reserved", "never"] = None
 
 
 def ask(p: Params, call: Call) -> str:
     text = output(call, SWAP, "-s")
-    found = re.search(r"(\d+)k used, (\d+)k available", text)
-    if found is None:
+    match = re.search(r"(\d+)k used, (\d+)k available", text)
+    if match is None:
         raise unreadable("swap -s", text)
-    used, size = tightest(call, "swapresv", int(found[1]) << 10, int(found[1]) + int(found[2]) << 10)
+    used, size = tightest(call, "swapresv", int(match[1]) << 10, int(match[1]) + int(match[2]) << 10)
     full = percent(used, size)
     return rated(call, f"{full} % of {size >> 20} MiB of swap are reserved", full, p.warn, p.bad)

@@ -1,4 +1,4 @@
-"""tomcat: does the manager's list of applications say that one is running?"""
+"""Monitor type `tomcat`: checks the state of applications in the list of Tomcat's manager."""
 
 from typing import Annotated, NamedTuple, Optional
 
@@ -15,16 +15,18 @@ REMEDY = "deploy the manager application, and give the user the role manager-scr
 
 class Params(NamedTuple):
     url: Annotated[Url, "the server"] = Url("http://127.0.0.1:8080")
-    user: Annotated[Optional[Field], "a user with the role `manager-script`", "nobody"] = None
-    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
-    application: Annotated[Optional[Field], "a context path that has to run", "a stopped one is a warning"] = None
-    certificate: Annotated[Certificate, "`trusted`: warn of one that clients do not trust"] = Certificate("any")
+    user: Annotated[Optional[Field], "a user with the role `manager-script`", "no login"] = None
+    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
+    application: Annotated[Optional[Field], "a context path that must be running", "a stopped one is a warning"] = None
+    certificate: Annotated[Certificate, "`trusted`: warn if clients would not trust the certificate"] = Certificate(
+        "any"
+    )
 
 
 def ask(p: Params, call: Call) -> str:
     page = status_page(call, p, "/manager/text/list", REMEDY)
     if page.status != 200:
-        raise NotServed(f"it answers {page.said}")
+        raise NotServed(f"the server returns {page.said}")
     if not page.body.startswith(b"OK"):
         raise page.unexpected("Tomcat")
     # A line is path:state:sessions:name. A path has a line for each deployed version.
@@ -39,5 +41,5 @@ def ask(p: Params, call: Call) -> str:
     if path in stopped:
         raise NotServed(f"application {path} is stopped")
     if path not in running:
-        raise Missing(f"it has no application {path}", "deploy it, or correct application")
+        raise Missing(f"the server has no application {path}", "deploy it, or correct application")
     return f"application {path} is running"

@@ -1,4 +1,4 @@
-"""wildfly: does the management interface of WildFly or JBoss EAP say that server and deployment are running?"""
+"""Monitor type `wildfly`: checks a server and a deployment through the management interface of WildFly or JBoss EAP."""
 
 from typing import Annotated, NamedTuple, Optional
 
@@ -10,44 +10,46 @@ from sundog.monitor.parts.words import Certificate, Secret, Url
 
 TITLE = "application server (WildFly, JBoss EAP)"
 EXAMPLE = "{type: wildfly, user: monitor, password_file: /etc/sundog/app-password, application: shop.war}"
-REMEDY = "ask the management port of a standalone server, as a user from add-user.sh"
-#: A booting server fails every operation with this code; the second is of JBoss EAP 6.
+REMEDY = "use the management port of a standalone server, as a user from add-user.sh"
+#: A booting server fails every operation with this code. The second code is that of JBoss EAP 6.
 BOOTING = (b"WFLYCTL0379", b"JBAS013493")
-#: The same for a management resource that does not exist.
+#: The corresponding codes for a management resource that does not exist.
 ABSENT = (b"WFLYCTL0216", b"JBAS014807")
 
 
 class Params(NamedTuple):
     url: Annotated[Url, "the management interface"] = Url("http://127.0.0.1:9990")
-    user: Annotated[Optional[Field], "a management user", "nobody"] = None
-    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
-    application: Annotated[Optional[Field], "a deployment that has to run", "the server is enough"] = None
-    certificate: Annotated[Certificate, "`trusted`: warn of one that clients do not trust"] = Certificate("any")
+    user: Annotated[Optional[Field], "a management user", "no login"] = None
+    password_file: Annotated[Optional[Secret], "the password file, on each node", "no password"] = None
+    application: Annotated[Optional[Field], "a deployment that must be running", "the server is enough"] = None
+    certificate: Annotated[Certificate, "`trusted`: warn if clients would not trust the certificate"] = Certificate(
+        "any"
+    )
 
 
 def ask(p: Params, call: Call) -> str:
     page = status_page(call, p, "/management?operation=attribute&name=server-state", REMEDY, basic=False)
     state = page.json()
     if page.status == 503 or state in ("starting", "stopping") or any(code in page.body for code in BOOTING):
-        raise NotTold("it is starting or stopping")
+        raise NotTold("the server is starting or stopping")
     if state in ("reload-required", "restart-required"):
-        call.warn(f"its state is {state}")
+        call.warn(f"the server's state is {state}")
     elif state != "running":
         raise page.unexpected("WildFly")
-    return "it is running" if p.application is None else deployment(p, call, p.application)
+    return "the server is running" if p.application is None else deployment(p, call, p.application)
 
 
-def deployment(p: Params, call: Call, name: str) -> str:
+def deployment(params: Params, call: Call, name: str) -> str:
     from urllib.parse import quote
 
     path = f"/management/deployment/{quote(name, safe='')}?operation=attribute&name=status"
     remedy = "deploy it, or correct application"
-    page = status_page(call, p, path, remedy, basic=False)
+    page = status_page(call, params, path, remedy, basic=False)
     if any(code in page.body for code in ABSENT):
-        raise Missing(f"it has no deployment {name}", remedy)
+        raise Missing(f"the server has no deployment {name}", remedy)
     status = page.json()
     if status in ("FAILED", "STOPPED"):
         raise NotServed(f"deployment {name} is {status}")
     if status != "OK":
-        raise NotTold(f"it gives no status of deployment {name}: {page.said}", remedy, tells=True)
+        raise NotTold(f"the server reports no status for deployment {name}: {page.said}", remedy, tells=True)
     return f"deployment {name} is running"

@@ -1,4 +1,4 @@
-"""zombies: how many ended processes has their parent not waited for, and which parent has most?"""
+"""Monitor type `zombies`: counts zombie processes, and names the parent that has the most."""
 
 from collections import Counter
 from typing import Annotated, NamedTuple, Optional
@@ -15,16 +15,16 @@ PS = "/usr/bin/ps"
 
 
 class Params(NamedTuple):
-    warn: Annotated[Count, "a warning from this many on"] = Count("100")
-    bad: Annotated[Optional[Count], "bad from this many on", "never"] = None
+    warn: Annotated[Count, "warn at this many or more"] = Count("100")
+    bad: Annotated[Optional[Count], "bad at this many or more", "never"] = None
 
 
 def ask(p: Params, call: Call) -> str:
     rows = map(str.split, output(call, PS, "-e", "-o", "s=", "-o", "ppid=").splitlines())
     parents = [row[1] for row in rows if len(row) == 2 and row[0] == "Z"]
     if call.zone:
-        inside = set(pids(call))
-        parents = [pid for pid in parents if pid in inside]
+        zone_pids = set(pids(call))
+        parents = [pid for pid in parents if pid in zone_pids]
     if not parents:
         return "no zombies"
     parent, count = Counter(parents).most_common(1)[0]

@@ -1,1 +1,1 @@
-"""A shared raw partition as vote holder and heartbeat path."""
+"""The quorum disk: a shared raw partition that serves as a voter and as a heartbeat link."""

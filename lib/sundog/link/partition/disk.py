@@ -1,11 +1,17 @@
-"""A shared raw partition as vote holder and heartbeat path: every node has two slots and writes the older one.
+"""Reads and writes a quorum disk, on which every node has two slots and always overwrites the older one.
 
-Layout, all of it aligned to 4096 bytes: the label (disklabel.py: who has which slots), then for each node slot A and
-slot B of 32 KiB. A slot is header, block, HMAC-SHA256 over both; a slot that was torn in writing does not match its
-HMAC and the other one counts. Every version of the format keeps header and HMAC, so that a slot of another one is known
-as such. A slot of another key looks torn: the label is what tells that two keys are in use, and whose is not here is
-refused, or either would take the disk's vote for its own. What counts is flushed from the disk's cache too: O_DSYNC
-does not do that on a raw device, fsync(3C) does (illumos: specvnops.c). Blocking: runs in a thread of its own.
+The layout is aligned to 4096 bytes. The label comes first and assigns the slots to nodes (link/partition/disklabel.py).
+Each node then has a slot A and a slot B of 32 KiB.
+
+A slot holds a header, a block, and an HMAC-SHA256 over both. After a torn write the HMAC does not match, and the node's
+other slot is used. Every version of the format keeps the header and the HMAC, so that a slot of another version is
+recognised.
+
+A slot written with another key looks torn, so only the label reveals that two keys are in use. A node whose key does
+not match the label is refused; otherwise each side would count the disk's vote as its own.
+
+Writes that the cluster relies on are also flushed from the disk's cache. On a raw device O_DSYNC does not do that, but
+fsync(3C) does (illumos: specvnops.c). Calls block, so the client runs in its own thread.
 """
 
 import errno
@@ -29,16 +35,16 @@ from sundog.link.partition.label import found, pool_of_disk
 UNIT = disklabel.SIZE
 SLOT = 32 * 1024
 _SLOT_MAGIC = b"SUNDOGS1"
-_FAMILY = 7  # bytes of a magic that all versions share
+_FAMILY = 7  # the part of the magic that all versions share
 _SLOT_HEAD = struct.Struct(">8s8sQI")  # magic, cluster, sequence, length
 _MAC = 32
-_FLUSHED_EACH = 10  # pulses of a node: so a copy that is put back is known to be older
-_BY_ITSELF = "it is tried again by itself"
-UNNAMED = "unknown"  # what stands for a cluster's name that a damaged label does not tell
+_FLUSHED_EACH = 10  # disk heartbeats between flushes, so that a restored copy is recognised as older
+_BY_ITSELF = "Sundog retries automatically"
+UNNAMED = "unknown"  # replaces the cluster name if the label is damaged
 
 
 class DiskUnusable(ConfigProblem, HolderRefused):
-    """The partition is not ours to write: something else's, another cluster's or key's; or it is too small."""
+    """The partition must not be written: it holds other data, belongs to another cluster or key, or is too small."""
 
 
 class DiskFailed(HolderFailed):
@@ -46,16 +52,16 @@ class DiskFailed(HolderFailed):
 
 
 class SlotDisk(Passive):
-    """One node's access to a disk holder's partition. `life`: as its label says, after an exchange.
+    """One node's client for a quorum disk. The store ID is read from the label during an exchange.
 
-    Raises DiskUnusable, DiskFailed.
+    Methods raise `DiskUnusable` or `DiskFailed`.
     """
 
     def __init__(self, device: str, cluster: str, nodes: tuple[str, ...], name: str, key: bytes) -> None:
         self.device = device
         self.name = name
         self.key = key
-        self._sealing = accepted(key)[0]  # what the label was made with: all who use the disk have that
+        self._sealing = accepted(key)[0]  # the key that signed the label; every user of the disk has it
         self.cluster_name = cluster
         self.cluster = cluster_id(cluster)
         self.nodes = nodes
@@ -64,16 +70,19 @@ class SlotDisk(Passive):
         self._label_raw = b""
         self._slots: tuple[str, ...] = ()
         self._sequence = 0
-        self._first_sequence = 0  # of this opening
-        self._kept: Optional[Block] = None  # what our own slots hold
-        self._flushed = 0  # the newest sequence that outlives a power failure of the disk
+        self._first_sequence = 0  # the first one written since the device was opened
+        self._kept: Optional[Block] = None  # the newest block in this node's slots
+        self._flushed = 0  # the newest sequence that survives a power failure of the disk
         self._whole: dict[tuple[str, int], tuple[bytes, int, Block]] = {}
 
     def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
-        """Write `block` durably into our older slot, then read everybody's newest whole block; None: only read."""
+        """Write `block` durably to this node's older slot, then return every node's newest intact block.
+
+        With None, only read.
+        """
         try:
             if self._fd is not None and self._pread(UNIT, 0) != self._label_raw:
-                self.close()  # labelled anew by somebody: begin again with what is there
+                self.close()  # the label was rewritten: start again from the disk's contents
             if self._fd is None:
                 self.open()
             if block is not None:
@@ -95,7 +104,10 @@ class SlotDisk(Passive):
     # ---- label
 
     def open(self, anew: bool = False) -> None:
-        """Open it, and label it if it is blank, or in any case. Raises OSError, DiskUnusable, DiskFailed."""
+        """Open the device, and label it if it is blank or `anew` is set.
+
+        Raises OSError, `DiskUnusable`, `DiskFailed`.
+        """
         self._fd = os.open(self.device, os.O_RDWR | getattr(os, "O_DSYNC", os.O_SYNC) | os.O_CLOEXEC)
         try:
             self._sealing = accepted(self.key)[0]
@@ -114,23 +126,23 @@ class SlotDisk(Passive):
             raise
 
     def _label(self) -> Optional[Label]:
-        """What the label says; None when the partition is blank. Raises DiskUnusable."""
+        """Read the label. Return None if the partition is blank or the label is torn. Raises `DiskUnusable`."""
         self._label_raw = self._pread(UNIT, 0)
         seen = disklabel.seen(self._label_raw)
         if seen is None:
             self._must_be_blank()
             return None
         if seen.cluster != self.cluster:
-            whose = f"the Sundog cluster {seen.name}" if seen.name else "another Sundog cluster, its label is damaged"
+            whose = f"the Sundog cluster {seen.name}" if seen.name else "another Sundog cluster, whose label is damaged"
             raise DiskUnusable(
                 f"{self.device}: belongs to {whose}",
-                "give every cluster a partition of its own; if it "
-                f"is only left over: {self._give_up(f'sundog:{seen.name or UNNAMED}')}",
+                "give every cluster its own partition; if that cluster no longer exists: "
+                f"{self._give_up(f'sundog:{seen.name or UNNAMED}')}",
             )
         if not seen.current:
             raise self._of_another_version("its label")
         if not seen.whole:
-            # Torn while two nodes wrote it for the first time: whoever writes it last gives it its life.
+            # Two nodes tore the label by writing it at the same time. The last writer determines the store ID.
             return None
         self._sealing = seen.made_with(self.key)
         if not self._sealing:
@@ -142,29 +154,29 @@ class SlotDisk(Passive):
         return seen.label()
 
     def _read_back(self) -> Label:
-        # Another node may have written its own at the same moment: what stands there in the end counts, for all.
+        # Another node may have written its label at the same moment. The label that remains on disk is valid for all.
         label = self._label()
         if label is None or set(self.nodes) - set(label.slots):
-            raise DiskFailed(f"{self.device}: several nodes label it at once", _BY_ITSELF)
+            raise DiskFailed(f"{self.device}: several nodes are labelling it at the same time", _BY_ITSELF)
         return label
 
     def _must_be_blank(self) -> None:
         refuse_pools_disk(self.device)
-        # A file system or pool may begin with an empty sector, or have only its last marks left: look at all of them.
+        # A file system or pool may begin with an empty sector, or have only its trailing labels left: check them all.
         what = found(self.device)
         if what is None:
             return
         if self._pread(UNIT, 0) != self._label_raw:
-            raise DiskFailed(f"{self.device}: several nodes label it at once", _BY_ITSELF)
+            raise DiskFailed(f"{self.device}: several nodes are labelling it at the same time", _BY_ITSELF)
         raise DiskUnusable(
             f"{self.device}: holds {what.text}",
-            f"choose another partition, or if nothing on it matters: {self._give_up(what.kind)}",
+            f"choose another partition, or to overwrite its contents: {self._give_up(what.kind)}",
         )
 
     def _of_another_version(self, what: str) -> DiskUnusable:
         return DiskUnusable(
             f"{self.device}: {what} was written by another version of Sundog",
-            f"run the same version on every node; if it is only left over: {self._give_up('sundog')}",
+            f"run the same version on every node; if the data is no longer in use: {self._give_up('sundog')}",
         )
 
     def _give_up(self, kind: str) -> str:
@@ -182,7 +194,7 @@ class SlotDisk(Passive):
     def _check_size(self) -> None:
         need = UNIT + len(self._slots) * 2 * SLOT
         have = os.lseek(self._file(), 0, os.SEEK_END)
-        # A raw device may not tell its size this way; then the first write beyond the end says it.
+        # A raw device may not report its size this way. The first write beyond the end then fails instead.
         if 0 < have < need:
             raise DiskUnusable(
                 f"{self.device}: {have} bytes, {need} needed for {len(self._slots)} nodes", "make the partition larger"
@@ -194,7 +206,7 @@ class SlotDisk(Passive):
         return UNIT + (self._slots.index(name) * 2 + side) * SLOT
 
     def _resume(self) -> None:
-        """Go on counting where our last run stopped."""
+        """Continue from the sequence number that this node last wrote."""
         newest = self._newest(self.name)
         self._sequence, self._kept = newest if newest else (0, None)
         self._first_sequence = self._sequence + 1
@@ -208,9 +220,9 @@ class SlotDisk(Passive):
         if len(raw) > SLOT:
             raise DiskFailed(
                 f"{self.device}: a block of {len(raw)} bytes does not fit into a slot of {SLOT}",
-                "make the configuration smaller: fewer groups in one cluster",
+                "reduce the number of groups in the cluster",
             )
-        # Odd sequences go to slot A, even ones to B: the newest whole block is never overwritten.
+        # Odd sequences go to slot A and even ones to slot B, so the newest intact block is never overwritten.
         self._pwrite(raw.ljust(-(-len(raw) // UNIT) * UNIT, b"\0"), self._at(self.name, 1 - sequence % 2))
         if not self._flushed or sequence >= self._flushed + _FLUSHED_EACH or _counts(self._kept, block):
             os.fsync(self._file())
@@ -219,46 +231,51 @@ class SlotDisk(Passive):
         self._kept = block
 
     def _must_be_the_same(self) -> None:
-        """What was just read counts for `life` only if nothing that was acknowledged in it was lost before."""
+        """Raise `DiskFailed` if the disk was relabelled or has lost acknowledged writes.
+
+        Otherwise the blocks just read would be attributed to a store ID for which they are not valid.
+        """
         if self._pread(UNIT, 0) != self._label_raw:
             self.close()
-            raise DiskFailed(f"{self.device}: was labelled anew meanwhile", _BY_ITSELF)
+            raise DiskFailed(f"{self.device}: was relabelled during the exchange", _BY_ITSELF)
         if self._first_sequence < self._sequence and self._is_older():
             self._write_label(Label(self.cluster_name, _new_life(), self._slots))
             self.close()
             raise DiskFailed(
-                f"{self.device}: an older copy was put back under the running cluster",
-                "it has a new life now, and votes again when the cluster has taken it in",
+                f"{self.device}: an older copy was restored while the cluster was running",
+                "the disk now has a new store ID, and votes again once the cluster has accepted that ID",
             )
 
     def _is_older(self) -> bool:
-        """Is our other slot older than what was flushed there? Then the disk has forgotten what it acknowledged."""
-        # A whole unit: a raw device refuses what does not end at a sector.
+        """Return whether this node's other slot is older than the last flush, so that acknowledged writes were lost."""
+        # Read a whole unit, because a raw device refuses a read that does not end on a sector boundary.
         head = self._pread(UNIT, self._at(self.name, self._sequence % 2))[: _SLOT_HEAD.size]
         if head[:8] == _SLOT_MAGIC:
             return int(_SLOT_HEAD.unpack(head)[2]) < self._flushed - (self._sequence - 1 - self._flushed) % 2
         return not head.strip(b"\0")
 
     def _newest(self, name: str) -> Optional[tuple[int, Block]]:
-        """(sequence, block) of the newer whole slot of `name`."""
+        """Return (sequence, block) of the newer intact slot of node `name`."""
         slots, torn = self._both(name)
         if torn:
-            # It is being written now: the other one may have been read before the write that went before this one.
+            # The torn slot is being written now, and the other slot may have been read before the previous write.
             slots, _ = self._both(name)
-        return max(slots, key=lambda one: one[0], default=None)
+        return max(slots, key=lambda slot: slot[0], default=None)
 
     def _both(self, name: str) -> tuple[list[tuple[int, Block]], bool]:
-        """What is whole of both slots, read at once; is the other one torn?"""
+        """Read both slots in one request. Return the intact ones, and whether a slot is torn."""
         pair = self._pread(2 * SLOT, self._at(name, 0))
         halves = pair[:SLOT], pair[SLOT:]
-        found = [self._read_slot(name, side, half) for side, half in enumerate(halves)]
-        return [one for one in found if one], any(one is None and half.strip(b"\0") for one, half in zip(found, halves))
+        parsed = [self._read_slot(name, side, half) for side, half in enumerate(halves)]
+        return [slot for slot in parsed if slot], any(
+            slot is None and half.strip(b"\0") for slot, half in zip(parsed, halves)
+        )
 
     def _read_slot(self, name: str, side: int, raw: bytes) -> Optional[tuple[int, Block]]:
-        """(sequence, block) when the slot is whole and its writer's own, else None."""
-        known = self._whole.get((name, side))
-        if known and raw.startswith(known[0]):
-            return known[1], known[2]
+        """Return (sequence, block) if the slot is intact and was written by node `name`, else None."""
+        cached = self._whole.get((name, side))
+        if cached and raw.startswith(cached[0]):
+            return cached[1], cached[2]
         if len(raw) < SLOT or raw[:_FAMILY] != _SLOT_MAGIC[:_FAMILY]:
             return None
         _, cluster, sequence, length = _SLOT_HEAD.unpack_from(raw)
@@ -303,18 +320,24 @@ class SlotDisk(Passive):
 
 
 def refuse_pools_disk(device: str) -> None:
-    """Raises DiskUnusable when a pool has the whole disk: what is written beside it is lost, or lies in the pool."""
+    """Raise `DiskUnusable` if a ZFS pool owns the whole disk, because votes would be lost or written into the pool."""
     pool = pool_of_disk(device)
     if pool:
         raise DiskUnusable(
-            f"{device}: all of its disk belongs to the ZFS pool {pool}, which leaves no slice for votes",
-            "choose a partition of another disk, or make the pool on a slice and not on the disk",
+            f"{device}: the whole disk belongs to the ZFS pool {pool}, which leaves no slice for votes",
+            "choose a partition of another disk, or create the pool on a slice instead of the whole disk",
         )
 
 
-def _counts(kept: Optional[Block], block: Block) -> bool:
-    """Would the cluster miss it? Each write of a leader, and every ballot and ledger; a mere pulse not."""
-    return block.leads or kept is None or (kept.mbal, kept.bal, kept.version) != (block.mbal, block.bal, block.version)
+def _counts(previous: Optional[Block], block: Block) -> bool:
+    """Return whether the block must be flushed: a leader's write, a new ballot or a new ledger, but no mere
+    heartbeat.
+    """
+    return (
+        block.leads
+        or previous is None
+        or (previous.mbal, previous.bal, previous.version) != (block.mbal, block.bal, block.version)
+    )
 
 
 def _new_life() -> str:

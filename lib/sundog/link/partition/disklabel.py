@@ -1,8 +1,10 @@
-"""The label of a vote partition: whose it is, its life, and who has which slots. Sealed with the cluster's key.
+"""The label of a quorum disk: cluster name, store ID and the assignment of slots, signed with the cluster key.
 
-Head, text (JSON), HMAC-SHA256 over both. The head's digest covers text and HMAC: where it does not fit the label was
-torn in writing; where it fits and the HMAC does not, the label was made with another key. Every version of the format
-keeps the head, and the name of the cluster in the text.
+A label consists of a header, JSON text, and an HMAC-SHA256 over both. The digest in the header covers the text and the
+HMAC. If the digest does not match, the write was torn. If the digest matches but the HMAC does not, the label was
+signed with another key.
+
+Every version of the format keeps the header, and the cluster name in the text.
 """
 
 import hashlib
@@ -16,52 +18,56 @@ from sundog.link.key import accepted
 
 SIZE = 4096
 _MAGIC = b"SUNDOGL2"
-_FAMILY = 7  # bytes of the magic that all versions share
+_FAMILY = 7  # the part of the magic that all versions share
 _HEAD = struct.Struct(">8s8sI32s")  # magic, cluster, length of the text, SHA-256 of text and HMAC
 _DIGEST_AT = 20
 _MAC = 32
 
 
 class Label(NamedTuple):
+    """The contents of a label. The field names are its JSON keys; `life` is the store ID."""
+
     cluster: str
     life: str
     slots: tuple[str, ...]  # nodes, in the order of their slots
 
 
 class Seen(NamedTuple):
-    """A label of whatever version, cluster and key. `name`: of its cluster, "" where it cannot be told."""
+    """An unverified label of any version, cluster and key. `name` is the cluster name, or "" if it is unreadable."""
 
-    cluster: bytes  # its id
+    cluster: bytes  # the cluster ID
     name: str
-    current: bool  # of this version
+    current: bool  # written in this version's format
     whole: bool
     head: bytes
     text: bytes
     mac: bytes
 
     def fits(self, key: bytes) -> bool:
-        """Is it whole, of this version, and made by somebody who has the key?"""
+        """Return whether the label is intact, has this version's format, and is signed with an accepted key."""
         return bool(self.made_with(key))
 
     def made_with(self, key: bytes) -> bytes:
-        """Which of the accepted keys; b"": none of them, or it is not whole or not of this version."""
+        """Return the accepted key that signed the label; b"" if none did, or the label is torn or of
+        another version.
+        """
         return next(
             (
-                one
-                for one in accepted(key)
-                if self.current and self.whole and hmac.compare_digest(_mac(one, self.head, self.text), self.mac)
+                candidate
+                for candidate in accepted(key)
+                if self.current and self.whole and hmac.compare_digest(_mac(candidate, self.head, self.text), self.mac)
             ),
             b"",
         )
 
     def label(self) -> Label:
-        """What it says; only of one that fits."""
+        """Return the contents of a label that has been verified."""
         plain = json.loads(self.text)
         return Label(self.name, str(plain["life"]), tuple(plain["slots"]))
 
 
 def seen(raw: bytes) -> Optional[Seen]:
-    """The label at the beginning of a partition; None: there is none of Sundog's."""
+    """Parse the first bytes of a partition. Return None if they hold no Sundog label."""
     if len(raw) < SIZE or raw[:_FAMILY] != _MAGIC[:_FAMILY]:
         return None
     magic, cluster, length, digest = _HEAD.unpack_from(raw)
@@ -73,7 +79,7 @@ def seen(raw: bytes) -> Optional[Seen]:
 
 
 def sealed(label: Label, key: bytes) -> bytes:
-    """SIZE bytes to be written, or more: then it has too many slots."""
+    """Return the signed label, padded to `SIZE` bytes. A longer result means that it has too many slots."""
     text = json.dumps(label._asdict()).encode()
     head = _HEAD.pack(_MAGIC, cluster_id(label.cluster), len(text), b"")[:_DIGEST_AT]
     rest = text + _mac(key, head, text)
@@ -88,5 +94,5 @@ def _name(text: bytes) -> str:
 
 
 def _mac(key: bytes, head: bytes, text: bytes) -> bytes:
-    # Its first bytes keep it from being taken for the HMAC of a slot or a frame.
+    # The prefix distinguishes this HMAC from that of a slot or a frame.
     return mac(key, b"label " + head + text)

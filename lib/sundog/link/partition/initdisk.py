@@ -1,4 +1,7 @@
-"""Label a partition as a vote holder (`sundog quorum init-disk`). What it holds is given up only when it is named."""
+"""Inspects a partition and initialises it as a quorum disk, for `sundog quorum init-disk`.
+
+Existing contents are overwritten only if the operator names their kind with --force.
+"""
 
 import hashlib
 import os
@@ -11,33 +14,40 @@ from sundog.link.partition import disklabel
 from sundog.link.partition.disk import SLOT, UNIT, UNNAMED, DiskFailed, DiskUnusable, SlotDisk, refuse_pools_disk
 from sundog.link.partition.label import Found, found
 
-_CLEARED = 320 * 1024  # at least: every mark of what was there before, at its beginning
+_CLEARED = 320 * 1024  # covers every signature at the start of the partition
 _WATCHED = UNIT + 128 * 2 * SLOT  # the slots of the largest cluster
-#: Longer than from one pulse of a node to the next, a tenth of its timeout of at most 60 s.
+#: Longer than the interval between a node's disk heartbeats, which is a tenth of a timeout of at most 60 s.
 IDLE_S = 8.0
 
 
 def held(device: str, cluster: str, key: bytes) -> Optional[Found]:
-    """What the partition holds, seen from `cluster`, Sundog's labels among it; None: nothing. Raises OSError."""
+    """Return the partition's contents, Sundog labels included, as seen from `cluster`; None if blank.
+
+    Raises OSError.
+    """
     return _told(device, cluster, key, _label(device))
 
 
 def must_be_usable(device: str, cluster: str, nodes: tuple[str, ...], key: bytes) -> None:
-    """Raises DiskUnusable, DiskFailed unless it is blank, or has the cluster's votes: what a coordinator would use."""
+    """Check that a coordinator would use the partition: it is blank, or is this cluster's quorum disk.
+
+    Raises `DiskUnusable` or `DiskFailed`.
+    """
     try:
         _must_have_room(device, nodes)
-        what, label = held(device, cluster, key), _label(device)
+        contents = held(device, cluster, key)
+        label = _label(device)
     except OSError as error:
         raise _unreadable(device, error) from None
     if label is not None and _ours(label, cluster, key):
         return
     refuse_pools_disk(device)
-    if what is not None:
-        raise _occupied(device, what)
+    if contents is not None:
+        raise _occupied(device, contents)
 
 
 def life(device: str, cluster: str, key: bytes) -> str:
-    """Of the cluster's votes that it has; "" when it has none, or cannot be read. One life is one partition."""
+    """Return the store ID, which identifies the partition; "" if it is unreadable or not this cluster's quorum disk."""
     try:
         label = _label(device)
     except OSError:
@@ -48,32 +58,32 @@ def life(device: str, cluster: str, key: bytes) -> str:
 def inspect(
     device: str, cluster: str, nodes: tuple[str, ...], key: bytes
 ) -> tuple[Optional[Found], Optional[tuple[Block, ...]]]:
-    """What the partition holds, and its votes if they are this cluster's under this key. Nothing is written.
+    """Return the partition's contents, and its blocks if they belong to this cluster and key. Nothing is written.
 
-    Raises DiskUnusable if it cannot be labelled at all, and DiskFailed.
+    Raises `DiskUnusable` if the partition cannot be labelled at all, and `DiskFailed`.
     """
     try:
         _must_have_room(device, nodes)
         label = _label(device)
-        what = _told(device, cluster, key, label)
+        contents = _told(device, cluster, key, label)
         if label is None or not _ours(label, cluster, key):
             refuse_pools_disk(device)
-            return what, None
+            return contents, None
     except OSError as error:
         raise _unreadable(device, error) from None
-    # With the label's own nodes, or opening it would add slots.
+    # Pass the label's own nodes, because opening the disk would add slots for any others.
     slots = label.label().slots
     disk = SlotDisk(device, cluster, slots, slots[0], key)
     try:
-        return what, disk.exchange(None)
+        return contents, disk.exchange(None)
     except DiskUnusable:  # slots of another version
-        return what, None
+        return contents, None
     finally:
         disk.close()
 
 
 def fingerprint(device: str) -> bytes:
-    """Changes whenever a node writes to the partition. Raises DiskFailed."""
+    """Return a digest that changes whenever a node writes to the partition. Raises `DiskFailed`."""
     try:
         return hashlib.sha256(_read(device, _WATCHED)).digest()
     except OSError as error:
@@ -83,28 +93,29 @@ def fingerprint(device: str) -> bytes:
 def initialise(
     device: str, cluster: str, nodes: tuple[str, ...], key: bytes, force: str, idle_s: float = IDLE_S
 ) -> str:
-    """Label it for the cluster's nodes, all slots empty; returns its new life.
+    """Label the partition for the cluster's nodes, with all slots empty. Return its new store ID.
 
-    `force`: the kind of what it holds (label.Found), which is lost. Raises DiskUnusable, DiskFailed.
+    `force` must name the kind of the existing contents (see `Found`), which are destroyed. Raises `DiskUnusable` or
+    `DiskFailed`.
     """
     try:
         _must_have_room(device, nodes)
         label = _label(device)
         if label is None or not _ours(label, cluster, key):
             refuse_pools_disk(device)
-        what = _told(device, cluster, key, label)
-        if what is not None and what.kind != force:
-            raise _occupied(device, what)
-        if what is None and force:
+        contents = _told(device, cluster, key, label)
+        if contents is not None and contents.kind != force:
+            raise _occupied(device, contents)
+        if contents is None and force:
             raise DiskUnusable(
-                f"{device}: holds nothing, and not {force}", "is it the right one? then leave out --force"
+                f"{device}: is blank, and does not hold {force}", "if this is the right device, omit --force"
             )
         if label is not None and not _ours(label, cluster, key):
             _must_be_idle(device, idle_s)
         _clear(device, UNIT + len(nodes) * 2 * SLOT)
         disk = SlotDisk(device, cluster, nodes, nodes[0], key)
         try:
-            # A coordinator that found it blank may have labelled it meanwhile, and written what was cleared then.
+            # A coordinator may have found the partition blank, labelled it, and written slots that were then cleared.
             disk.open(anew=True)
             return disk.life
         finally:
@@ -113,10 +124,11 @@ def initialise(
         raise _unreadable(device, error) from None
 
 
-def _occupied(device: str, what: Found) -> DiskUnusable:
+def _occupied(device: str, contents: Found) -> DiskUnusable:
     return DiskUnusable(
-        f"{device}: holds {what.text}",
-        f"choose another partition, or if nothing on it matters: sundog quorum init-disk {device} --force {what.kind}",
+        f"{device}: holds {contents.text}",
+        f"choose another partition, or to overwrite its contents: sundog quorum init-disk {device} --force "
+        f"{contents.kind}",
     )
 
 
@@ -139,14 +151,14 @@ def _told(device: str, cluster: str, key: bytes, label: Optional[disklabel.Seen]
     text = f"the votes of the Sundog cluster {label.name}" if label.name else "the damaged label of a Sundog cluster"
     if label.whole and not label.fits(key):
         text += ", labelled with another key"
-    # Another cluster's votes are lost by its own name only: whoever mistypes the device names what is there, not what
-    # he expects.
+    # Overwriting another cluster's votes requires that cluster's name. An operator who mistypes the device then names
+    # the cluster that was expected, not the one on the disk, and is refused.
     ours = label.cluster == cluster_id(cluster)
     return Found("sundog" if ours else f"sundog:{label.name or UNNAMED}", text)
 
 
 def _must_have_room(device: str, nodes: tuple[str, ...]) -> None:
-    """Reads its last block, for a raw device may not tell its size."""
+    """Check the size by reading the last required block, because a raw device may not report its size."""
     need = UNIT + len(nodes) * 2 * SLOT
     if len(_read(device, UNIT, need - UNIT)) < UNIT:
         refuse_pools_disk(device)
@@ -156,13 +168,16 @@ def _must_have_room(device: str, nodes: tuple[str, ...]) -> None:
 
 
 def _must_be_idle(device: str, for_s: float) -> None:
-    """Nobody may lose votes that are in use, but a cluster that has our key and finds the new life."""
+    """Raise `DiskUnusable` if the partition is written to within `for_s` seconds.
+
+    Only a cluster that has this key may lose votes that are in use, because it detects the new store ID.
+    """
     before = _read(device, _WATCHED)
     time.sleep(for_s)
     if _read(device, _WATCHED) != before:
         raise DiskUnusable(
-            f"{device}: is written to now, by a cluster of another name, key or version",
-            "is it the right one? then disable the coordinators of that cluster first, on every node",
+            f"{device}: is in use by a cluster with another name, key or version",
+            "if this is the right device, first disable the coordinator on every node of that cluster",
         )
 
 
@@ -178,7 +193,7 @@ def _clear(device: str, needed: int) -> None:
     fd = os.open(device, os.O_RDWR | os.O_CLOEXEC)
     try:
         size = os.lseek(fd, 0, os.SEEK_END)
-        # A raw device may not tell its size this way: then what is needed is cleared.
+        # A raw device may not report its size this way. The full amount is then cleared.
         left = max(needed, _CLEARED) if size == 0 else min(size, max(needed, _CLEARED))
         at = 0
         while at < left:

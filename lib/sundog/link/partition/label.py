@@ -1,8 +1,8 @@
-"""What a raw partition holds, told by its own marks: nothing that matters is written over unless it is called by name.
+"""Identifies the contents of a raw partition by their on-disk signatures, so that no data is overwritten by accident.
 
-Offsets in bytes from the start of the slice. Sources: ZFS On-Disk Specification (Sun, 2006), chapter 1;
-sys/fs/ufs_fs.h, sys/dklabel.h,
-sys/vtoc.h; UEFI 2.9, 5.3 (GPT); sys/dktp/fdisk.h; ECMA-119, section 8; sys/fs/pc_label.h.
+Offsets are in bytes from the start of the slice. Sources: ZFS On-Disk Specification (Sun, 2006), chapter 1;
+sys/fs/ufs_fs.h, sys/dklabel.h, sys/vtoc.h; UEFI 2.9, 5.3 (GPT); sys/dktp/fdisk.h; ECMA-119, section 8;
+sys/fs/pc_label.h.
 """
 
 import os
@@ -10,7 +10,7 @@ import re
 import struct
 from typing import Callable, NamedTuple, Optional
 
-_LOOK = 512 * 1024  # two ZFS labels, and everything else that is looked for
+_LOOK = 512 * 1024  # covers two ZFS labels and every other signature
 _SECTOR = 512
 
 _UBERBLOCK = 0x00BAB10C
@@ -28,14 +28,14 @@ _DESTROYED = 2
 
 
 class Found(NamedTuple):
-    """What a partition holds: `kind` is what --force must name, `text` is for people."""
+    """The contents of a partition. `kind` is the value that --force must name, and `text` is a description."""
 
     kind: str
     text: str
 
 
 def found(device: str) -> Optional[Found]:
-    """What the device holds besides a Sundog label; None: it is blank as far as is looked. Raises OSError."""
+    """Identify contents other than a Sundog label. Return None if the scanned area is blank. Raises OSError."""
     fd = os.open(device, os.O_RDONLY | os.O_CLOEXEC)
     try:
         head = os.pread(fd, _LOOK, 0)
@@ -43,22 +43,22 @@ def found(device: str) -> Optional[Found]:
         tail = b"" if size < 2 * _ZFS_LABEL else os.pread(fd, _ZFS_LABEL, (size // _ZFS_LABEL - 1) * _ZFS_LABEL)
     finally:
         os.close(fd)
-    for look in _LOOKS:
-        seen = look(head)
-        if seen is not None:
-            return seen
-    # The first labels of a pool may have been written over: the last ones still say that it was one.
-    behind = _zfs(tail)
-    if behind is not None:
-        return behind
-    return Found("unknown", "something that has no known mark") if head.strip(b"\0") else None
+    for detect in _LOOKS:
+        contents = detect(head)
+        if contents is not None:
+            return contents
+    # A pool's leading labels may have been overwritten, but its trailing labels still identify it.
+    trailing = _zfs(tail)
+    if trailing is not None:
+        return trailing
+    return Found("unknown", "data with no known signature") if head.strip(b"\0") else None
 
 
 def pool_of_disk(device: str) -> str:
-    """The ZFS pool that has all of the disk of this slice; "" when none is seen.
+    """Return the ZFS pool that owns the whole disk of this slice, or "" if none is found.
 
-    Such a disk has a label of ZFS's own, with one slice for the pool and no other that is of use: slice 0, or 1 behind
-    a boot loader (libzfs_pool.c, zpool_label_disk).
+    ZFS writes its own label to such a disk. The only usable slice belongs to the pool: slice 0, or slice 1 after a boot
+    loader (libzfs_pool.c, zpool_label_disk).
     """
     own = _SLICE.fullmatch(device)
     for other in (f"{own[1]}s0", f"{own[1]}s1") if own else ():
@@ -74,7 +74,7 @@ def pool_of_disk(device: str) -> str:
 
 
 def begins(device: str, size: int) -> bytes:
-    """What it begins with; nothing where it cannot be read, or has no room."""
+    """Return the first `size` bytes of the device, or b"" if it is unreadable or empty."""
     try:
         fd = os.open(device, os.O_RDONLY | os.O_CLOEXEC)
     except OSError:
@@ -92,7 +92,7 @@ def _pool(raw: bytes) -> Optional[Found]:
 
 
 def _zfs(raw: bytes) -> Optional[Found]:
-    """A vdev label: 8 KiB blank, boot header, name-value pairs at 16 KiB, a ring of uberblocks at 128 KiB."""
+    """Detect a vdev label: 8 KiB blank, boot header, name-value pairs at 16 KiB, a ring of uberblocks at 128 KiB."""
     ring = range(_UBERBLOCKS_AT, min(_ZFS_LABEL, len(raw)) - 8, _UBERBLOCK_STEP)
     if not any(
         _UBERBLOCK in struct.unpack("<Q", raw[at : at + 8]) + struct.unpack(">Q", raw[at : at + 8]) for at in ring
@@ -103,27 +103,27 @@ def _zfs(raw: bytes) -> Optional[Found]:
 
 
 def _nvlist_string(raw: bytes, key: bytes) -> str:
-    """The string of that name in an XDR name-value list (nvpair: size, decoded size, name, type 9, 1, string)."""
+    """Return the string `key` of an XDR name-value list (nvpair: size, decoded size, name, type 9, 1, string)."""
     value = _nvlist_value(raw, key, 9)
     length = struct.unpack_from(">I", value)[0] if len(value) >= 4 else 0
     return value[4 : 4 + min(length, 256)].decode("utf-8", "replace")
 
 
 def _nvlist_number(raw: bytes, key: bytes) -> int:
-    """The 64-bit number of that name (type 8); -1: there is none."""
+    """Return the 64-bit number `key` (type 8), or -1 if it is absent."""
     value = _nvlist_value(raw, key, 8)
     return int(struct.unpack_from(">Q", value)[0]) if len(value) >= 8 else -1
 
 
 def _nvlist_value(raw: bytes, key: bytes, kind: int) -> bytes:
-    """What follows the pair's head."""
+    """Return the bytes that follow the header of the pair `key`."""
     mark = struct.pack(">I", len(key)) + key.ljust(-(-len(key) // 4) * 4, b"\0") + struct.pack(">II", kind, 1)
     at = raw.find(mark)
     return b"" if at < 0 else raw[at + len(mark) :]
 
 
 def _ufs(raw: bytes) -> Optional[Found]:
-    """The super-block is in sector 16; its magic number near its end, in the byte order of the host that made it."""
+    """Detect the superblock in sector 16. Its magic number is near the end, in the byte order of the creating host."""
     magic = raw[_UFS_AT + _UFS_MAGIC_AT : _UFS_AT + _UFS_MAGIC_AT + 4]
     known = [struct.pack(order + "I", number) for number in _UFS_MAGICS for order in "<>"]
     return Found("ufs", "a UFS file system") if magic in known else None
@@ -135,7 +135,7 @@ def _efi(raw: bytes) -> Optional[Found]:
 
 
 def _vtoc(raw: bytes) -> Optional[Found]:
-    """The label of a SPARC disk is its sector 0, that of an x86 Solaris partition its sector 1."""
+    """Detect a VTOC label, which is in sector 0 of a SPARC disk and in sector 1 of an x86 Solaris partition."""
     for at in (0, _SECTOR):
         sector = raw[at : at + _SECTOR]
         for order in "<>":
@@ -151,7 +151,7 @@ def _vtoc(raw: bytes) -> Optional[Found]:
 
 
 def _even(sector: bytes) -> bool:
-    """Is the exclusive or of its 16-bit words zero, as the checksum makes it?"""
+    """Return whether the XOR of the sector's 16-bit words is zero, as the VTOC checksum requires."""
     total = 0
     for (word,) in struct.iter_unpack(">H", sector):
         total ^= word
@@ -171,5 +171,5 @@ def _hsfs(raw: bytes) -> Optional[Found]:
     return Found("hsfs", "a High Sierra (ISO 9660) file system") if raw[32769:32774] == b"CD001" else None
 
 
-# A pool or file system in the slice that begins where the disk does has the disk's own label in its first sectors.
+# The order matters: a pool or file system in a slice at the start of the disk also contains the disk's own label.
 _LOOKS: tuple[Callable[[bytes], Optional[Found]], ...] = (_pool, _ufs, _hsfs, _efi, _vtoc, _pcfs, _fdisk)

@@ -1,7 +1,8 @@
-"""A throw-away certificate, for a line between two hosts that prove to each other what they know over it.
+"""Creates a temporary self-signed certificate for TLS between two hosts that share a secret.
 
-Python's standard library has no cipher of its own, and TLS by a common secret (PSK) only from 3.13 on. So the
-certificate proves nothing by itself: whoever uses it has a proof about the one that both ends see.
+Python's standard library has no cipher of its own, and supports TLS with a pre-shared key only from 3.13 on. The
+certificate itself therefore authenticates nothing. Each end must prove that it knows the secret, with a proof that
+covers the certificate that it sees.
 """
 
 import os
@@ -15,34 +16,37 @@ from sundog.solaris.run import CommandFailed, Run, run
 
 _OPENSSL = ("/usr/bin/openssl", "/opt/ooce/bin/openssl", "/opt/local/bin/openssl", "/usr/sfw/bin/openssl")
 _MAKES_WITHIN_S = 60.0
-#: The second takes a slow host seconds, and is for an openssl without elliptic curves.
+#: RSA takes seconds on a slow host. It is the fallback for an openssl without elliptic curves.
 _KEYS = (("ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-pkeyopt", "ec_param_enc:named_curve"), ("rsa:2048",))
-#: Whatever the host's own openssl.cnf says, or lacks.
+#: Avoids any dependence on the host's openssl.cnf.
 _REQUEST = "[req]\ndistinguished_name = name\nprompt = no\n[name]\nCN = sundog\n"
 
 
 class Certificate(NamedTuple):
-    context: ssl.SSLContext  # with its private key, which is in no file any more
+    context: ssl.SSLContext  # holds the private key, whose file has been deleted
     der: bytes
 
 
 def openssl() -> str:
-    """The path of the host's openssl. Raises SundogError."""
+    """Return the path of the host's openssl. Raises SundogError."""
     tool = next((path for path in _OPENSSL if shutil.which(path)), None)
     if tool is None:
         raise SundogError("this host has no openssl, which Sundog needs for encryption", "pkg install openssl")
     return tool
 
 
-def write_certificate(settings: str, days: int, key: str, made: str, run: Run = run) -> None:
-    """A new key and its self-signed certificate, into these files; `settings` are openssl's. Raises SundogError."""
+def write_certificate(settings: str, days: int, key: str, certificate_path: str, run: Run = run) -> None:
+    """Write a new private key and its self-signed certificate to the given paths. Raises SundogError.
+
+    `settings` is the text of an OpenSSL configuration file.
+    """
     tool = openssl()
-    with tempfile.TemporaryDirectory(prefix="sundog-") as folder:  # mode 0700
-        request = os.path.join(folder, "request")
+    with tempfile.TemporaryDirectory(prefix="sundog-") as directory:  # mode 0700
+        request = os.path.join(directory, "request")
         with open(request, "w", encoding="ascii") as file:
             file.write(settings)
         for kind in _KEYS:
-            done = run(
+            result = run(
                 [
                     tool,
                     "req",
@@ -58,30 +62,30 @@ def write_certificate(settings: str, days: int, key: str, made: str, run: Run = 
                     "-keyout",
                     key,
                     "-out",
-                    made,
+                    certificate_path,
                 ],
                 timeout_s=_MAKES_WITHIN_S,
             )
-            if done.ok:
+            if result.ok:
                 return
-    raise CommandFailed(done)
+    raise CommandFailed(result)
 
 
 def certificate(run: Run = run) -> Certificate:
-    """A new one. Raises SundogError."""
-    with tempfile.TemporaryDirectory(prefix="sundog-") as folder:  # mode 0700
-        key = os.path.join(folder, "key")
-        made = os.path.join(folder, "certificate")
-        write_certificate(_REQUEST, 1, key, made, run)
+    """Create a certificate and a server context that uses it. Raises SundogError."""
+    with tempfile.TemporaryDirectory(prefix="sundog-") as directory:  # mode 0700
+        key = os.path.join(directory, "key")
+        certificate_path = os.path.join(directory, "certificate")
+        write_certificate(_REQUEST, 1, key, certificate_path, run)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.minimum_version = ssl.TLSVersion.TLSv1_2
-        context.load_cert_chain(made, key)
-        with open(made, encoding="ascii") as file:
+        context.load_cert_chain(certificate_path, key)
+        with open(certificate_path, encoding="ascii") as file:
             return Certificate(context, ssl.PEM_cert_to_DER_cert(file.read()))
 
 
 def guests_context() -> ssl.SSLContext:
-    """Any certificate will do: the proofs are about the one that is seen."""
+    """Return a client context that accepts any certificate. The proofs of the key cover the certificate presented."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     context.check_hostname = False

@@ -1,7 +1,4 @@
-"""What strangers may cost a server: connections that have proven nothing are few, and each has little time.
-
-And what all connections may cost the process: its file descriptors. Durations are seconds.
-"""
+"""Limits the number and duration of a server's unauthenticated connections, and raises its file descriptor limit."""
 
 import asyncio
 import resource
@@ -12,23 +9,25 @@ T = TypeVar("T")
 
 PROVEN_WITHIN_S = 5.0
 MOST_UNPROVEN = 64
-#: From one address, behind which may be several nodes: it cannot keep all others out.
+#: Several nodes may share one address, but one address must not be able to lock out all others.
 MOST_OF_ONE = 16
-#: Of descriptors. Solaris' soft limit is 256; more than this nobody needs, and some tables grow with the limit.
+#: The soft limit on Solaris is 256. No server needs more than this value, and some tables grow with the limit.
 _MOST_OPEN = 65536
 
 
 class Door:
-    """Of one server. Who comes while it is `full` for their address is to be sent away at once."""
+    """Counts the unauthenticated connections of one server, which must close new ones at once when a limit
+    is reached.
+    """
 
     def __init__(self) -> None:
-        self._unproven: Counter[str] = Counter()  # by address; none of zero
+        self._unproven: Counter[str] = Counter()  # by address; zero counts are removed
 
     def full(self, address: str) -> bool:
         return self._unproven[address] >= MOST_OF_ONE or sum(self._unproven.values()) >= MOST_UNPROVEN
 
     async def proven(self, address: str, proof: Awaitable[T]) -> T:
-        """What comes of the proof. Raises asyncio.TimeoutError, and what the proof raises."""
+        """Await the handshake and return its result. Raises asyncio.TimeoutError, or the handshake's own error."""
         self._unproven[address] += 1
         try:
             return await asyncio.wait_for(proof, PROVEN_WITHIN_S)
@@ -37,14 +36,17 @@ class Door:
 
 
 def caller(writer: asyncio.StreamWriter) -> str:
-    """The address at the other end."""
+    """Return the IP address of the remote end."""
     address = writer.get_extra_info("peername")
-    return str(address[0]) if address else "somebody"
+    return str(address[0]) if address else "unknown address"
 
 
 def raise_limit() -> None:
-    """Let this process open as many files as it may. To be called before an event loop is made: /dev/poll of Solaris
-    takes no more descriptors than the limit was then."""
+    """Raise the soft limit on open files as far as allowed.
+
+    Call this before creating an event loop: on Solaris, /dev/poll accepts only as many descriptors as the limit allowed
+    when it was opened.
+    """
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     wanted = _MOST_OPEN if hard == resource.RLIM_INFINITY else min(hard, _MOST_OPEN)
     if soft == resource.RLIM_INFINITY or soft >= wanted:
@@ -52,12 +54,12 @@ def raise_limit() -> None:
     try:
         resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
     except (OSError, ValueError):
-        # What there was has to do: servers send away whom they cannot take.
+        # Keep the existing limit. Servers reject the connections that they cannot handle.
         return
 
 
 def could_not_accept(context: dict[str, Any]) -> bool:
-    """Does the event loop only tell that it had no means to accept a connection? It tries again by itself."""
+    """Return whether the event loop only reports that it lacked resources for accept(), which it retries itself."""
     return (
         isinstance(context.get("exception"), OSError)
         and "socket" in context

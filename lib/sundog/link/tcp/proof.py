@@ -1,12 +1,15 @@
-"""Two ends of a TCP connection prove to each other that they have a cluster's key, and seal what follows with it.
+"""Mutual authentication of a node and a witness by a shared key, and signing of the messages that follow. No I/O.
 
-Node -> witness: the hello (magic, version, cluster, 32 fresh bytes). Witness -> node: 32 fresh bytes and its proof over
-both. Node -> witness: its proof over all of that and its name. Then each direction has a key of its own, and every
-message the HMAC-SHA256 over its number and text: nothing of another connection, direction or place counts. This is
-mutual challenge and response as in ISO/IEC 9798-4, three passes. No I/O here.
+The handshake is a three-pass challenge and response, as in ISO/IEC 9798-4:
+* The node sends a hello: magic, version, cluster ID and a 32-byte nonce.
+* The witness sends its own 32-byte nonce and a proof over both.
+* The node sends its name and a proof over the hello, the witness's nonce and that name.
 
-Every message after the hello has its length in front. The first byte of a message says what it is: PROOF, REFUSAL
-(with a text for the other side's operator; before the proofs nothing more rests on it than a line in a log) or SEALED.
+Each direction then has its own key, and every message carries an HMAC-SHA256 over its number and text. A message from
+another connection, direction or position is therefore rejected.
+
+Every message after the hello is preceded by its length. Its first byte is the type: `PROOF`, `REFUSAL` or `SEALED`. A
+refusal carries a text for the other side's operator. It is unauthenticated, and leads only to a log entry.
 """
 
 import hmac
@@ -18,7 +21,7 @@ from sundog.link.frame import cluster_id
 from sundog.text import clean, shorten_message
 
 PORT = 3122
-LARGEST = 4 << 20  # a message: a block of every node
+LARGEST = 4 << 20  # one message may hold a block of every node
 LARGEST_UNPROVEN = 1024
 HELLO = struct.Struct(">7sB8s32s")
 LENGTH = struct.Struct(">I")
@@ -32,7 +35,7 @@ _MAC = 32
 
 
 class NotProven(SundogError):
-    """The other side has not shown that it has the key, or what came was changed on its way."""
+    """The peer has not proved that it has the key, or a message was altered in transit."""
 
 
 def hello(cluster: str) -> bytes:
@@ -40,61 +43,63 @@ def hello(cluster: str) -> bytes:
 
 
 def heard(raw: bytes) -> tuple[int, bytes]:
-    """(version, cluster id) of a hello. Raises NotProven."""
+    """Return (version, cluster ID) of a hello. Raises `NotProven`."""
     magic, version, cluster, _ = HELLO.unpack(raw)
     if magic != MAGIC:
-        raise NotProven("no node of a Sundog cluster")
+        raise NotProven("not a node of a Sundog cluster")
     return version, cluster
 
 
-def challenge(key: bytes, said: bytes) -> bytes:
-    """The witness's answer to the hello `said`."""
-    fresh = os.urandom(_FRESH)
-    return PROOF + fresh + hmac.digest(key, b"witness" + said + fresh, "sha256")
+def challenge(key: bytes, hello_message: bytes) -> bytes:
+    """Return the witness's reply to a hello."""
+    nonce = os.urandom(_FRESH)
+    return PROOF + nonce + hmac.digest(key, b"witness" + hello_message + nonce, "sha256")
 
 
-def proves(key: bytes, said: bytes, challenged: bytes) -> bool:
-    """Has the witness that sent this challenge the key?"""
-    fresh = challenged[1 : 1 + _FRESH]
-    proof = challenged[1 + _FRESH :]
-    return challenged[:1] == PROOF and hmac.compare_digest(hmac.digest(key, b"witness" + said + fresh, "sha256"), proof)
+def proves(key: bytes, hello_message: bytes, challenge_message: bytes) -> bool:
+    """Return whether the witness that sent this challenge has the key."""
+    nonce = challenge_message[1 : 1 + _FRESH]
+    proof = challenge_message[1 + _FRESH :]
+    return challenge_message[:1] == PROOF and hmac.compare_digest(
+        hmac.digest(key, b"witness" + hello_message + nonce, "sha256"), proof
+    )
 
 
-def answer(key: bytes, said: bytes, challenged: bytes, name: str) -> bytes:
-    """The node's answer to the witness's challenge. Raises NotProven when the witness has another key."""
-    fresh = challenged[1 : 1 + _FRESH]
-    if not proves(key, said, challenged):
+def answer(key: bytes, said: bytes, challenge_message: bytes, name: str) -> bytes:
+    """Return the node's response to the witness's challenge. Raises `NotProven` if the witness has another key."""
+    nonce = challenge_message[1 : 1 + _FRESH]
+    if not proves(key, said, challenge_message):
         raise NotProven("the witness has another key for this cluster")
-    return PROOF + hmac.digest(key, b"node" + said + fresh + name.encode(), "sha256") + name.encode()
+    return PROOF + hmac.digest(key, b"node" + said + nonce + name.encode(), "sha256") + name.encode()
 
 
-def prover(key: bytes, said: bytes, challenged: bytes, answered: bytes) -> str:
-    """The name of the node that gave this answer. Raises NotProven."""
-    fresh = challenged[1 : 1 + _FRESH]
-    proof = answered[1 : 1 + _MAC]
-    name = answered[1 + _MAC :]
-    wanted = hmac.digest(key, b"node" + said + fresh + name, "sha256")
-    if answered[:1] != PROOF or not hmac.compare_digest(wanted, proof):
+def prover(key: bytes, hello_message: bytes, challenge_message: bytes, response: bytes) -> str:
+    """Verify a node's response, and return the node's name. Raises `NotProven`."""
+    nonce = challenge_message[1 : 1 + _FRESH]
+    proof = response[1 : 1 + _MAC]
+    name = response[1 + _MAC :]
+    expected = hmac.digest(key, b"node" + hello_message + nonce + name, "sha256")
+    if response[:1] != PROOF or not hmac.compare_digest(expected, proof):
         raise NotProven("the node has another key for this cluster")
     return name.decode("ascii", "replace")
 
 
 class Seal:
-    """One direction of one connection: `seal` at its beginning, `open` at its end, message by message."""
+    """Signs or verifies, in order, the messages of one direction of a connection."""
 
-    def __init__(self, key: bytes, direction: bytes, said: bytes, challenged: bytes, name: str) -> None:
-        self._key = hmac.digest(key, direction + said + challenged + name.encode(), "sha256")
+    def __init__(self, key: bytes, direction: bytes, hello_message: bytes, challenge_message: bytes, name: str) -> None:
+        self._key = hmac.digest(key, direction + hello_message + challenge_message + name.encode(), "sha256")
         self._number = 0
 
     def seal(self, text: bytes) -> bytes:
         return SEALED + self._mac(text) + text
 
     def open(self, message: bytes) -> bytes:
-        """Raises NotProven."""
+        """Verify the next message and return its text. Raises `NotProven`."""
         mac = message[1 : 1 + _MAC]
         text = message[1 + _MAC :]
         if message[:1] != SEALED or not hmac.compare_digest(self._mac(text), mac):
-            raise NotProven("a message that the other side did not send here")
+            raise NotProven("a message failed authentication")
         return text
 
     def _mac(self, text: bytes) -> bytes:
@@ -102,9 +107,11 @@ class Seal:
         return hmac.digest(self._key, self._number.to_bytes(8, "big") + text, "sha256")
 
 
-def seals(key: bytes, said: bytes, challenged: bytes, name: str) -> tuple[Seal, Seal]:
-    """(node to witness, witness to node) of one connection."""
-    return Seal(key, b"to witness", said, challenged, name), Seal(key, b"to node", said, challenged, name)
+def seals(key: bytes, hello_message: bytes, challenge_message: bytes, name: str) -> tuple[Seal, Seal]:
+    """Return the signers of one connection: (node to witness, witness to node)."""
+    return Seal(key, b"to witness", hello_message, challenge_message, name), Seal(
+        key, b"to node", hello_message, challenge_message, name
+    )
 
 
 def framed(message: bytes) -> bytes:
@@ -116,5 +123,5 @@ def refusal(text: str) -> bytes:
 
 
 def printable(raw: bytes) -> str:
-    """A text from somebody who has proven nothing, fit for a log."""
+    """Sanitise and shorten unauthenticated text for a log."""
     return shorten_message(clean(raw, LARGEST_UNPROVEN), 400)

@@ -1,8 +1,10 @@
-"""How a cluster's key changes while its nodes run: each accepts the new one, then speaks with it, then forgets the old.
+"""Rotates the cluster key while the nodes run.
 
-No node may be a step ahead of one that has yet to make the step before: the two would not hear each other. So each step
-is made only when every coordinator has shown, over the network, that it is there. What keeps votes has one key at a
-time: a partition is labelled anew, a witness is given its file.
+Each node first accepts the new key, then signs with it, and finally drops the old key. Two nodes that are more than one
+step apart would reject each other's frames. A step is therefore taken only after every coordinator has shown, over the
+network, that it has completed the previous step.
+
+A quorum device has one key at a time: a quorum disk is relabelled, and a witness is given a new key file.
 """
 
 import asyncio
@@ -12,7 +14,7 @@ from sundog.link.key import Key, accepted
 from sundog.link.tcp import sealed
 from sundog.link.tcp.certificate import guests_context
 
-#: What a coordinator does with a key. One of the first release, or without openssl, does not tell.
+#: How a coordinator treats a key. The answer is `UNKNOWN` for a coordinator of the first release or without openssl.
 SPEAKS = "speaks"
 ACCEPTS = "accepts"
 REFUSES = "refuses"
@@ -22,7 +24,7 @@ _WITHIN_S = 5.0
 
 
 def next_step(key: Key, new: bytes) -> Key:
-    """What the key file holds next; the same when the change is over."""
+    """Return the next contents of the key file. They stay the same once the rotation is complete."""
     if new not in accepted(key):
         return made(key, new)
     return made(new) if key == new else made(new, key)
@@ -34,9 +36,9 @@ def made(own: bytes, *also: bytes) -> Key:
     return key
 
 
-async def standing(seats: Iterable[tuple[str, int]], key: bytes, new: bytes) -> str:
-    """Where the coordinator is that listens on any of these addresses. `key`: what this host has now."""
-    for address, port in seats:
+async def standing(endpoints: Iterable[tuple[str, int]], key: bytes, new: bytes) -> str:
+    """Return how the coordinator at any of these addresses treats the key `new`. `key` is this host's current key."""
+    for address, port in endpoints:
         try:
             return await asyncio.wait_for(_standing(address, port, key, new), _WITHIN_S)
         except (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError):
@@ -56,7 +58,7 @@ async def _standing(address: str, port: int, key: bytes, new: bytes) -> str:
         try:
             await sealed.Ciphered(reader, writer, guests_context(), server=False).shake_hands()
         except (OSError, asyncio.IncompleteReadError):
-            return REFUSES  # it has hung up on the proof
+            return REFUSES  # the coordinator closed the connection after the proof
         return ACCEPTS
     finally:
         writer.close()

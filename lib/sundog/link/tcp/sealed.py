@@ -1,10 +1,12 @@
-"""A connection between two nodes that goes on in TLS, for what others on the network must not read.
+"""Upgrades a TCP connection between two nodes to TLS, authenticated by the cluster key.
 
-The server begins with 32 bytes, as ever. Half of them are fresh; the rest is made of these with the cluster's key and
-says that it knows TLS. To a node of an earlier version they are the challenge that it knows, and it is served as
-before. Any other asks for TLS with a first proof, so that no stranger costs a handshake. The certificate is thrown away
-with the process: what counts is that each side proves to have the key, about the certificate that it sees. So nobody
-stands in between.
+As in earlier versions, the server first sends a 32-byte challenge. The first half is a nonce. The second half is
+derived from the nonce and the cluster key, and signals TLS support. A node of an earlier version treats all 32 bytes as
+its usual challenge, and is served as before.
+
+A current node requests TLS with a first proof of the key, so that an unauthenticated client cannot make the server run
+a handshake. The certificate lasts only as long as the process. Each side proves that it has the key with a proof that
+covers the certificate that it sees, which rules out a man in the middle.
 """
 
 import asyncio
@@ -17,41 +19,41 @@ from typing import Any, Callable, Optional
 from sundog.link.key import accepted
 from sundog.link.tcp.certificate import Certificate, guests_context
 
-SIZE = 32  # bytes of a challenge, a digest, a proof
+SIZE = 32  # bytes in a challenge, a digest or a proof
 WISH = hashlib.sha256(b"sundog: go on in TLS").digest()
 _FRESH = 16
 _AT_ONCE = 1 << 16
 
 
 def challenge(key: bytes) -> bytes:
-    fresh = os.urandom(_FRESH)
-    return fresh + _mark(key, fresh)
+    nonce = os.urandom(_FRESH)
+    return nonce + _mark(key, nonce)
 
 
-def offered(key: bytes, challenged: bytes) -> bool:
-    """Does who sent this challenge have the key, and know TLS?"""
-    fresh = challenged[:_FRESH]
-    mark = challenged[_FRESH:]
-    return any(hmac.compare_digest(_mark(one, fresh), mark) for one in accepted(key))
+def offered(key: bytes, challenge_bytes: bytes) -> bool:
+    """Return whether the sender of this challenge has the key and supports TLS."""
+    nonce = challenge_bytes[:_FRESH]
+    mark = challenge_bytes[_FRESH:]
+    return any(hmac.compare_digest(_mark(candidate, nonce), mark) for candidate in accepted(key))
 
 
-def proof(key: bytes, *about: bytes) -> bytes:
-    return hmac.digest(key, b"bundle" + b"".join(about), "sha256")
+def proof(key: bytes, *fields: bytes) -> bytes:
+    return hmac.digest(key, b"bundle" + b"".join(fields), "sha256")
 
 
-def holds(given: bytes, key: bytes, *about: bytes) -> bool:
-    """Was this proof made with the key, or with another that is accepted?"""
-    return any(hmac.compare_digest(proof(one, *about), given) for one in accepted(key))
+def holds(given: bytes, key: bytes, *fields: bytes) -> bool:
+    """Return whether the proof was made with one of the accepted keys."""
+    return any(hmac.compare_digest(proof(candidate, *fields), given) for candidate in accepted(key))
 
 
-def _mark(key: bytes, fresh: bytes) -> bytes:
-    return hmac.digest(key, b"knows TLS" + fresh, "sha256")[: SIZE - _FRESH]
+def _mark(key: bytes, nonce: bytes) -> bytes:
+    return hmac.digest(key, b"knows TLS" + nonce, "sha256")[: SIZE - _FRESH]
 
 
 class Ciphered:
-    """One end. Raises OSError (ssl.SSLError is one), asyncio.IncompleteReadError.
+    """One end of a TLS connection. Methods raise OSError, including ssl.SSLError, or asyncio.IncompleteReadError.
 
-    Not asyncio's own: a StreamWriter changes to TLS from Python 3.11 on only.
+    asyncio's StreamWriter can switch to TLS only from Python 3.11 on.
     """
 
     def __init__(
@@ -80,7 +82,7 @@ class Ciphered:
     async def _carry_out(self, call: Callable[..., Any], *arguments: Any) -> Any:
         while True:
             try:
-                done = call(*arguments)
+                result = call(*arguments)
             except ssl.SSLWantReadError:
                 await self._flush()
                 more = await self._reader.read(_AT_ONCE)
@@ -89,36 +91,40 @@ class Ciphered:
                 self._in.write(more)
             else:
                 await self._flush()
-                return done
+                return result
 
     async def _flush(self) -> None:
         self._writer.write(self._out.read())
         await self._writer.drain()
 
     async def shake_hands(self) -> bytes:
-        """The certificate of the other end, if it has one."""
+        """Run the TLS handshake. Return the peer's certificate, or b"" if it has none."""
         await self._carry_out(self._tls.do_handshake)
         return self._tls.getpeercert(binary_form=True) or b""
 
 
 async def served(
-    reader: asyncio.StreamReader, writer: asyncio.StreamWriter, certificate: Certificate, key: bytes, challenged: bytes
+    reader: asyncio.StreamReader,
+    writer: asyncio.StreamWriter,
+    certificate: Certificate,
+    key: bytes,
+    challenge_bytes: bytes,
 ) -> Ciphered:
-    """The server's end, when it has proven itself."""
-    line = Ciphered(reader, writer, certificate.context, server=True)
-    await line.shake_hands()
-    await line.write(proof(key, b"server", challenged, certificate.der))
-    return line
+    """Run the server's handshake, send the server's proof, and return the stream."""
+    stream = Ciphered(reader, writer, certificate.context, server=True)
+    await stream.shake_hands()
+    await stream.write(proof(key, b"server", challenge_bytes, certificate.der))
+    return stream
 
 
 async def asked(
-    reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, challenged: bytes, digest: bytes
+    reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes, challenge_bytes: bytes, digest: bytes
 ) -> Optional[Ciphered]:
-    """The client's end, when the server has proven itself and has been asked for `digest`; None: it has another key."""
-    writer.write(WISH + proof(key, challenged, WISH))
-    line = Ciphered(reader, writer, guests_context(), server=False)
-    seen = await line.shake_hands()
-    if not holds(await line.readexactly(SIZE), key, b"server", challenged, seen):
+    """Run the client's handshake, verify the server and request `digest`. Return None if the server has another key."""
+    writer.write(WISH + proof(key, challenge_bytes, WISH))
+    stream = Ciphered(reader, writer, guests_context(), server=False)
+    seen = await stream.shake_hands()
+    if not holds(await stream.readexactly(SIZE), key, b"server", challenge_bytes, seen):
         return None
-    await line.write(digest + proof(key, b"client", challenged, seen, digest))
-    return line
+    await stream.write(digest + proof(key, b"client", challenge_bytes, seen, digest))
+    return stream

@@ -1,4 +1,4 @@
-"""Values as LDAP has them: a tag, a length, and what is in it (BER; X.690)."""
+"""A minimal encoder and decoder for the tag-length-value format of LDAP (BER, X.690)."""
 
 from typing import Iterator
 
@@ -8,16 +8,16 @@ ENUMERATED = 0x0A
 SEQUENCE = 0x30
 
 
-def value(tag: int, *inside: bytes) -> bytes:
-    whole = b"".join(inside)
-    if len(whole) < 0x80:
-        return bytes((tag, len(whole))) + whole
-    length = len(whole).to_bytes(4, "big")
-    return bytes((tag, 0x80 | len(length))) + length + whole
+def value(tag: int, *contents: bytes) -> bytes:
+    body = b"".join(contents)
+    if len(body) < 0x80:
+        return bytes((tag, len(body))) + body
+    length = len(body).to_bytes(4, "big")
+    return bytes((tag, 0x80 | len(length))) + length + body
 
 
 def head_of(data: bytes) -> tuple[int, int]:
-    """The tag's and length's own length, and that of what is in it. Raises IndexError where more has to come."""
+    """Return the lengths of the header and of the contents. Raises IndexError if the header is incomplete."""
     length = data[1]
     head = 2
     if length & 0x80:
@@ -29,10 +29,10 @@ def head_of(data: bytes) -> tuple[int, int]:
 
 
 def parts(data: bytes) -> Iterator[tuple[int, bytes]]:
-    """The values that stand one after the other, each with its tag. Raises IndexError, ValueError."""
+    """Yield the tag and the contents of each consecutive element. Raises IndexError or ValueError."""
     while data:
         head, length = head_of(data)
         if len(data) < head + length:
-            raise ValueError("it ends too early")
+            raise ValueError("the element is truncated")
         yield data[0], data[head : head + length]
         data = data[head + length :]

@@ -1,17 +1,17 @@
-"""The verdict of an `any` or `all` monitor, from those of its members. Pure."""
+"""Computes the result of an `any` or `all` monitor from the results of its members. Pure."""
 
 from typing import Mapping
 
 from sundog.config.model import Monitor
 from sundog.kinds import MONITORS
 
-Verdict = tuple[str, str]  # state, and what was said
+Verdict = tuple[str, str]  # state and summary
 
 
 def combined(monitor: Monitor, members: Mapping[str, Verdict]) -> Verdict:
-    """Bad only if too few are good even when every member that could not tell counts as good."""
+    """Return the combined result. It is bad only if too few members would be good even with all unknown ones good."""
     needed = MONITORS.module(monitor.type).needed(monitor.params)
-    bad = [f"{name}: {said}" for name, (state, said) in members.items() if state == "bad"]
+    bad = [f"{name}: {summary}" for name, (state, summary) in members.items() if state == "bad"]
     if len(members) - len(bad) < needed:
         return "bad", "; ".join(bad)
     good = sum(state == "good" for state, _ in members.values())

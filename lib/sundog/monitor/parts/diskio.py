@@ -1,4 +1,7 @@
-"""One timed read of a raw device, or one synchronous write. A child process does it: hung I/O cannot be killed."""
+"""Times one read from a raw device, or one synchronous write.
+
+A child process does the I/O, which may hang unkillably.
+"""
 
 import errno
 import os
@@ -11,7 +14,7 @@ from sundog.text import clean
 
 DD = "/usr/bin/dd"
 FILE = ".sundog-monitor"
-#: O_EXCL follows no link that the directory's owner has planted.
+#: O_EXCL does not follow a symbolic link that the directory's owner has planted.
 PROGRAM = """import os, sys, time
 how, path = sys.argv[1:]
 began = time.monotonic()
@@ -29,16 +32,17 @@ except OSError as error:
     sys.exit(error.strerror)
 print(time.monotonic() - began)
 """
-#: A zone need not have Python. dd(8) follows links, so it writes in a new directory that only root can change.
+#: A zone may lack Python. dd(8) follows symbolic links, so it writes in a new directory that only root can change.
 IN_ZONE = {
     "read": f'exec {DD} if="$1" of=/dev/null bs=8k count=1',
     "write": f'mkdir -m 700 "$1" && cd "$1" && test -O . -a ! -k . || exit; '
     f"{DD} if=/dev/zero of={FILE} bs=8k count=1 oflag=sync; status=$?; "
     f'rm -f {FILE}; cd /; rmdir "$1"; exit $status',
 }
-#: The disk or the path to it has failed. A full file system or a wrong name would be the same on any host.
+#: Errors that mean that the disk or its path has failed. A full file system or a wrong name would be the same on any
+#: host.
 FAILURES = ("I/O error", *map(os.strerror, (errno.EIO, errno.ENXIO, errno.ENODEV, errno.EROFS, errno.ESTALE)))
-#: From this exit status on, the command itself could not be run.
+#: This exit status and higher ones mean that the command could not be run.
 _NOT_EXECUTED = 126
 
 
@@ -51,21 +55,21 @@ def write(call: Call, directory: str, slow: Duration) -> str:
     return _timed(call, f"a write in {directory}", slow, "write", path)
 
 
-def _timed(call: Call, what: str, slow: Duration, how: str, path: str) -> str:
-    done = (
-        call.run(["/bin/bash", "-c", IN_ZONE[how], "bash", path])
+def _timed(call: Call, description: str, slow: Duration, operation: str, path: str) -> str:
+    result = (
+        call.run(["/bin/bash", "-c", IN_ZONE[operation], "bash", path])
         if call.zone
-        else call.here([sys.executable, "-IS", "-c", PROGRAM, how, path])
+        else call.here([sys.executable, "-IS", "-c", PROGRAM, operation, path])
     )
-    if done.timed_out:
-        raise NotTold(f"{what} did not end within {call.within_s:g} s", silent=True)
-    if done.rc:
-        said = f"{what} failed: {clean((done.said.splitlines() or [f'status {done.rc}'])[0], 200)}"
-        if os.strerror(errno.ENOENT) in done.err and done.rc < _NOT_EXECUTED:
-            raise Missing(said)
-        raise NotServed(said) if any(one in done.err for one in FAILURES) else NotTold(said, tells=True)
-    took_s = done.took_s if call.zone else float(done.out)
-    said = f"{what} took {took_s * 1000:.0f} ms"
+    if result.timed_out:
+        raise NotTold(f"{description} did not finish within {call.within_s:g} s", silent=True)
+    if result.rc:
+        summary = f"{description} failed: {clean((result.said.splitlines() or [f'status {result.rc}'])[0], 200)}"
+        if os.strerror(errno.ENOENT) in result.err and result.rc < _NOT_EXECUTED:
+            raise Missing(summary)
+        raise NotServed(summary) if any(failure in result.err for failure in FAILURES) else NotTold(summary, tells=True)
+    took_s = result.took_s if call.zone else float(result.out)
+    summary = f"{description} took {took_s * 1000:.0f} ms"
     if took_s >= slow.seconds:
-        call.warn(said)
-    return said
+        call.warn(summary)
+    return summary

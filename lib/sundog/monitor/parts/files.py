@@ -1,4 +1,4 @@
-"""A conversation as the file of a socket, for drivers and http.client: what they read keeps to its bounds."""
+"""File objects over a monitor's connection, so that drivers and http.client keep to its time and size limits."""
 
 import io
 from contextlib import suppress
@@ -10,29 +10,29 @@ MOST_IN_ALL = 4 << 20
 
 
 class Raw(io.RawIOBase):
-    def __init__(self, talk: Any) -> None:
-        self._talk = talk
+    def __init__(self, conn: Any) -> None:
+        self._conn = conn
 
     def readable(self) -> bool:
         return True
 
     def readinto(self, buffer: "memoryview") -> int:  # type: ignore[override]
-        data = self._talk.some(len(buffer))
+        data = self._conn.some(len(buffer))
         buffer[: len(data)] = data
         return len(data)
 
 
 class File:
-    """What a driver reads from and writes to; it may believe a length that a server has made up."""
+    """A file for a database driver. It limits reads, because a driver may trust any length that the server sends."""
 
-    def __init__(self, talk: Any) -> None:
-        self._talk = talk
+    def __init__(self, conn: Any) -> None:
+        self._conn = conn
         self._out = b""
 
     def read(self, count: int) -> bytes:
         if count > MOST_IN_ALL:
-            raise NotTold(f"{self._talk.where} announces {count >> 20} MiB in one answer", tells=True)
-        data: bytes = self._talk.exactly(count, MOST_IN_ALL)
+            raise NotTold(f"{self._conn.where} announces {count >> 20} MiB in one answer", tells=True)
+        data: bytes = self._conn.exactly(count, MOST_IN_ALL)
         return data
 
     def write(self, data: bytes) -> None:
@@ -41,8 +41,8 @@ class File:
     def flush(self) -> None:
         data = self._out
         self._out = b""
-        with suppress(NotServed):  # why it has hung up stands in what it has said
-            self._talk.send(data)
+        with suppress(NotServed):  # if the server closed the connection, its last message gives the reason
+            self._conn.send(data)
 
     def close(self) -> None:
         pass

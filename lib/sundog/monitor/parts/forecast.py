@@ -1,4 +1,4 @@
-"""When will a pool be full? A trend through hourly samples of its used space. Times are seconds since 1970."""
+"""Forecasts when a pool will be full, from hourly samples of its used space. Times are seconds since 1970."""
 
 import contextlib
 import json
@@ -12,7 +12,7 @@ from sundog.config.install import write_whole
 FOLDER = "/var/sundog/filling"
 HOUR_S = 3600
 DAY_S = 86400
-#: Three days outweigh a nightly dump that is deleted in the morning.
+#: Three days of samples outweigh a nightly dump that is deleted in the morning.
 KEPT = 72
 FEWEST = 6
 WEEKDAYS = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
@@ -21,7 +21,7 @@ Sample = tuple[int, int]  # time, bytes in use
 
 
 def sampled(pool: str, now: float, used: int) -> list[Sample]:
-    """The stored samples of a pool, with a new one if an hour has passed. A damaged file starts the series again."""
+    """Store a new sample if an hour has passed, and return the pool's samples. A corrupt file restarts the series."""
     path = os.path.join(FOLDER, pool)
     samples: list[Sample] = []
     with contextlib.suppress(OSError, ValueError, TypeError), open(path, encoding="ascii") as file:
@@ -35,17 +35,17 @@ def sampled(pool: str, now: float, used: int) -> list[Sample]:
 
 
 def seconds_left(samples: Sequence[Sample], available: int) -> Optional[float]:
-    """None if the pool does not grow steadily, or the series is too short to tell."""
+    """Return the seconds until the pool is full; None if it does not grow steadily or there are too few samples."""
     slopes = sorted((b[1] - a[1]) / (b[0] - a[0]) for a, b in combinations(samples, 2) if b[0] > a[0])
     if len(samples) < FEWEST or not slopes:
         return None
-    # A single large copy tilts at most 60 % of all pairs, so the slope at one third does not see it.
+    # One large copy affects at most 60 % of all pairs, so it does not change the slope at the lower third.
     rate = slopes[len(slopes) // 3]
     return available / rate if rate > 0 else None
 
 
 def day(now: float, then: float) -> str:
-    """ "today", "on Thursday", or a date, by this host's calendar."""
+    """Describe the time `then` as "today", "on Thursday" or a date, in this host's time zone."""
     today = time.localtime(now)
     other = time.localtime(then)
     if today[:3] == other[:3]:

@@ -1,4 +1,7 @@
-"""Protocols of lines: a server greets, each line that is said has one reply. What tells them apart is a small table."""
+"""A client for line-based protocols (FTP, IMAP, POP3, SMTP), in which a server greets and replies to each command.
+
+A small table, `Speech`, describes each protocol.
+"""
 
 from typing import Any, Callable, NamedTuple
 
@@ -10,96 +13,107 @@ Beginnings = tuple[bytes, ...]
 
 
 class Speech(NamedTuple):
-    """Replies are told by what they begin with."""
+    """The commands and replies of one protocol. Replies are classified by their prefix."""
 
     name: str
-    ports: tuple[int, int]  # the second by TLS from the beginning
+    ports: tuple[int, int]  # the default ports: plain, and direct TLS
     greeting: Beginnings
-    no: Beginnings  # not good, and yet of this protocol
-    busy: Beginnings  # a no that passes by itself
-    starttls: tuple[str, bytes]  # what asks for TLS, and the good reply
+    no: Beginnings  # negative replies that still belong to this protocol
+    busy: Beginnings  # negative replies that are transient
+    starttls: tuple[str, bytes]  # the command that starts TLS, and its positive reply
     bye: str
-    ends: Callable[[bytes, bool], bool] = lambda line, is_first: True  # is it the last line of a reply?
-    asides: Beginnings = ()  # lines that may greet, but answer no command
-    hello: str = ""  # said before TLS is asked for
+    ends: Callable[[bytes, bool], bool] = lambda line, is_first: True  # whether a line is the last of its reply
+    asides: Beginnings = ()  # lines that are valid as a greeting, but not as the reply to a command
+    hello: str = ""  # a command to send before STARTTLS
 
 
 def of_codes(line: bytes, is_first: bool) -> bool:
-    """SMTP and FTP: 250-first, 250-second, 250 last. FTP allows any text in between (RFC 959, 4.2)."""
+    """Return whether the line ends an SMTP or FTP reply, such as "250-first", "250-second", "250 last".
+
+    FTP allows any text on the lines in between (RFC 959, 4.2).
+    """
     if len(line) >= 3 and line[:3].isdigit() and line[3:4] in (b"", b" ", b"-"):
         return line[3:4] != b"-"
     return is_first
 
 
-def greeted(call: Call, speech: Speech, p: Any) -> Talk:
-    """A conversation with the server that `p` names, by TLS where it says so; the greeting is over."""
-    talk = call.to(p.host, int(p.port or speech.ports[p.tls == "direct"]))
+def greeted(call: Call, protocol: Speech, params: Any) -> Talk:
+    """Connect to the configured server, read its greeting, start TLS if configured, and return the connection."""
+    conn = call.to(params.host, int(params.port or protocol.ports[params.tls == "direct"]))
     try:
-        if p.tls == "direct":
-            talk.encrypt(p.certificate)
-        _greeting(talk, speech)
-        if p.tls == "starttls":
-            if speech.hello:
-                _reply(talk, speech, speech.hello)
-            say, good = speech.starttls
-            reply = _reply(talk, speech, say)
-            if not reply.startswith(good):
-                raise NotTold(f"it does not go on by TLS: {shown(reply)}", "see its configuration", tells=True)
-            talk.encrypt(p.certificate)
-        return talk
+        if params.tls == "direct":
+            conn.encrypt(params.certificate)
+        _greeting(conn, protocol)
+        if params.tls == "starttls":
+            if protocol.hello:
+                _reply(conn, protocol, protocol.hello)
+            command, accepted = protocol.starttls
+            reply = _reply(conn, protocol, command)
+            if not reply.startswith(accepted):
+                raise NotTold(
+                    f"the server refuses to start TLS: {shown(reply)}", "check its TLS configuration", tells=True
+                )
+            conn.encrypt(params.certificate)
+        return conn
     except BaseException:
-        talk.close()
+        conn.close()
         raise
 
 
-def _greeting(talk: Talk, speech: Speech) -> None:
-    reply = _reply(talk, speech)
-    if not reply.startswith((*speech.greeting, *speech.no)):
-        raise foreign(reply, speech.name)
-    _must_be(reply, speech, speech.greeting)
+def _greeting(conn: Talk, protocol: Speech) -> None:
+    reply = _reply(conn, protocol)
+    if not reply.startswith((*protocol.greeting, *protocol.no)):
+        raise foreign(reply, protocol.name)
+    _must_be(reply, protocol, protocol.greeting)
 
 
-def asked(talk: Talk, speech: Speech, say: str, *good: bytes) -> bytes:
-    """The reply to a line, which begins with one of `good`. Raises NotServed, and NotTold for a no that passes."""
-    reply = _reply(talk, speech, say)
-    _must_be(reply, speech, good)
+def asked(conn: Talk, protocol: Speech, command: str, *good: bytes) -> bytes:
+    """Send a command and return the reply, which must have one of the given prefixes.
+
+    Raises `NotTold` for a transient refusal, and `NotServed` for any other reply.
+    """
+    reply = _reply(conn, protocol, command)
+    _must_be(reply, protocol, good)
     return reply
 
 
-def login(talk: Talk, speech: Speech, say: str, *good: bytes) -> bytes:
-    """The same of a part of a login: a server that refuses one serves."""
-    reply = _reply(talk, speech, say)
-    if not reply.startswith(good):
+def login(conn: Talk, protocol: Speech, command: str, *accepted: bytes) -> bytes:
+    """Send one step of a login and return the reply.
+
+    Raises `NotTold`, because a server that refuses a login is alive.
+    """
+    reply = _reply(conn, protocol, command)
+    if not reply.startswith(accepted):
         raise NotTold(
-            f"it refuses the login: {shown(reply)}",
+            f"the server refuses the login: {shown(reply)}",
             "correct user and password_file",
-            tells=not reply.startswith(speech.busy),
+            tells=not reply.startswith(protocol.busy),
         )
     return reply
 
 
-def bye(talk: Talk, speech: Speech) -> None:
-    """So that its log has no broken connection."""
+def bye(conn: Talk, protocol: Speech) -> None:
+    """End the session properly, so that the server does not log a broken connection."""
     try:
-        _reply(talk, speech, speech.bye)
+        _reply(conn, protocol, protocol.bye)
     except SundogError:
-        pass  # it has served
+        pass  # the check has already succeeded
 
 
-def _must_be(reply: bytes, speech: Speech, good: Beginnings) -> None:
-    if reply.startswith(good):
+def _must_be(reply: bytes, protocol: Speech, accepted: Beginnings) -> None:
+    if reply.startswith(accepted):
         return
-    if reply.startswith(speech.busy):
-        raise NotTold(f"it has no time: {shown(reply)}")
-    raise NotServed(f"it answers {shown(reply)}")
+    if reply.startswith(protocol.busy):
+        raise NotTold(f"the server is busy: {shown(reply)}")
+    raise NotServed(f"the server returns {shown(reply)}")
 
 
-def _reply(talk: Talk, speech: Speech, say: str = "") -> bytes:
-    """The last line of it."""
-    if say:
-        talk.say(say)
+def _reply(conn: Talk, protocol: Speech, command: str = "") -> bytes:
+    """Send the command, if there is one, and return the last line of the reply."""
+    if command:
+        conn.say(command)
     for number in range(1000):
-        line = talk.line(speech.name)
-        if speech.ends(line, number == 0) and not (say and line.startswith(speech.asides)):
+        line = conn.line(protocol.name)
+        if protocol.ends(line, number == 0) and not (command and line.startswith(protocol.asides)):
             return line
-    raise NotTold(f"{talk.where} has sent a thousand lines, and goes on", tells=True)
+    raise NotTold(f"{conn.where} sent 1000 lines without ending its reply", tells=True)

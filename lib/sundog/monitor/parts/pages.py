@@ -1,4 +1,4 @@
-"""One HTTP GET, with a Basic or Digest login. Redirections are not followed."""
+"""Sends one HTTP GET request, with Basic or Digest authentication. Redirects are not followed."""
 
 import codecs
 import re
@@ -12,13 +12,13 @@ from sundog.text import clean
 
 REFUSALS = (401, 403, 407, 429)
 NOT_FOUND = (404, 410)
-#: A name that no server has an account for, so that no account is locked.
+#: A user name that exists on no server, so that no account can be locked.
 NO_USER = "sundog-no-such-user"
 _COMPRESSIONS = ("gzip", "x-gzip", "deflate")
 _OTHER_COMPRESSIONS = ("br", "zstd", "compress")
-#: How far into a page its own word on its character set is looked for.
+#: The number of bytes at the start of a page that are searched for a declared character set.
 HEAD_BYTES = 4096
-#: What browsers take these names for (WHATWG Encoding): pages use the additions of Windows without saying so.
+#: Browsers map these names to supersets (WHATWG Encoding), because pages use Windows extensions without declaring them.
 AS_BROWSERS = {
     "shift_jis": "cp932",
     "shift-jis": "cp932",
@@ -28,15 +28,18 @@ AS_BROWSERS = {
     "euc-kr": "cp949",
     "iso-8859-1": "cp1252",
 }
-#: Codecs of Python that no page is written in; punycode takes quadratic time.
+#: Python codecs that are not character sets of pages. punycode would take quadratic time.
 NO_CHARSETS = ("punycode", "idna", "unicode-escape", "raw-unicode-escape")
 
 
 class Page(NamedTuple):
-    """`body`: its first MOST_BYTES. `challenge`: the Digest login that the server asks for.
+    """An HTTP response.
 
-    `charset`: as its Content-Type says. `is_cut`: the page is longer than `body`. `encoding`: a Content-Encoding that
-    could not be undone.
+    * `body`: at most the first `MOST_BYTES` of the page.
+    * `challenge`: the server's Digest challenge.
+    * `charset`: the character set in the Content-Type header.
+    * `is_cut`: whether the page is longer than `body`.
+    * `encoding`: a Content-Encoding that could not be decoded.
     """
 
     status: int
@@ -52,13 +55,13 @@ class Page(NamedTuple):
         return f"status {self.status} {clean(self.reason, 60)}".strip()
 
     def in_utf8(self) -> bytes:
-        """The body, from the character set that the header or the page declares; as it is where none is known."""
-        own = re.search(
+        """Return the body converted from its declared character set to UTF-8, or unchanged if that set is unknown."""
+        declared = re.search(
             rb"""<(?:meta|\?xml)\s[^<>]*?(?:charset|encoding)\s*=\s*["']?([\w-]+)""",
             self.body[:HEAD_BYTES],
             re.IGNORECASE,
         )
-        name = self.charset or (own[1].decode().lower() if own else "utf-8")
+        name = self.charset or (declared[1].decode().lower() if declared else "utf-8")
         try:
             name = codecs.lookup(AS_BROWSERS.get(name, name)).name
             return self.body if name in NO_CHARSETS else self.body.decode(name, "replace").encode(errors="replace")
@@ -66,7 +69,7 @@ class Page(NamedTuple):
             return self.body
 
     def json(self) -> Any:
-        """None where it is no JSON."""
+        """Return the body parsed as JSON, or None if it is not JSON."""
         import json
 
         try:
@@ -75,50 +78,63 @@ class Page(NamedTuple):
             return None
 
     def unexpected(self, product: str) -> NotTold:
-        return NotTold(f"it is no status page of {product}: {shown(self.body)}", "correct the url", tells=True)
+        return NotTold(
+            f"the response is not a {product} status page: {shown(self.body)}", "correct the url", tells=True
+        )
 
 
 def get(
-    call: Call, p: Any, url: str, name: str = "", reads: bool = True, accept: str = "*/*", basic: bool = True
+    call: Call, params: Any, url: str, name: str = "", reads: bool = True, accept: str = "*/*", basic: bool = True
 ) -> Page:
-    """`p` has user, password_file and certificate. `basic`: send a Basic login without being asked for it.
+    """Fetch a page, with the `user`, `password_file` and `certificate` of the monitor's parameters.
 
-    `name`: the Host header, with or without a port.
+    `name` is the Host header, with or without a port. `basic` sends Basic credentials before the server asks for them.
     """
-    if p.user is None:
-        return _get(call, p, url, name, reads, accept, "")
+    if params.user is None:
+        return _get(call, params, url, name, reads, accept, "")
     from base64 import b64encode
 
-    password = password_of(p.password_file) if p.password_file else ""
-    login = "Basic " + b64encode(f"{p.user}:{password}".encode()).decode()
-    page = _get(call, p, url, name, reads, accept, login if basic else "")
+    password = password_of(params.password_file) if params.password_file else ""
+    login = "Basic " + b64encode(f"{params.user}:{password}".encode()).decode()
+    page = _get(call, params, url, name, reads, accept, login if basic else "")
     if page.status != 401 or basic and not page.challenge:
         return page
     return _get(
-        call, p, url, name, reads, accept, _digest(page.challenge, url, p.user, password) if page.challenge else login
+        call,
+        params,
+        url,
+        name,
+        reads,
+        accept,
+        _digest(page.challenge, url, params.user, password) if page.challenge else login,
     )
 
 
-def refuses_logins_with_401(call: Call, p: Any, url: str, name: str = "") -> bool:
-    """Try a user who does not exist. If that gives 401, a 403 for the monitor's user is no wrong password."""
+def refuses_logins_with_401(call: Call, params: Any, url: str, name: str = "") -> bool:
+    """Return whether an unknown user gets status 401. If so, a 403 for the monitor's user is not a wrong password."""
     from base64 import b64encode
 
     login = "Basic " + b64encode(f"{NO_USER}:{NO_USER}".encode()).decode()
-    return _get(call, p, url, name, False, "*/*", login).status == 401
+    return _get(call, params, url, name, False, "*/*", login).status == 401
 
 
-def status_page(call: Call, p: Any, path: str, remedy: str, basic: bool = True) -> Page:
-    """An application server's page below `p.url`, with status 200 or 5xx. `remedy`: how to switch the page on."""
-    page = get(call, p, p.url.rstrip("/") + path, accept="application/json, */*", basic=basic)
+def status_page(call: Call, params: Any, path: str, remedy: str, basic: bool = True) -> Page:
+    """Fetch an application server's status page below the configured URL. The returned page has status 200 or 5xx.
+
+    `remedy` tells the operator how to enable the page.
+    """
+    page = get(call, params, params.url.rstrip("/") + path, accept="application/json, */*", basic=basic)
     if page.status in REFUSALS:
-        raise NotTold(f"it refuses the login: {page.said}", f"correct user and password_file; {remedy}", tells=True)
+        raise NotTold(
+            f"the server refuses the login: {page.said}", f"correct user and password_file; {remedy}", tells=True
+        )
     if page.status != 200 and page.status < 500:
-        what = f"it has no page {path.partition('?')[0]}: {page.said}"
+        what = f"the server has no page {path.partition('?')[0]}: {page.said}"
         raise Missing(what, remedy) if page.status in NOT_FOUND else NotTold(what, remedy, tells=True)
     return page
 
 
-def _get(call: Call, p: Any, address: str, name: str, reads: bool, accept: str, login: str) -> Page:
+def _get(call: Call, params: Any, address: str, name: str, reads: bool, accept: str, login: str) -> Page:
     from http.client import HTTPException, HTTPResponse
     from urllib.parse import urlsplit
 
@@ -133,17 +149,17 @@ def _get(call: Call, p: Any, address: str, name: str, reads: bool, accept: str, 
         "Connection: close",
         *([f"Authorization: {login}"] if login else []),
     ]
-    with call.to(url.hostname or "", url.port or (443 if url.scheme == "https" else 80)) as talk:
+    with call.to(url.hostname or "", url.port or (443 if url.scheme == "https" else 80)) as conn:
         if url.scheme == "https":
-            talk.encrypt(p.certificate, urlsplit(f"//{name}").hostname or "")
-        talk.send("\r\n".join([*lines, "", ""]).encode())
-        response = HTTPResponse(talk)  # type: ignore[arg-type]
+            conn.encrypt(params.certificate, urlsplit(f"//{name}").hostname or "")
+        conn.send("\r\n".join([*lines, "", ""]).encode())
+        response = HTTPResponse(conn)  # type: ignore[arg-type]
         try:
             body = _read(response, reads)
         except HTTPException as error:
-            raise _no_http(talk, error) from None
+            raise _no_http(conn, error) from None
     offers = response.headers.get_all("WWW-Authenticate") or []
-    challenge = next((one[len("digest ") :] for one in offers if one.lower().startswith("digest ")), "")
+    challenge = next((offer[len("digest ") :] for offer in offers if offer.lower().startswith("digest ")), "")
     page = Page(
         response.status,
         response.reason,
@@ -157,13 +173,13 @@ def _get(call: Call, p: Any, address: str, name: str, reads: bool, accept: str, 
 
 
 def _decompressed(page: Page, encoding: str) -> Page:
-    """Some servers compress whatever the request accepts. At most MOST_BYTES are unpacked."""
+    """Decompress at most `MOST_BYTES` of the body. Some servers compress regardless of Accept-Encoding."""
     import zlib
 
     if encoding not in _COMPRESSIONS:
         # Browsers ignore a value that names no compression, such as "none" or "utf-8".
         return page._replace(encoding=encoding) if encoding in _OTHER_COMPRESSIONS or "," in encoding else page
-    # A gzip or zlib header; else deflate without one, as some servers send it.
+    # Try a gzip or zlib header first, then raw deflate, which some servers send.
     for window_bits in (32 + zlib.MAX_WBITS, -zlib.MAX_WBITS):
         body = b""
         rest = page.body
@@ -178,14 +194,17 @@ def _decompressed(page: Page, encoding: str) -> Page:
 
 
 def _read(response: Any, wanted: bool) -> bytes:
-    """The final answer's body; if it is not `wanted`, only to see that a short one is whole. Raises HTTPException."""
+    """Return the body of the final response. Raises HTTPException.
+
+    If the body is not `wanted`, only a short one is read, to check that it is complete.
+    """
     from http.client import IncompleteRead
 
     response.begin()
-    while response.status < 200 and response.status != 101:  # http.client passes over 100 alone
-        response.headers = None  # or begin() takes it for read
+    while response.status < 200 and response.status != 101:  # http.client skips only status 100
+        response.headers = None  # otherwise begin() assumes that the response was already read
         response.begin()
-    # Of an error the status tells more than its page.
+    # For an error, the status matters more than a complete body.
     promised = response.length if response.status < 400 and response.length else 0
     if not wanted and not 0 < promised <= MOST_BYTES:
         return b""
@@ -204,15 +223,17 @@ def _digest(challenge: str, url: str, user: str, password: str) -> str:
         offered = request.parse_keqv_list(request.parse_http_list(challenge))
         return f"Digest {handler.get_authorization(request.Request(url), offered)}"
     except (ValueError, IndexError, OSError):
-        raise NotTold("its Digest login is not understood", "offer Digest with MD5, or Basic", tells=True) from None
+        raise NotTold(
+            "the server's Digest challenge is not supported", "offer Digest with MD5, or Basic", tells=True
+        ) from None
 
 
-def _no_http(talk: Talk, error: Exception) -> Exception:
-    """What to think of an answer that http.client does not read."""
+def _no_http(conn: Talk, error: Exception) -> Exception:
+    """Return the check error for a response that http.client cannot parse."""
     from http.client import IncompleteRead, RemoteDisconnected
 
     if isinstance(error, RemoteDisconnected):
-        return NotServed(f"{talk.where} hangs up without an answer")
+        return NotServed(f"{conn.where} closed the connection without a response")
     if isinstance(error, IncompleteRead):
-        return NotServed(f"{talk.where} hangs up in the middle of the page")
+        return NotServed(f"{conn.where} closed the connection in the middle of the page")
     return foreign(str(error).encode(), "HTTP")

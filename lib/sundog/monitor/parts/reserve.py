@@ -1,11 +1,11 @@
-"""Database connections that stay open between looks, so that a monitor has one when the server has none free."""
+"""Keeps database connections open between checks, so that a monitor still has one when the server has none free."""
 
 import threading
 from typing import Any, Hashable, Mapping, Optional
 
 
 class Reserve:
-    """The open connections of one group. A look takes its connection out, so no two threads share one."""
+    """The open connections of one group. A check takes its connection out, so no two threads share a connection."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -23,16 +23,16 @@ class Reserve:
         connection.close()
 
     def release(self) -> None:
-        """Close all, and any that a running look returns later. Does not wait."""
+        """Close all connections without waiting, and any that a running check returns later."""
         with self._lock:
-            kept = list(self._kept.values())
+            connections = list(self._kept.values())
             self._kept = {}
             self._released = True
-        if kept:
+        if connections:
             try:
-                threading.Thread(target=_close, args=(kept,), daemon=True).start()
+                threading.Thread(target=_close, args=(connections,), daemon=True).start()
             except RuntimeError:
-                _close(kept)
+                _close(connections)
 
 
 def _close(connections: list[Any]) -> None:
@@ -41,13 +41,19 @@ def _close(connections: list[Any]) -> None:
 
 
 class Reserves:
-    """A reserve for each watched group. It is released when the group stops: a shutdown may wait for all clients."""
+    """One connection pool for each monitored group.
+
+    A pool is released when its group stops, because a database shutdown may wait for all clients.
+    """
 
     def __init__(self) -> None:
         self._groups: dict[str, tuple[Any, Reserve]] = {}
 
     def follow(self, groups: Mapping[str, Any]) -> None:
-        """`groups`: what the coordinator wants watched. Any change to a group releases its reserve."""
+        """Update the pools to match the groups that the coordinator wants monitored.
+
+        A changed group gets a new pool.
+        """
         same = {name: entry for name, entry in self._groups.items() if groups.get(name) == entry[0]}
         for name in self._groups.keys() - same.keys():
             self._groups[name][1].release()

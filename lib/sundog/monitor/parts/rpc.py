@@ -23,7 +23,7 @@ def opaque(data: bytes) -> bytes:
 
 
 class Reply:
-    """Read from the front. Raises NotTold where it is too short."""
+    """Reads XDR values in order. Raises `NotTold` if the data is too short."""
 
     def __init__(self, data: bytes) -> None:
         self._data = data
@@ -44,22 +44,22 @@ class Reply:
 
 
 def called(
-    talk: Talk, name: str, program: int, version: int, procedure: int, arguments: bytes = b"", uid: Optional[int] = None
+    conn: Talk, name: str, program: int, version: int, procedure: int, arguments: bytes = b"", uid: Optional[int] = None
 ) -> Reply:
-    """The results of a procedure. `uid`: call as this user, and the group of that number."""
-    mark = os.urandom(4)
+    """Call a procedure and return a reader for its results. `uid` is used as both the user ID and the group ID."""
+    xid = os.urandom(4)
     user = (
         packed(0, 0) if uid is None else packed(_AUTH_SYS) + opaque(packed(0) + opaque(b"sundog") + packed(uid, uid, 0))
     )
-    message = mark + packed(0, 2, program, version, procedure) + user + packed(0, 0) + arguments
-    talk.send(packed(_LAST_FRAGMENT | len(message)) + message)
-    record = _record(talk)
+    message = xid + packed(0, 2, program, version, procedure) + user + packed(0, 0) + arguments
+    conn.send(packed(_LAST_FRAGMENT | len(message)) + message)
+    record = _record(conn)
     reply = Reply(record)
-    if reply.take(8) != mark + packed(1):
+    if reply.take(8) != xid + packed(1):
         raise foreign(record, "RPC")
     if reply.word():
         if reply.word() == _RPC_MISMATCH:
-            raise NotTold(f"{name} speaks another version of RPC than 2", "correct the monitor's port", tells=True)
+            raise NotTold(f"{name} does not support RPC version 2", "correct the monitor's port", tells=True)
         raise NotTold(f"{name} refuses the monitor's credentials", "allow sec=sys from unprivileged ports", tells=True)
     reply.word()
     reply.opaque()  # the verifier
@@ -68,7 +68,7 @@ def called(
 
 
 def _check_accepted(reply: Reply, name: str, version: int) -> None:
-    """A server that objects to the call itself is alive, and no restart would change its mind."""
+    """Raise unless the call succeeded. A server that rejects the call itself is alive, and a restart would not help."""
     status = reply.word()
     if status == _PROG_UNAVAIL:
         raise NotServed(f"{name} is not served at its port")
@@ -89,13 +89,13 @@ def _check_accepted(reply: Reply, name: str, version: int) -> None:
         )
 
 
-def _record(talk: Talk) -> bytes:
+def _record(conn: Talk) -> bytes:
     record = b""
     last = 0
     while not last:
-        head = talk.exactly(4)
+        head = conn.exactly(4)
         last, length = divmod(int.from_bytes(head, "big"), _LAST_FRAGMENT)
         if not 0 < length <= MOST_BYTES - len(record):
-            raise foreign(head + talk.rest(), "RPC")
-        record += talk.exactly(length)
+            raise foreign(head + conn.rest(), "RPC")
+        record += conn.exactly(length)
     return record

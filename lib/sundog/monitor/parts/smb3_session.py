@@ -1,7 +1,7 @@
-"""An SMB session by smbprotocol: dialects 2.0.2 to 3.1.1, signed or encrypted. It needs `cryptography`.
+"""An SMB session through smbprotocol: dialects 2.0.2 to 3.1.1, signed or encrypted. It requires `cryptography`.
 
-The library has its own socket and a thread that reads it. Here it speaks through a Talk in the caller's thread, and so
-keeps the monitor's limits of time and bytes, and can start inside a zone.
+The library normally has its own socket and reader thread. Here it uses a `Talk` in the caller's thread, so that it
+keeps to the monitor's time and size limits and can connect from inside a zone.
 """
 
 import uuid
@@ -43,31 +43,31 @@ _SHARED_WITH_ALL = ShareAccess.FILE_SHARE_READ | ShareAccess.FILE_SHARE_WRITE | 
 
 
 class TalkTransport:
-    """Takes the place of smbprotocol's Tcp. `recv` gives the message that `fetch` has read, and then the end."""
+    """Replaces smbprotocol's Tcp class. `recv` returns the message that `fetch` has read, and then end of file."""
 
     connected = True
 
-    def __init__(self, talk: Talk) -> None:
-        self._talk = talk
+    def __init__(self, conn: Talk) -> None:
+        self._conn = conn
         self._message = b""
 
     def connect(self) -> None:
-        """The Talk is connected already."""
+        """Do nothing: the connection is already open."""
 
     def close(self) -> None:
-        """The Talk's owner closes it."""
+        """Do nothing: the owner of the connection closes it."""
 
     def send(self, request: Any) -> None:
-        message = request if isinstance(request, bytes) else request.pack()  # an encrypted one is a structure
-        self._talk.send(len(message).to_bytes(4, "big") + message)
+        message = request if isinstance(request, bytes) else request.pack()  # an encrypted request is a structure
+        self._conn.send(len(message).to_bytes(4, "big") + message)
 
     def fetch(self) -> None:
-        self._talk.heard = False  # a file operation may hang though the login was answered
-        head = self._talk.exactly(4)
+        self._conn.heard = False  # a file operation may hang though the login was answered
+        head = self._conn.exactly(4)
         length = int.from_bytes(head, "big")
         if not 0 < length <= MOST_BYTES:
-            raise foreign(head + self._talk.rest(), "SMB")
-        self._message = self._talk.exactly(length)
+            raise foreign(head + self._conn.rest(), "SMB")
+        self._message = self._conn.exactly(length)
 
     def recv(self, timeout: float) -> bytes:
         message = self._message
@@ -76,11 +76,11 @@ class TalkTransport:
 
 
 class TalkConnection(Connection):  # type: ignore[misc]
-    """Has one request outstanding at a time, and reads its reply in `receive`."""
+    """A connection with one outstanding request at a time, whose reply is read in `receive`."""
 
-    def __init__(self, talk: Talk) -> None:
-        self._transport = TalkTransport(talk)
-        super().__init__(uuid.uuid4(), str(talk.host), require_signing=False)
+    def __init__(self, conn: Talk) -> None:
+        self._transport = TalkTransport(conn)
+        super().__init__(uuid.uuid4(), str(conn.host), require_signing=False)
 
     @property
     def transport(self) -> TalkTransport:
@@ -88,10 +88,10 @@ class TalkConnection(Connection):  # type: ignore[misc]
 
     @transport.setter
     def transport(self, _: object) -> None:
-        """The library's own transport is never connected."""
+        """Ignore the library's own transport, which is never connected."""
 
     def _process_message_thread(self) -> None:
-        """The library's thread ends at once."""
+        """Do nothing, so that the library's reader thread ends at once."""
 
     def receive(self, request: Any, *_: Any, **__: Any) -> Any:
         while request.response is None or request.response["status"].get_value() == NtStatus.STATUS_PENDING:
@@ -102,15 +102,15 @@ class TalkConnection(Connection):  # type: ignore[misc]
 
 
 class Smb3Session:
-    """Methods raise NotServed, NotTold or LibraryError."""
+    """A session whose methods raise `NotServed`, `NotTold` or `LibraryError`."""
 
-    def __init__(self, talk: Talk, user: str, password: str) -> None:
-        self._connection = TalkConnection(talk)
+    def __init__(self, conn: Talk, user: str, password: str) -> None:
+        self._connection = TalkConnection(conn)
         self._user = user
         self._password = password
 
     def login(self) -> None:
-        # With a hash in place of the password the library cannot try Kerberos, whose waits have no limit.
+        # With a hash instead of the password, the library cannot try Kerberos, which has no timeout.
         credential = NTLMHash(self._user, nt_hash=md4(self._password.encode("utf-16-le")).hex())
         with _library_errors():
             try:
@@ -123,7 +123,7 @@ class Smb3Session:
                 ) from None
             except NotServed as error:
                 raise HungUpOnLogin(error.what) from None
-        # SMB 3.1.1 wants a signed tree connect even where signing is optional. A guest has no key.
+        # SMB 3.1.1 requires a signed tree connect even if signing is optional. A guest has no signing key.
         self._session.signing_required = bool(self._session.signing_key) and not self._session.encrypt_data
 
     def read_share(self, share: str) -> None:
@@ -139,7 +139,7 @@ class Smb3Session:
                 ).close()
         except Missing as error:
             if self._password and not self._session.signing_key:
-                # A server may let a wrong password in as a guest, who lacks the user's own shares.
+                # A server may map a wrong password to the guest account, which lacks the user's own shares.
                 raise NotTold(f"{error.what} for a guest", LOGIN_REMEDY, tells=True) from None
             raise
 
@@ -182,5 +182,5 @@ def _library_errors() -> Iterator[None]:
         yield
     except (SundogError, LibraryError):
         raise
-    except Exception as error:  # noqa: BLE001 (it raises anything at strange bytes, or if OpenSSL lacks RC4)
+    except Exception as error:  # noqa: BLE001 (any error is possible on bad input, or without RC4)
         raise LibraryError(repr(error)) from None

@@ -1,4 +1,4 @@
-"""An SMB 2.0.2 session by pysmb, for hosts without `cryptography`. It speaks through a Talk, and keeps its limits."""
+"""An SMB 2.0.2 session through pysmb, for hosts without `cryptography`. It uses a `Talk`, and keeps to its limits."""
 
 import io
 from contextlib import contextmanager
@@ -14,10 +14,10 @@ from sundog.monitor.parts.verdicts import NotTold, foreign
 
 
 class Session(SMBConnection):  # type: ignore[misc]
-    def __init__(self, talk: Talk, user: str, password: str) -> None:
+    def __init__(self, conn: Talk, user: str, password: str) -> None:
         domain, _, name = user.rpartition("\\")
-        super().__init__(name, password, "sundog", str(talk.host), domain, is_direct_tcp=True)
-        self.sock = talk
+        super().__init__(name, password, "sundog", str(conn.host), domain, is_direct_tcp=True)
+        self.sock = conn
 
     def write(self, data: bytes) -> None:
         self.sock.send(data)
@@ -56,8 +56,8 @@ def _errors(what: str) -> Iterator[None]:
     except (OperationFailure, ProtocolError) as error:
         messages = error.smb_messages if isinstance(error, OperationFailure) else [error.smb_message]
         statuses = [getattr(message, "status", 0) for message in messages]
-        status = next((one for one in reversed(statuses) if isinstance(one, int) and one), 0)
+        status = next((code for code in reversed(statuses) if isinstance(code, int) and code), 0)
         remedy = "correct share and user; an encrypted share needs the Python package cryptography"
         raise error_for_status(status, what, remedy) from None
-    except Exception as error:  # noqa: BLE001 (pysmb raises anything at bytes of another protocol)
+    except Exception as error:  # noqa: BLE001 (pysmb may raise any error on another protocol's data)
         raise foreign(repr(error).encode(), "SMB") from None

@@ -1,4 +1,4 @@
-"""What the status of an SMB reply means for a health check (NTSTATUS: MS-ERREF, 2.3.1)."""
+"""Maps the status of an SMB reply to a check result (NTSTATUS: MS-ERREF, 2.3.1)."""
 
 from sundog.errors import SundogError
 from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold
@@ -19,10 +19,10 @@ PASSES = {
 MISSING = {
     0xC00000CC: "no such share",
     0xC00000C9: "the share was removed",
-    0xC0000034: "its folder does not exist",
-    0xC000003A: "its folder does not exist",
+    0xC0000034: "its directory does not exist",
+    0xC000003A: "its directory does not exist",
 }
-#: These, and any that is not listed, are for an operator to correct.
+#: These errors, and any that are not listed, are for an operator to correct.
 REFUSES = {
     0xC0000022: "access denied",
     0xC000007F: "no space left",
@@ -34,7 +34,7 @@ REFUSES = {
     0xC0000234: "the account is locked",
     0xC0000418: "NTLM is disabled, and the monitor cannot use Kerberos",
 }
-LOGIN_REFUSED = "it refuses the login"
+LOGIN_REFUSED = "the server refuses the login"
 LOGIN_REMEDY = "correct user and password_file, or unlock the account"
 
 
@@ -43,7 +43,7 @@ class LibraryError(Exception):
 
 
 class HungUpOnLogin(LibraryError):
-    """The server has closed the connection during the login. It may dislike only what this library offers."""
+    """The server closed the connection during the login. It may only be rejecting this library's options."""
 
 
 def describe_status(status: int) -> str:
@@ -51,12 +51,15 @@ def describe_status(status: int) -> str:
 
 
 def error_for_status(status: int, what: str, remedy: str) -> SundogError:
-    """Return the error for a file operation. `what` names it; `remedy` is for a refusal."""
+    """Return the error for a failed file operation.
+
+    `what` describes the operation, and `remedy` applies to a refusal.
+    """
     text = f"{what}: {describe_status(status)}"
     if status in FAILS:
         return NotServed(text)
     if status in MISSING:
-        return Missing(text, "correct share, or share the folder again")
+        return Missing(text, "correct share, or share the directory again")
     if status in PASSES:
         return NotTold(text)
     return NotTold(text, remedy, tells=True)

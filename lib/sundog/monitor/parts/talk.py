@@ -1,6 +1,7 @@
-"""Connect, say, expect: one conversation with a server, bounded in time and bytes, by TLS where that is wanted.
+"""The context of one health check, and its TCP, UDP and TLS connections, all limited in time and size.
 
-Nothing that a server sends is trusted: not its length, not its language, not that it ever ends. Durations are seconds.
+Nothing that a server sends is trusted: neither its length, nor its protocol, nor that it ever ends. Durations are
+seconds.
 """
 
 import io
@@ -20,7 +21,7 @@ LONGEST_LINE = 8192
 MOST_BYTES = 256 * 1024
 AGAIN_S = 1.0
 ENDS_SOON_S = 14 * 86400.0
-#: OpenSSL's reasons when a server speaks no TLS at all, and when it may want a name that it knows.
+#: OpenSSL's error reasons for a server that has no TLS at all, and for one that may require a known server name.
 _NO_TLS = ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE", "PACKET_LENGTH_TOO_LONG", "UNKNOWN_PROTOCOL")
 _UNKNOWN_NAME = "TLSV1_UNRECOGNIZED_NAME"
 _WANTS_NAME = (_UNKNOWN_NAME, "TLSV1_ALERT_INTERNAL_ERROR", "SSLV3_ALERT_HANDSHAKE_FAILURE")
@@ -28,7 +29,7 @@ _SNI_REMEDY = "it may need the site's name (SNI): set 'name' of an http monitor,
 
 
 class Call:
-    """The time that a monitor has for its question, and what it has noticed on the way. `zone`: from where it asks."""
+    """The deadline and the warnings of one check. `zone` is the zone from which the check runs, or ""."""
 
     def __init__(self, within_s: float, zone: str = "", clock: Callable[[], float] = time.monotonic) -> None:
         self.within_s = within_s
@@ -38,7 +39,7 @@ class Call:
         self._until = clock() + within_s
         self._warnings: list[str] = []
         self.reserve: Optional[Reserve] = None
-        self.verified = False  # the same question has had a good result
+        self.verified = False  # whether the same check has been good before
         self._heard_at = clock()
 
     @property
@@ -49,24 +50,28 @@ class Call:
         self._warnings.append(text)
 
     def left_s(self, where: str, heard: bool) -> float:
-        """Raises NotTold when it is over."""
+        """Return the remaining time. Raises `NotTold` if none is left."""
         left_s = self._until - self._clock()
         if left_s <= 0:
             raise self.late(where, heard)
         return left_s
 
     def progress(self) -> None:
-        """An answer has come, on any connection."""
+        """Record that data has arrived, on any connection."""
         self._heard_at = self._clock()
 
     def late(self, where: str, heard: bool) -> NotTold:
-        # A server whose earlier answers took most of the time is slow, not silent.
+        """Return the error for a timeout. `heard` is True if this connection has received data."""
+        # A server whose earlier replies used up most of the time is slow, not silent.
         heard = heard or self._heard_lately()
-        said = "has not answered to the end" if heard else "says nothing"
-        return NotTold(f"{where} {said} within {self.within_s:g} s", silent=not heard)
+        problem = "did not finish its response" if heard else "did not respond"
+        return NotTold(f"{where} {problem} within {self.within_s:g} s", silent=not heard)
 
     def unanswered(self, where: str, heard: bool) -> NotTold:
-        """As `late`, for a wait on the server itself."""
+        """Return the error for a timeout while waiting for the server itself.
+
+        It is `Stalled` if a reply broke off early.
+        """
         error = self.late(where, heard)
         return error if error.silent or self._heard_lately() else Stalled(error.what)
 
@@ -74,45 +79,46 @@ class Call:
         return self._until - self._heard_at < self.within_s / 2
 
     def to(self, host: str, port: int) -> "Talk":
+        """Open a TCP connection, or a Unix socket if `host` is a path."""
         return Talk(self, host, port)
 
     def run(self, argv: Sequence[str], user: str = "") -> Done:
-        """A command, in the zone if there is one; as long as the call may take. Raises SundogError."""
+        """Run a command for at most the remaining time, inside the zone if there is one. Raises SundogError."""
         if self.zone:
             left_s = self.left_s(argv[0], True)
-            done = run(inside.command(self.zone, user, argv, left_s), timeout_s=left_s, most=MOST_IN_ALL)
-            return inside.outcome(done, left_s)
+            result = run(inside.command(self.zone, user, argv, left_s), timeout_s=left_s, most=MOST_IN_ALL)
+            return inside.outcome(result, left_s)
         from sundog.solaris.user import run_as
 
         return run_as(_account(user), argv, timeout_s=self.left_s(argv[0], True))
 
     def here(self, argv: Sequence[str]) -> Done:
-        """One of the host's own commands, on the host. Raises SundogError."""
+        """Run a system command in the global zone. Raises SundogError."""
         return run(argv, timeout_s=self.left_s(argv[0], True), most=MOST_IN_ALL)
 
     def datagram(self, host: str, port: int, data: bytes, fits: Callable[[bytes], bool]) -> bytes:
-        """The first answer over UDP that fits. What is lost is sent again each second."""
+        """Send a UDP request and return the first reply that `fits` accepts. The request is resent every second."""
         if self.zone:
-            with Talk(self, host, port, "udp") as talk:
-                talk.send(data)
-                return talk.until(fits)
+            with Talk(self, host, port, "udp") as conn:
+                conn.send(data)
+                return conn.until(fits)
         family, _, _, _, address = _places(host, port)[0]
         where = named(host, port)
-        with socket.socket(family, socket.SOCK_DGRAM) as line:
+        with socket.socket(family, socket.SOCK_DGRAM) as sock:
             while True:
-                line.settimeout(min(AGAIN_S, self.left_s(where, False)))
+                sock.settimeout(min(AGAIN_S, self.left_s(where, False)))
                 try:
-                    line.connect(address)
-                    line.send(data)
+                    sock.connect(address)
+                    sock.send(data)
                     while True:
-                        answer = line.recv(65536)
+                        answer = sock.recv(65536)
                         if fits(answer):
                             return answer
-                        line.settimeout(min(AGAIN_S, self.left_s(where, False)))
+                        sock.settimeout(min(AGAIN_S, self.left_s(where, False)))
                 except socket.timeout:
                     continue
                 except ConnectionRefusedError:
-                    raise NotServed(f"nobody listens at {where}") from None
+                    raise NotServed(f"nothing is listening at {where}") from None
                 except OSError as error:
                     raise NotTold(f"{where} cannot be reached: {error.strerror}") from None
 
@@ -135,28 +141,28 @@ def named(host: str, port: int) -> str:
 
 
 def _places(host: str, port: int) -> list[Any]:
-    """As getaddrinfo gives them. A host that begins with a slash is a Unix socket. Raises NotTold."""
+    """Resolve a host into getaddrinfo entries. A host that begins with a slash is a Unix socket. Raises `NotTold`."""
     if host.startswith("/"):
         return [(socket.AF_UNIX, socket.SOCK_STREAM, 0, "", host)]
     try:
         return socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError) as error:
         raise NotTold(
-            f"{host} has no address: {getattr(error, 'strerror', None) or error}",
-            "ask by an address, so that no name server can hide the answer",
+            f"{host} cannot be resolved: {getattr(error, 'strerror', None) or error}",
+            "use an IP address, so that the check does not depend on DNS",
             tells=True,
         ) from None
 
 
 class Talk:
-    """A connection. Each method raises NotServed when the server hangs up, NotTold when it takes too long."""
+    """A connection to a server. Methods raise `NotServed` if the server closes it, and `NotTold` on a timeout."""
 
     def __init__(self, call: Call, host: str, port: int, kind: str = "tcp") -> None:
         self.call = call
         self.host = host
         self.where = named(host, port) + (f" in zone {call.zone}" if call.zone else "")
         self.heard = False
-        self._carrier = 0  # the process that brings us into a zone
+        self._carrier = 0  # the zlogin process, for a connection inside a zone
         self._read = b""
         self._received = 0
         if call.zone:
@@ -181,7 +187,7 @@ class Talk:
         return ":" in self.host or self._line.family == socket.AF_INET6
 
     def resume(self, call: Call) -> None:
-        """Go on under the limits of a later call."""
+        """Continue under the limits of a later check."""
         if call is not self.call:
             self.call = call
             self._received = 0
@@ -191,98 +197,99 @@ class Talk:
             self._line, self._carrier = inside.connect(self.call.zone, kind, host, port)
         except OSError as error:
             raise NotTold(f"zone {self.call.zone} cannot be entered: {error.strerror}") from None
-        said = b""
+        shell_output = b""
         try:
-            while not said.endswith(inside.OPEN + b"\n") and len(said) < LONGEST_LINE:
+            while not shell_output.endswith(inside.OPEN + b"\n") and len(shell_output) < LONGEST_LINE:
                 more = b""
-                for _ in range(2):  # what it has not read of ours hides, once, what it says
+                for _ in range(2):  # if the shell left input unread, one reset precedes its output
                     with suppress(NotServed):
                         more = self.receive(1)
                         break
                 if not more:
                     break
-                said += more
+                shell_output += more
         except BaseException:
             self.close()
             raise
-        self.heard = False  # not from the server yet
-        if not said.endswith(inside.OPEN + b"\n"):
+        self.heard = False  # the server itself has sent nothing yet
+        if not shell_output.endswith(inside.OPEN + b"\n"):
             self.close()
-            if b"refused" in said:
-                raise NotServed(f"nobody listens at {self.where}")
-            raise NotTold(f"{self.where} cannot be reached: {shown(said)}")
+            if b"refused" in shell_output:
+                raise NotServed(f"nothing is listening at {self.where}")
+            raise NotTold(f"{self.where} cannot be reached: {shown(shell_output)}")
 
     def _connected(self, host: str, port: int) -> socket.socket:
         refused = False
-        trouble = ""
+        reason = ""
         for family, kind, protocol, _, address in _places(host, port):
-            line = socket.socket(family, kind, protocol)
+            sock = socket.socket(family, kind, protocol)
             try:
-                line.settimeout(self.call.left_s(self.where, False))
-                line.connect(address)
-                return line
+                sock.settimeout(self.call.left_s(self.where, False))
+                sock.connect(address)
+                return sock
             except OSError as error:
-                line.close()
+                sock.close()
                 if isinstance(error, socket.timeout):
                     raise self.call.late(self.where, False) from None
                 refused = refused or isinstance(error, (ConnectionError, FileNotFoundError))
-                trouble = error.strerror or str(error)
+                reason = error.strerror or str(error)
             except BaseException:
-                line.close()
+                sock.close()
                 raise
         if refused:
-            raise NotServed(f"nobody listens at {self.where}")
-        raise NotTold(f"{self.where} cannot be reached: {trouble}")
+            raise NotServed(f"nothing is listening at {self.where}")
+        raise NotTold(f"{self.where} cannot be reached: {reason}")
 
-    # ---- say
+    # ---- sending
 
     def say(self, text: str) -> None:
-        """One line. What it holds is never told."""
+        """Send one line. The text may be a password, so it never appears in a message."""
         if "\n" in text or "\r" in text or "\0" in text:
-            raise NotTold("a line break in what is to be said", "look at the end of the password's file", tells=True)
+            raise NotTold("the text to send contains a line break", "check the end of the password file", tells=True)
         self.send(text.encode() + b"\r\n")
 
     def send(self, data: bytes) -> None:
         self._timed(lambda: self._line.sendall(data))
 
-    # ---- expect
+    # ---- receiving
 
     def line(self, language: str = "lines of text") -> bytes:
-        """The next line, without its end."""
+        """Return the next line without its line ending."""
         while b"\n" not in self._read:
             if len(self._read) > LONGEST_LINE:
                 raise foreign(self._read, language)
-            self._more(f"half a line: {shown(self._read)}" if self._read else "")
+            self._more(f"a partial line: {shown(self._read)}" if self._read else "")
         line, _, self._read = self._read.partition(b"\n")
         return line.rstrip(b"\r")
 
     def exactly(self, count: int, most: int = MOST_BYTES) -> bytes:
+        """Return the next `count` bytes, waiting for at most `most` of them."""
         while len(self._read) < min(count, most):
-            self._more("half an answer")
+            self._more("a partial response")
         data = self._read[:count]
         self._read = self._read[count:]
         return data
 
     def rest(self) -> bytes:
-        """What has come and was not asked for yet."""
+        """Return the buffered data that has not been consumed."""
         return self._read
 
     def until(self, fits: Callable[[bytes], bool]) -> bytes:
-        """What it says, as soon as that fits."""
+        """Read until `fits` accepts the buffered data, and return that data."""
         while not fits(self._read):
             if len(self._read) > MOST_BYTES:
-                raise NotTold(f"what is expected is not in the first {MOST_BYTES >> 10} KiB", tells=True)
+                raise NotTold(f"the expected text is not in the first {MOST_BYTES >> 10} KiB", tells=True)
             self._more(f"only {shown(self._read)}" if self._read else "")
         return self._read
 
     def _more(self, so_far: str) -> None:
         data = self.receive(65536)
         if not data:
-            raise NotServed(f"{self.where} hangs up after {so_far or 'saying nothing'}")
+            raise NotServed(f"{self.where} closed the connection after {so_far or 'sending nothing'}")
         self._read += data
 
     def some(self, most: int) -> bytes:
-        """What has been looked at already, else what comes next."""
+        """Return buffered data if there is any, else the next data from the socket."""
         if not self._read:
             return self.receive(most)
         data = self._read[:most]
@@ -290,29 +297,32 @@ class Talk:
         return data
 
     def receive(self, most: int) -> bytes:
-        """What comes next; b"" when it has hung up."""
+        """Return the next data from the socket, or b"" if the server has closed the connection."""
         data: bytes = self._timed(lambda: self._line.recv(most))
-        self.heard, self._received = self.heard or bool(data), self._received + len(data)
+        self.heard = self.heard or bool(data)
+        self._received += len(data)
         self.call.progress()
         if self._received > MOST_IN_ALL:
-            raise NotTold(f"{self.where} has sent more than {MOST_IN_ALL >> 20} MiB, and goes on", tells=True)
+            raise NotTold(
+                f"{self.where} sent more than {MOST_IN_ALL >> 20} MiB without ending its response", tells=True
+            )
         return data
 
     def _timed(self, act: Callable[[], Optional[bytes]]) -> bytes:
         try:
             self._line.settimeout(self.call.left_s(self.where, self.heard))
             return act() or b""
-        except (socket.timeout, NotTold):  # a driver's goodbye after a time-out must give the same verdict
+        except (socket.timeout, NotTold):  # a driver's logout after a timeout must give the same result
             raise self.call.unanswered(self.where, self.heard) from None
         except OSError as error:
             # TLS 1.3 refuses a client only after the handshake.
             if "CERTIFICATE" in str(getattr(error, "reason", "")):
                 raise NotTold(
-                    f"{self.where} wants a client certificate", "ask a port that needs none", tells=True
+                    f"{self.where} requires a client certificate", "check a port that requires none", tells=True
                 ) from None
-            raise NotServed(f"{self.where} breaks the connection off: {error.strerror or error}") from None
+            raise NotServed(f"{self.where} aborted the connection: {error.strerror or error}") from None
 
-    # ---- as a socket, for drivers and http.client
+    # ---- the socket interface, for drivers and http.client
 
     def makefile(self, mode: str = "rb", **_: object) -> Any:
         return File(self) if "w" in mode else io.BufferedReader(Raw(self))
@@ -324,18 +334,21 @@ class Talk:
         self.send(data)
 
     def settimeout(self, _: object) -> None:
-        """The call has its own time."""
+        """Do nothing: the check's own deadline applies."""
 
     # ---- TLS
 
     def encrypt(self, certificate: str, name: str = "") -> None:
-        """Go on by TLS. `certificate`: "any", or "trusted": as this host's clients do, for `name`. Raises Untrusted."""
+        """Switch to TLS. Raises `Untrusted`.
+
+        `certificate` is "any", or "trusted" to verify the certificate for `name` as this host's clients do.
+        """
         import ssl
 
         context = _context(certificate == "trusted" and not self.call.trusts)
         self._line.settimeout(self.call.left_s(self.where, self.heard))
         try:
-            line = context.wrap_socket(self._line, server_hostname=name or self.host)
+            sock = context.wrap_socket(self._line, server_hostname=name or self.host)
         except socket.timeout:
             raise self.call.unanswered(self.where, self.heard) from None
         except ssl.SSLCertVerificationError as error:
@@ -346,29 +359,33 @@ class Talk:
                 isinstance(error, (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError))
                 or error.reason == "UNEXPECTED_EOF_WHILE_READING"
             ):
-                raise NotServed(f"{self.where} hangs up instead of TLS") from None
-            said = (error.reason or str(error)).replace("_", " ").lower()
+                raise NotServed(f"{self.where} closed the connection during the TLS handshake") from None
+            reason = (error.reason or str(error)).replace("_", " ").lower()
             if context.verify_mode != ssl.CERT_NONE and error.reason not in (*_NO_TLS, _UNKNOWN_NAME):
-                raise Untrusted(f"{self.where} offers no TLS that current clients accept: {said}") from None
-            remedy = _SNI_REMEDY if error.reason in _WANTS_NAME else "is that the port for TLS?"
-            raise NotTold(f"{self.where} does not agree on TLS: {said}", remedy, tells=True) from None
+                raise Untrusted(f"{self.where} offers no TLS that current clients accept: {reason}") from None
+            remedy = _SNI_REMEDY if error.reason in _WANTS_NAME else "check that this is the TLS port"
+            raise NotTold(f"TLS handshake with {self.where} failed: {reason}", remedy, tells=True) from None
         except OSError as error:
-            raise NotServed(f"{self.where} hangs up instead of TLS: {error.strerror or error}") from None
-        # what came before may be anybody's
-        self._line = line
+            raise NotServed(
+                f"{self.where} closed the connection during the TLS handshake: {error.strerror or error}"
+            ) from None
+        # Discard data that arrived before the handshake, because it is not authenticated.
+        self._line = sock
         self.heard = True
         self._read = b""
         from sundog.monitor.parts.certificate import end_of
 
-        ends_at = end_of(line.getpeercert(True) or b"")
-        if ends_at is not None and ends_at - time.time() < ENDS_SOON_S:
-            on = time.strftime("%Y-%m-%d", time.gmtime(ends_at))
-            self.call.warn(f"the certificate of {self.where} {'ended' if ends_at < time.time() else 'ends'} on {on}")
+        expires_at = end_of(sock.getpeercert(True) or b"")
+        if expires_at is not None and expires_at - time.time() < ENDS_SOON_S:
+            date = time.strftime("%Y-%m-%d", time.gmtime(expires_at))
+            self.call.warn(
+                f"the certificate of {self.where} {'expired' if expires_at < time.time() else 'expires'} on {date}"
+            )
 
 
 @lru_cache(maxsize=None)
 def _context(checks: bool) -> Any:
-    """Made once: it reads all certificates that this host trusts."""
+    """Return the TLS context. It is cached, because creating it loads all certificates that this host trusts."""
     import ssl
 
     if checks:
@@ -377,4 +394,4 @@ def _context(checks: bool) -> Any:
         return context
     from sundog.link import pinned
 
-    return pinned.context()  # any certificate, and TLS as old as this host's OpenSSL speaks
+    return pinned.context()  # any certificate, and every TLS version that this host's OpenSSL supports

@@ -1,4 +1,4 @@
-"""What a conversation with a server may come to besides a good answer, and how its words are quoted."""
+"""The errors with which a monitor reports a bad or unknown result, and the quoting of server output in messages."""
 
 from typing import Union
 
@@ -10,11 +10,15 @@ _LONGEST_READ = 4096
 
 
 class NotServed(SundogError):
-    """The server says no, or is not there."""
+    """The server reports a failure or is not running. The result is bad."""
 
 
 class NotTold(SundogError):
-    """Whether it serves is not known. `silent`: it has not said one byte; `tells`: an operator has to correct this."""
+    """The check gave no evidence of health or failure. The result is unknown.
+
+    `silent` is True if the server sent no byte at all. `tells` is True if an operator must correct the problem, which
+    is then also reported as a warning.
+    """
 
     def __init__(self, what: str, remedy: str = "", silent: bool = False, tells: bool = False) -> None:
         super().__init__(what, remedy)
@@ -23,26 +27,28 @@ class NotTold(SundogError):
 
 
 class Missing(NotTold):
-    """The server lacks the page, share, entry or table. That is bad if the same question has been good before."""
+    """The server lacks the page, share, entry or table. The result is bad if the same check has been good before."""
 
     def __init__(self, what: str, remedy: str = "") -> None:
         super().__init__(what, remedy, tells=True)
 
 
 class Stalled(NotTold):
-    """It has begun to answer and then stood still: a hang, or heavy load."""
+    """The server began to respond and then stopped, because it hangs or is under heavy load."""
 
 
 class Untrusted(SundogError):
-    """Its certificate is not what a client trusts."""
+    """Clients would not trust the server's certificate."""
 
 
-def shown(said: Union[bytes, str]) -> str:
-    """What a server has said, as a message may quote it."""
-    start = said[:_LONGEST_READ]
+def shown(received: Union[bytes, str]) -> str:
+    """Return server output quoted for a message: printable, shortened, and with secrets masked."""
+    start = received[:_LONGEST_READ]
     text = start.decode("utf-8", "replace") if isinstance(start, bytes) else start
     return f"'{shorten(masked(printable(text).strip()), LONGEST_QUOTE)}'"
 
 
-def foreign(said: bytes, language: str) -> NotTold:
-    return NotTold(f"it does not speak {language}: it says {shown(said)}", "correct the monitor's port", tells=True)
+def foreign(received: bytes, protocol: str) -> NotTold:
+    return NotTold(
+        f"the server does not speak {protocol}: it sent {shown(received)}", "correct the monitor's port", tells=True
+    )

@@ -1,69 +1,75 @@
-"""The kinds of word that monitors are configured with."""
+"""The value types of monitor keys in cluster.yaml. Alert types use some of them too."""
 
 from sundog.config.fields import DIGITS, LETTERS, AbsPath, Field, Word, strangers
 
 
 class Host(Field):
-    """Whom a monitor asks. By an address no name server can hide the answer."""
+    """The server to check. With an IP address, the check does not depend on DNS."""
 
-    kind = "an address or a host's name"
+    kind = "an address or a host name"
     example = "10.0.0.100 or www.example.com"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if ":" not in text:
-            return strangers(text, "-_.") or ("" if text and text[0] in LETTERS | DIGITS else "it begins with a sign")
+            return strangers(text, "-_.") or (
+                "" if text and text[0] in LETTERS | DIGITS else "it does not begin with a letter or digit"
+            )
         import ipaddress
 
         try:
             ipaddress.ip_address(text)
         except ValueError:
-            return "it has a port, or is no IPv6 address"
+            return "it has a port, or is not an IPv6 address"
         return ""
 
 
 class Port(Field):
-    """A port of TCP or UDP."""
+    """A TCP or UDP port."""
 
     kind = "a port"
     example = "8080; from 1 to 65535"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "" if text and set(text) <= DIGITS and len(text) < 6 and 0 < int(text) < 65536 else "it is out of bounds"
+        return "" if text and set(text) <= DIGITS and len(text) < 6 and 0 < int(text) < 65536 else "it is out of range"
 
 
 class Status(Field):
-    """What an HTTP server answers first."""
+    """An HTTP status code."""
 
     kind = "an HTTP status"
     example = "200"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "" if len(text) == 3 and set(text) <= DIGITS and text[0] in "12345" else "it has not three digits"
+        return (
+            ""
+            if len(text) == 3 and set(text) <= DIGITS and text[0] in "12345"
+            else "it is not a three-digit code from 100 to 599"
+        )
 
 
 class Pattern(Field):
-    """A text to be found, in order: no regular expression, which can take for ever."""
+    """Text to search for, in which `*` matches anything. A regular expression could take unbounded time."""
 
-    kind = "a text to be found"
-    example = "'Welcome * to the shop', where * is anything"
+    kind = "a text pattern"
+    example = "'Welcome * to the shop', where * matches anything"
 
-    def fits(self, said: bytes) -> bool:
+    def fits(self, data: bytes) -> bool:
         at = 0
         for part in self.encode().split(b"*"):
-            found = said.find(part, at)
-            if found < 0:
+            position = data.find(part, at)
+            if position < 0:
                 return False
-            at = found + len(part)
+            at = position + len(part)
         return True
 
 
 class Url(Field):
-    """A page to ask for."""
+    """An HTTP or HTTPS URL."""
 
-    kind = "the address of a page"
+    kind = "a URL"
     example = "http://10.0.0.100/ or https://10.0.0.100:8443/health"
 
     @classmethod
@@ -78,45 +84,45 @@ class Url(Field):
         if parts.scheme not in ("http", "https") or not parts.hostname:
             return "it does not begin with http://HOST or https://HOST"
         if "@" in parts.netloc:
-            return "it holds a user: write user and password_file"
+            return "it contains a user name: use the keys user and password_file"
         if port == 0 or not text.isascii() or any(c <= " " for c in text):
-            return "it has a blank, a letter that is not ASCII, or port 0: write %20 and the like"
+            return "it has a space, a non-ASCII character, or port 0: use percent-encoding, such as %20"
         return Host.objection(parts.hostname)
 
 
 class Certificate(Word):
-    """What is asked of a server's certificate; what is wrong is a warning."""
+    """The requirement on a server's certificate. A certificate that fails it causes only a warning."""
 
     allowed = ("any", "trusted")
 
 
 class Tls(Word):
-    """When a conversation goes on by TLS."""
+    """When a connection switches to TLS."""
 
     allowed = ("direct", "starttls")
 
 
 class Level(Word):
-    """How deep a database is asked."""
+    """The depth of a database check."""
 
     allowed = ("connect", "read", "write")
 
 
 class FileLevel(Word):
-    """What is done in a share."""
+    """The depth of a check on a share."""
 
     allowed = ("read", "write")
 
 
 class Secret(AbsPath):
-    """A file that only its owner can read."""
+    """The path of a password file, which only its owner may read."""
 
-    kind = "the path of a file with a password"
+    kind = "the path of a password file"
     example = "/etc/sundog/monitor-password"
 
 
 class User(Field):
-    """Who runs a command."""
+    """The user that runs a command."""
 
     kind = "the name of a user"
     example = "app"
@@ -127,11 +133,11 @@ class User(Field):
 
 
 class Count(Field):
-    """So many."""
+    """A non-negative whole number."""
 
     kind = "a number"
     example = "2"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "" if text and set(text) <= DIGITS and len(text) < 7 else "it is no whole number, or too large"
+        return "" if text and set(text) <= DIGITS and len(text) < 7 else "it is not a whole number, or is too large"

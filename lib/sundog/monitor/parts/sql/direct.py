@@ -1,4 +1,4 @@
-"""A database whose pure Python driver speaks through a Talk, and so keeps its limits of time and bytes."""
+"""Base class for databases with a pure Python driver, which uses a `Talk` and so keeps to its time and size limits."""
 
 from abc import abstractmethod
 from contextlib import contextmanager, suppress
@@ -14,40 +14,40 @@ LOGOUT_S = 1.0
 class Direct(Database):
     @abstractmethod
     def connect(self, talk: Talk, password: str) -> Any:
-        """The driver's connection, logged in."""
+        """Log in and return the driver's connection."""
 
     @abstractmethod
     def execute(self, connection: Any, call: Call, statement: str) -> Rows:
-        """`run`, with the driver's own errors."""
+        """Run one statement as `run` does, but raise the driver's own errors."""
 
     @abstractmethod
     def meaning(self, error: Exception) -> SundogError:
-        """What an error of the driver means."""
+        """Convert an error of the driver into a check error."""
 
     def login(self, call: Call, password: str) -> None:
-        talk = call.to(self.p.socket or self.p.host, int(self.p.port))
+        transport = call.to(self.params.socket or self.params.host, int(self.params.port))
         try:
             with self._errors():
-                connection = self.connect(talk, password)
+                connection = self.connect(transport, password)
         except BaseException:
-            talk.close()
+            transport.close()
             raise
         self.close()
-        self._talk = talk
+        self._transport = transport
         self._connection = connection
 
     def run(self, call: Call, statement: str) -> Rows:
-        self._talk.resume(call)
+        self._transport.resume(call)
         with self._errors():
             return self.execute(self._connection, call, statement)
 
     def close(self) -> None:
         if self.is_open:
             self.is_open = False
-            self._talk.resume(Call(LOGOUT_S))
+            self._transport.resume(Call(LOGOUT_S))
             with suppress(SundogError), self._errors():
                 self._connection.close()
-            self._talk.close()
+            self._transport.close()
 
     @contextmanager
     def _errors(self) -> Iterator[None]:
@@ -55,5 +55,5 @@ class Direct(Database):
             yield
         except SundogError:
             raise
-        except Exception as error:  # noqa: BLE001 (a driver raises anything at bytes of another protocol)
+        except Exception as error:  # noqa: BLE001 (a driver may raise any error on another protocol's data)
             raise self.meaning(error) from None

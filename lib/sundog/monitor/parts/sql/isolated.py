@@ -1,6 +1,6 @@
-"""A database whose driver has compiled code. It runs in a process of its own, which may hang or crash alone.
+"""Base class for databases with a compiled driver, which runs in a child process so that a hang or crash is contained.
 
-Requests and replies are lines of JSON on a socket pair, so no password stands in argv or the environment.
+Requests and replies are JSON lines on a socket pair, so no password appears in argv or the environment.
 """
 
 import os
@@ -26,12 +26,12 @@ class Isolated(Database):
     #: The monitor type whose `Driver` the process runs.
     TYPE: str
     _line: Optional[socket.socket] = None
-    #: The database's name for itself, known after a login.
+    #: The product name that the database reports, known after a login.
     product = ""
 
     @abstractmethod
     def environment(self) -> dict[str, str]:
-        """Variables that the driver needs."""
+        """Return the environment variables that the driver needs."""
 
     def login(self, call: Call, password: str) -> None:
         if self._line is None:
@@ -60,25 +60,25 @@ class Isolated(Database):
                 ours.close()
                 raise NotTold(f"the driver's process cannot be started: {error.strerror}") from None
         self._line = ours
-        params = {name: text_of(value) for name, value in self.p._asdict().items() if value is not None}
+        params = {name: text_of(value) for name, value in self.params._asdict().items() if value is not None}
         self._ask(call, "the driver", {"type": self.TYPE, "params": params, "zone": call.zone, "zlogin": inside.ZLOGIN})
 
-    def _ask(self, call: Call, who: str, request: dict[str, Any], heard: bool = True) -> Any:
+    def _ask(self, call: Call, subject: str, request: dict[str, Any], heard: bool = True) -> Any:
         import json
 
         assert self._line is not None
-        self._line.settimeout(call.left_s(who, True))
+        self._line.settimeout(call.left_s(subject, True))
         try:
             self._line.sendall(json.dumps({**request, "within_s": limit_s(call)}).encode() + b"\n")
             with self._line.makefile("rb") as replies:
                 reply = json.loads(replies.readline(MOST_IN_ALL))
         except socket.timeout:
             self.close()
-            raise (call.unanswered if "statement" in request else call.late)(who, heard) from None
+            raise (call.unanswered if "statement" in request else call.late)(subject, heard) from None
         except (OSError, ValueError):
             self.close()
             raise NotTold(
-                "the driver's process has ended without an answer", "check the driver's installation", tells=True
+                "the driver's process exited without a reply", "check the driver's installation", tells=True
             ) from None
         call.progress()
         if "refused" in reply:

@@ -1,7 +1,7 @@
-"""One look at a database: log in, read, write, check replication. Each type supplies a Database with its own SQL.
+"""The steps of a database check: log in, read, write and check replication. Each type supplies its own SQL.
 
-Every look logs in anew, as an open connection still answers when the listener hangs. The new connection replaces the
-reserved one, which is queried only while the server has no free connection.
+Every check logs in again, because an open connection still answers when the listener hangs. The new connection replaces
+the reserved one, which is queried only while the server has no free connection.
 """
 
 from abc import ABC, abstractmethod
@@ -22,7 +22,7 @@ _HIDDEN_TABLE = "ORA-00942"
 
 class Cause(Enum):
     FULL = auto()  # no free connection
-    PASSING = auto()  # starting up, shutting down, locked, out of time
+    PASSING = auto()  # transient: starting up, shutting down, locked or timed out
     NO_RIGHT = auto()
     READ_ONLY = auto()
     NO_TABLE = auto()
@@ -40,30 +40,36 @@ class Refused(SundogError):
         self.cause = cause
 
     def verdict(self) -> SundogError:
+        """Return the error that determines the check result."""
         if self.cause in (Cause.FULL, Cause.PASSING):
-            return NotTold(f"it says {self.what}")
+            return NotTold(f"the database reports {self.what}")
         if self.cause is Cause.FAILURE:
-            return NotServed(f"it fails: {self.what}")
+            return NotServed(f"database failure: {self.what}")
         if self.cause in (Cause.NO_TABLE, Cause.NO_DATABASE) and _HIDDEN_TABLE not in self.what:
-            return Missing(f"it refuses: {self.what}", "correct the monitor, or restore the data")
-        return NotTold(f"it refuses: {self.what}", "correct the monitor, or what its user may do", tells=True)
+            return Missing(f"the database refuses: {self.what}", "correct the monitor, or restore the data")
+        return NotTold(
+            f"the database refuses: {self.what}", "correct the monitor, or its user's privileges", tells=True
+        )
 
 
 class Replica(NamedTuple):
-    """`name` is empty for the server that was asked. `lag_s` None: it is not connected."""
+    """The state of one replica.
+
+    `name` is empty for the checked server itself. `lag_s` is None if it is not connected.
+    """
 
     name: str
     lag_s: Optional[float]
 
 
 class Database(ABC):
-    """At most one open connection. Methods raise Refused, NotTold or NotServed."""
+    """A database client with at most one open connection. Methods raise `Refused`, `NotTold` or `NotServed`."""
 
-    #: Creates the table `sundog_monitor`.
+    #: The statement that creates the table `sundog_monitor`.
     CREATE: str
 
-    def __init__(self, p: Any) -> None:
-        self.p = p
+    def __init__(self, params: Any) -> None:
+        self.params = params
         self.is_open = False
 
     @abstractmethod
@@ -76,7 +82,7 @@ class Database(ABC):
 
     @abstractmethod
     def read(self, call: Call) -> None:
-        """Read from `p.table`, or from the catalogue."""
+        """Read from the configured table, or from the catalogue."""
 
     @abstractmethod
     def write(self, call: Call) -> None:
@@ -84,24 +90,25 @@ class Database(ABC):
 
     @abstractmethod
     def replicas(self, call: Call) -> Iterator[Replica]:
-        """The replicas of this server, and the server itself if it is one."""
+        """Yield the replicas of this server, and the server itself if it is a replica."""
 
     @abstractmethod
     def close(self) -> None:
-        """Never raises, and does not wait for a server that hangs."""
+        """Close the connection. This never raises, and does not wait for a hung server."""
 
 
 def limit_s(call: Call) -> float:
-    """The server gives up before the monitor does, so that no statement outlives its look."""
+    """Return a statement timeout just below the monitor's, so that no statement outlives its check."""
     return max(0.9 * call.left_s("the database", True), 0.001)
 
 
-def ask_database(kind: type[Database], p: Any, call: Call) -> str:
-    # The password comes first: MySQL locks out a host that often leaves without a login.
-    password = password_of(p.password_file) if p.password_file else ""
-    reserve = call.reserve if p.connection == "keep" else None
-    key = (kind, p, call.zone)
-    database: Database = (reserve and reserve.take(key)) or kind(p)
+def ask_database(kind: type[Database], params: Any, call: Call) -> str:
+    """Run one check and return its summary. A connection that is still usable is kept for the next check."""
+    # Read the password first: MySQL blocks a host that often disconnects without logging in.
+    password = password_of(params.password_file) if params.password_file else ""
+    reserve = call.reserve if params.connection == "keep" else None
+    key = (kind, params, call.zone)
+    database: Database = (reserve and reserve.take(key)) or kind(params)
     usable = False
     try:
         try:
@@ -110,12 +117,12 @@ def ask_database(kind: type[Database], p: Any, call: Call) -> str:
             usable = database.is_open  # a server with slow logins may soon have no free connection
             raise
         try:
-            said = _by_reserve(database, call, full) if full else _query(database, call)
+            summary = _by_reserve(database, call, full) if full else _query(database, call)
         except Refused as error:
             usable = error.cause is not Cause.FAILURE
             raise
         usable = True
-        return said
+        return summary
     except Refused as error:
         raise error.verdict() from None
     finally:
@@ -126,7 +133,7 @@ def ask_database(kind: type[Database], p: Any, call: Call) -> str:
 
 
 def _login(database: Database, call: Call, password: str) -> Optional[Refused]:
-    """The refusal, if no connection is free and the reserved one has to serve."""
+    """Log in. Return the refusal if the server has no free connection and the reserved one must be used."""
     try:
         database.login(call, password)
     except Refused as error:
@@ -138,25 +145,25 @@ def _login(database: Database, call: Call, password: str) -> Optional[Refused]:
 
 
 def _by_reserve(database: Database, call: Call, full: Refused) -> str:
-    call.warn(f"it has no free connection: {full.what}")
-    if database.p.level == "connect":
+    call.warn(f"the database has no free connection: {full.what}")
+    if database.params.level == "connect":
         raise full
     try:
-        return _query(database, call) + ", by the reserved connection"
+        return _query(database, call) + " on the reserved connection"
     except (NotServed, Refused) as error:
         if isinstance(error, Refused) and error.cause is not Cause.FAILURE:
             raise
-        # A server may end an idle connection; that is no failure.
-        raise NotTold(f"it says {full.what}, and the reserved connection fails: {error.what}") from None
+        # A server may close an idle connection, which is not a failure.
+        raise NotTold(f"the database reports {full.what}, and the reserved connection fails: {error.what}") from None
 
 
 def _query(database: Database, call: Call) -> str:
-    p = database.p
-    if p.level == "connect":
-        return f"it lets {p.user or 'the monitor'} in"
+    params = database.params
+    if params.level == "connect":
+        return f"login as {params.user or 'the monitor'} succeeded"
     database.read(call)
     _check_replicas(database, call)
-    return "it reads and writes" if p.level == "write" and _writes(database, call) else "it reads"
+    return "read and write succeeded" if params.level == "write" and _writes(database, call) else "read succeeded"
 
 
 def _writes(database: Database, call: Call) -> bool:
@@ -171,10 +178,10 @@ def _writes(database: Database, call: Call) -> bool:
         return True
     except Refused as error:
         if error.cause is Cause.READ_ONLY:
-            call.warn(f"it is read-only, so the monitor falls back to level read: {error.what}")
+            call.warn(f"the database is read-only, so the monitor falls back to level read: {error.what}")
         elif error.cause is Cause.NO_RIGHT:
             call.warn(
-                f"{database.p.user or 'its user'} may not write, so the monitor falls back to level read: run "
+                f"{database.params.user or 'its user'} may not write, so the monitor falls back to level read: run "
                 f"'{database.CREATE}' and grant select, insert, update, delete on it"
             )
         else:
@@ -183,22 +190,22 @@ def _writes(database: Database, call: Call) -> bool:
 
 
 def _check_replicas(database: Database, call: Call) -> None:
-    wanted = getattr(database.p, "replicas", None)
+    wanted = getattr(database.params, "replicas", None)
     connected = 0
     try:
         for name, lag_s in database.replicas(call):
-            who = f"replica {name}" if name else "this replica"
+            subject = f"replica {name}" if name else "this replica"
             connected += bool(name) and lag_s is not None
             if lag_s is None:
-                call.warn(f"{who} is not connected")
-            elif lag_s > database.p.lag.seconds:
-                # The text has no figure, since each changed warning is a new journal entry.
-                call.warn(f"{who} is more than {database.p.lag} behind")
+                call.warn(f"{subject} is not connected")
+            elif lag_s > database.params.lag.seconds:
+                # The text omits the actual lag, because every changed warning is a new journal entry.
+                call.warn(f"{subject} is more than {database.params.lag} behind")
     except Refused as error:
         if error.cause is Cause.PASSING:
             raise
         if wanted is not None:
-            call.warn(f"its replication cannot be checked: {error.what}")
+            call.warn(f"replication cannot be checked: {error.what}")
         return
     if wanted is not None and connected < int(wanted):
         call.warn(f"{connected} of {wanted} replicas are connected")

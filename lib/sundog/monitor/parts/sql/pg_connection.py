@@ -1,4 +1,4 @@
-"""A pg8000 connection over a Talk, which keeps the errors that pg8000 would lose or misname."""
+"""A pg8000 connection over a `Talk`. It preserves the server errors that pg8000 would lose or misreport."""
 
 from typing import Any, Optional
 
@@ -16,20 +16,20 @@ NEED_PASSWORD = (3, 5, 10)
 SCRAM_STEPS = (10, 11)
 
 
-def start_tls(talk: Talk, certificate: str) -> None:
-    talk.send(SSL_REQUEST)
-    if talk.until(bool).startswith(b"E"):
-        _check_first_answer(talk)
-    if talk.exactly(1) != b"S":
-        raise NotTold("it speaks no TLS", "see ssl in postgresql.conf", tells=True)
-    talk.encrypt(certificate)
+def start_tls(transport: Talk, certificate: str) -> None:
+    transport.send(SSL_REQUEST)
+    if transport.until(bool).startswith(b"E"):
+        _check_first_answer(transport)
+    if transport.exactly(1) != b"S":
+        raise NotTold("the server does not offer TLS", "see ssl in postgresql.conf", tells=True)
+    transport.encrypt(certificate)
 
 
-def log_in(talk: Talk, user: str, password: str, database: Optional[str]) -> Any:
+def log_in(transport: Talk, user: str, password: str, database: Optional[str]) -> Any:
     # The server converts from the database's encoding, some of which Python lacks.
     return _Connection(
         user,
-        sock=_Socket(talk),
+        sock=_Socket(transport),
         ssl_context=False,
         database=database,
         application_name="sundog",
@@ -38,9 +38,12 @@ def log_in(talk: Talk, user: str, password: str, database: Optional[str]) -> Any
     )
 
 
-def _check_first_answer(talk: Talk) -> None:
-    """Raise at another protocol, and at the error of a postmaster that cannot fork: `E`, a line of text and a NUL."""
-    answer = talk.until(lambda said: len(said) >= 2 or said[:1] not in b"RENv")
+def _check_first_answer(transport: Talk) -> None:
+    """Raise if the reply is in another protocol, or is the error of a postmaster that cannot fork.
+
+    That error consists of `E`, a line of text and a NUL.
+    """
+    answer = transport.until(lambda received: len(received) >= 2 or received[:1] not in b"RENv")
     if answer[:2] in (b"R\0", b"E\0", b"N\0", b"v\0"):
         return
     if answer.startswith(b"E") and answer.endswith(b"\n\0"):
@@ -49,10 +52,10 @@ def _check_first_answer(talk: Talk) -> None:
 
 
 class _Socket(File):
-    """The socket and its file in one. It checks the first answer before the driver believes a length in it."""
+    """Acts as both the socket and its file. It checks the first reply before the driver trusts a length in it."""
 
-    def __init__(self, talk: Talk) -> None:
-        super().__init__(talk)
+    def __init__(self, transport: Talk) -> None:
+        super().__init__(transport)
         self._is_checked = False
 
     def makefile(self, mode: str) -> "_Socket":
@@ -61,13 +64,16 @@ class _Socket(File):
     def read(self, count: int) -> bytes:
         if not self._is_checked:
             self._is_checked = True
-            _check_first_answer(self._talk)
+            _check_first_answer(self._conn)
         return super().read(count)
 
 
 class _Connection(Connection):  # type: ignore[misc]
     def handle_messages(self, context: Any) -> None:
-        """After a fatal error the server hangs up, while the driver waits for it to be ready again."""
+        """Raise the server's fatal error.
+
+        The server then disconnects, while the driver would wait for it to be ready.
+        """
         try:
             super().handle_messages(context)
         except NotServed:
@@ -82,7 +88,7 @@ class _Connection(Connection):  # type: ignore[misc]
         try:
             super().handle_AUTHENTICATION_REQUEST(data, context)
         except ScramException:
-            # The driver has no fallback for a password that SASLprep refuses, as libpq has.
+            # Unlike libpq, the driver has no fallback for a password that SASLprep rejects.
             if request not in SCRAM_STEPS or self.password.isascii():
                 raise
             raise NotTold(

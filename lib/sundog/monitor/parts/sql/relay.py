@@ -1,4 +1,7 @@
-"""A loopback port for drivers that open their own sockets: it leads into a zone, and checks a server's first bytes."""
+"""A loopback relay for drivers that open their own sockets.
+
+It can lead into a zone, and checks a server's first bytes.
+"""
 
 import os
 import select
@@ -10,14 +13,17 @@ from typing import Callable, Iterator, Optional
 from sundog.errors import SundogError
 from sundog.monitor.parts.talk import Call, Talk
 
-#: Raises SundogError at the first bytes of another protocol.
+#: Raises SundogError if the first bytes belong to another protocol.
 Check = Optional[Callable[[bytes], None]]
 
 
 @contextmanager
 def relay(call: Call, host: str, port: int, check: Check) -> Iterator[tuple[str, int]]:
-    """The address to connect to. It listens only within the block; its connections last until one side closes."""
-    troubles: list[SundogError] = []
+    """Yield the address to connect to.
+
+    The relay listens only within the block; connections last until one side closes.
+    """
+    errors: list[SundogError] = []
     stop, stopped = socket.socketpair()
     with socket.create_server(("127.0.0.1", 0)) as listener, stopped:
 
@@ -26,10 +32,10 @@ def relay(call: Call, host: str, port: int, check: Check) -> Iterator[tuple[str,
                 client = listener.accept()[0]
                 try:
                     threading.Thread(
-                        target=_copy, args=(client, call.to(host, port), check, troubles), daemon=True
+                        target=_copy, args=(client, call.to(host, port), check, errors), daemon=True
                     ).start()
                 except SundogError as error:
-                    troubles.append(error)
+                    errors.append(error)
                     client.close()
 
         acceptor = threading.Thread(target=accept, daemon=True)
@@ -37,16 +43,16 @@ def relay(call: Call, host: str, port: int, check: Check) -> Iterator[tuple[str,
         try:
             yield listener.getsockname()
         except Exception:
-            if troubles:  # the driver only saw its connection close
-                raise troubles[0] from None
+            if errors:  # the driver only saw its connection close
+                raise errors[0] from None
             raise
         finally:
             stop.close()
             acceptor.join()
 
 
-def _copy(client: socket.socket, talk: Talk, check: Check, troubles: list[SundogError]) -> None:
-    with talk, client, socket.socket(fileno=os.dup(talk.fileno())) as server, suppress(OSError):
+def _copy(client: socket.socket, conn: Talk, check: Check, errors: list[SundogError]) -> None:
+    with conn, client, socket.socket(fileno=os.dup(conn.fileno())) as server, suppress(OSError):
         server.setblocking(True)
         while True:
             for source in select.select([server, client], [], [])[0]:
@@ -57,7 +63,7 @@ def _copy(client: socket.socket, talk: Talk, check: Check, troubles: list[Sundog
                     try:
                         check(data)
                     except SundogError as error:
-                        troubles.append(error)
+                        errors.append(error)
                         return
                     check = None
                 (server if source is client else client).sendall(data)

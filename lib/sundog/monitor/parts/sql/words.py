@@ -1,4 +1,4 @@
-"""The keys that database monitors share."""
+"""The configuration keys that database monitors share."""
 
 import re
 from typing import Annotated, Optional
@@ -8,7 +8,7 @@ from sundog.monitor.parts.words import Count, Level
 
 
 class Table(Field):
-    """A name that needs no quoting, so it cannot change the statement that it stands in."""
+    """A table name that needs no quoting, so that it cannot alter the statement that contains it."""
 
     kind = "the name of a table"
     example = "orders or shop.orders"
@@ -20,7 +20,7 @@ class Table(Field):
 
 
 class Keeping(Word):
-    """What becomes of a connection after a look."""
+    """Whether the connection stays open after a check."""
 
     allowed = ("keep", "close")
 
@@ -32,8 +32,8 @@ def socket_objection(socket: Optional[str], zone: str) -> str:
 
 
 SocketKey = Annotated[Optional[AbsPath], "a Unix socket, in place of `host` and `port`", "TCP"]
-LevelKey = Annotated[Level, "`write`: one row of the table `sundog_monitor`, which it creates"]
+LevelKey = Annotated[Level, "`write`: update one row of the table `sundog_monitor`, which the monitor creates"]
 TableKey = Annotated[Optional[Table], "a table to read one row from", "the catalogue"]
-ConnectionKey = Annotated[Keeping, "`keep`: one connection stays open, for when none is free"]
+ConnectionKey = Annotated[Keeping, "`keep`: one connection stays open in case the server has none free"]
 LagKey = Annotated[Duration, "warn when a replica is further behind"]
 ReplicasKey = Annotated[Optional[Count], "warn when fewer replicas are connected", "any number"]

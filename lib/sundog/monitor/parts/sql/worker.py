@@ -1,7 +1,8 @@
-"""The process of a compiled database driver (isolated.py). It ends when its monitor closes the socket.
+"""The child process for a compiled database driver (monitor/parts/sql/isolated.py). It exits when its socket closes.
 
-A type's `Driver(p)` has `connect(host, port, password)`, `product(connection)`, `execute(connection, statement,
-within_s)` and `explain(error)`, which gives cause, code and message. It may have `check(first_bytes)`.
+A type's `Driver(params)` has the methods `connect(host, port, password)`, `product(connection)`, `execute(connection,
+statement, within_s)` and `explain(error)`, which returns cause, code and message. It may also have
+`check(first_bytes)`.
 """
 
 import json
@@ -24,7 +25,7 @@ from sundog.text import shorten
 from sundog.words import made
 
 LOGOUT_S = 0.3
-#: A driver may believe a length that a server of another protocol has sent.
+#: A driver may allocate any length that a server of another protocol appears to announce.
 MOST_MEMORY = 768 << 20
 LONGEST_MESSAGE = 1000
 
@@ -42,9 +43,9 @@ class Worker:
             return {"not_served": error.what}
         except NotTold as error:
             return {"not_told": [error.what, error.remedy, error.silent, error.tells]}
-        except Exception as error:  # noqa: BLE001 (a driver raises anything at bytes of another protocol)
+        except Exception as error:  # noqa: BLE001 (a driver may raise any error on another protocol's data)
             if self._driver is None:
-                return {"not_told": [f"the driver cannot be loaded: {error}", "install it again", False, True]}
+                return {"not_told": [f"the driver cannot be loaded: {error}", "reinstall the driver", False, True]}
             cause, code, message = self._driver.explain(error)
             return {"refused": [cause.name, code, shorten(self._with_server_address(message), LONGEST_MESSAGE)]}
 
@@ -54,7 +55,7 @@ class Worker:
             return message
         host, port = self._relay
         pattern = rf"(?<![\d.]){re.escape(host)}(?!\d)|(?<![\d-]){port}(?!\d)"
-        return re.sub(pattern, lambda found: str(self._p.host if found[0] == host else self._p.port), message)
+        return re.sub(pattern, lambda match: str(self._params.host if match[0] == host else self._params.port), message)
 
     def _result(self, request: dict[str, Any]) -> Any:
         if "statement" in request:
@@ -62,15 +63,15 @@ class Worker:
         if "password" in request:
             return self._login(request["password"], request["within_s"])
         kind = MONITORS.module(request["type"])
-        self._p = made(kind.Params, request["params"])
+        self._params = made(kind.Params, request["params"])
         self._zone = request["zone"]
         inside.ZLOGIN = request["zlogin"]
-        self._driver = kind.Driver(self._p)
+        self._driver = kind.Driver(self._params)
         return None
 
     def _login(self, password: str, within_s: float) -> Any:
-        host = str(self._p.host)
-        port = int(self._p.port or 0)
+        host = str(self._params.host)
+        port = int(self._params.port or 0)
         check = getattr(self._driver, "check", None)
         with ExitStack() as stack:
             if self._zone or check:
@@ -87,10 +88,10 @@ class Worker:
                 self._connection.close()
 
 
-def _listen(line: socket.socket, requests: "queue.SimpleQueue[Optional[bytes]]") -> None:
-    """A thread of its own ends the process even while the driver hangs."""
+def _listen(channel: socket.socket, requests: "queue.SimpleQueue[Optional[bytes]]") -> None:
+    """Queue incoming requests. This runs in its own thread, so it can end the process even while the driver hangs."""
     with suppress(OSError):
-        for request in line.makefile("rb"):
+        for request in channel.makefile("rb"):
             requests.put(request)
     requests.put(None)
     time.sleep(LOGOUT_S)
@@ -101,12 +102,12 @@ def main() -> None:
     with suppress(ValueError):  # the limit is lower already
         resource.setrlimit(resource.RLIMIT_DATA, (MOST_MEMORY, MOST_MEMORY))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))  # a core file would hold the password
-    line = socket.socket(fileno=0)
+    channel = socket.socket(fileno=0)
     worker = Worker()
     requests: "queue.SimpleQueue[Optional[bytes]]" = queue.SimpleQueue()
-    threading.Thread(target=_listen, args=(line, requests), daemon=True).start()
+    threading.Thread(target=_listen, args=(channel, requests), daemon=True).start()
     for request in iter(requests.get, None):
-        line.sendall(json.dumps(worker.reply(json.loads(request)), default=str).encode() + b"\n")
+        channel.sendall(json.dumps(worker.reply(json.loads(request)), default=str).encode() + b"\n")
     worker.logout()
     os._exit(0)
 
