@@ -1,4 +1,4 @@
-"""Small servers on loopback that say what a test wants, once for each connection."""
+"""Small scripted servers on loopback. A handler runs once for each connection."""
 
 import socket
 import threading
@@ -9,41 +9,41 @@ Act = Callable[[socket.socket], None]
 
 
 def says(*lines: bytes) -> Act:
-    """One line at once, then one for each that comes."""
+    """Return a handler that sends the first line at once, and each further line after receiving one."""
 
-    def act(line: socket.socket) -> None:
-        with line.makefile("rb") as heard:
-            for said in lines:
-                line.sendall(said)
-                heard.readline()
+    def act(sock: socket.socket) -> None:
+        with sock.makefile("rb") as reader:
+            for reply in lines:
+                sock.sendall(reply)
+                reader.readline()
 
     return act
 
 
 def answers(text: bytes) -> Act:
-    """To an HTTP request: `text`, and an end."""
+    """Return a handler that reads an HTTP request, sends `text` and closes the connection."""
 
-    def act(line: socket.socket) -> None:
-        with line.makefile("rb") as heard:
-            while heard.readline().strip():
+    def act(sock: socket.socket) -> None:
+        with sock.makefile("rb") as reader:
+            while reader.readline().strip():
                 pass
-            line.sendall(text)
+            sock.sendall(text)
 
     return act
 
 
-def keeps_silent(line: socket.socket) -> None:
-    while line.recv(4096):
+def keeps_silent(sock: socket.socket) -> None:
+    while sock.recv(4096):
         pass
 
 
-def hangs_up(line: socket.socket) -> None:
-    line.recv(4096)
+def hangs_up(sock: socket.socket) -> None:
+    sock.recv(4096)
 
 
-def goes_on_for_ever(line: socket.socket) -> None:
+def goes_on_for_ever(sock: socket.socket) -> None:
     while True:
-        line.sendall(b"x" * 65536)
+        sock.sendall(b"x" * 65536)
 
 
 def page(body: bytes, status: str = "200 OK", *more: str) -> bytes:
@@ -53,12 +53,12 @@ def page(body: bytes, status: str = "200 OK", *more: str) -> bytes:
 
 @contextmanager
 def server(act: Act, context: Any = None, port: int = 0) -> Iterator[int]:
-    """The port of one; by TLS with an SSLContext. `port`: a certain one."""
-    open_lines: list[socket.socket] = []
+    """Run a server and yield its port. An SSLContext enables TLS, and `port` selects a specific port."""
+    connections: list[socket.socket] = []
 
-    def serve(line: socket.socket) -> None:
+    def serve(sock: socket.socket) -> None:
         try:
-            with context.wrap_socket(line, server_side=True) if context else line as ready:
+            with context.wrap_socket(sock, server_side=True) if context else sock as ready:
                 act(ready)
         except OSError:
             pass  # the client went away
@@ -66,19 +66,19 @@ def server(act: Act, context: Any = None, port: int = 0) -> Iterator[int]:
     def accept() -> None:
         while True:
             try:
-                line, _ = listener.accept()
+                sock, _ = listener.accept()
             except OSError:
                 return
-            open_lines.append(line)
-            threading.Thread(target=serve, args=(line,), daemon=True).start()
+            connections.append(sock)
+            threading.Thread(target=serve, args=(sock,), daemon=True).start()
 
     with socket.create_server(("127.0.0.1", port)) as listener:
-        taker = threading.Thread(target=accept, daemon=True)
-        taker.start()
+        acceptor = threading.Thread(target=accept, daemon=True)
+        acceptor.start()
         try:
             yield listener.getsockname()[1]
         finally:
             listener.shutdown(socket.SHUT_RDWR)
-            taker.join()
-            for line in open_lines:
-                line.close()
+            acceptor.join()
+            for sock in connections:
+                sock.close()

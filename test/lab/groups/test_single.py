@@ -101,7 +101,7 @@ def test_host_monitors_read_the_commands_of_a_host_and_a_zone_while_the_coordina
         assert not_good(host) == {"nic": "bad: link net2 is down; "}
         assert "unusable: net2" in host["ipmp"] and "a read of /dev/rdsk/c0t1d0s0 took" in host["root_disk"]
         zone = asked(site, "web1", console={}, **both, process={"name": "zfs-fuse"})
-        assert not_good(zone) == {"process": "bad: 0 processes zfs-fuse run, not 1; "}
+        assert not_good(zone) == {"process": "bad: 0 zfs-fuse processes are running, expected at least 1; "}
         assert "shows its login prompt" in zone["console"]
     finally:
         site.sh("n1", f"kill -CONT {coordinator}")

@@ -154,7 +154,7 @@ def test_a_monitor_asks_in_the_zone_and_what_one_finds_bad_is_restarted(site: Wa
     here, _ = site.places("odd")
     before = site.sh(here, ODD_PID)
     site.sh(here, "touch /var/tmp/odd")
-    said = f"server of group odd is ill on {here}: monitor odd: it says nothing (status 1)"
+    said = f"server of group odd is ill on {here}: monitor odd: no output (status 1)"
     site.until("the server is ill", lambda: said in site.journal("RESOURCE-ILL"))
     site.sh(here, "rm /var/tmp/odd")
     site.until("it is restarted", lambda: site.sh(here, ODD_PID, check=False) not in ("", before))

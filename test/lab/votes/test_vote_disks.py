@@ -44,7 +44,7 @@ def test_a_disk_that_a_pool_has_whole_takes_no_votes(site: Site) -> None:
     site.sh("n1", "zpool create -o cachefile=none whole c0t6d0")
     for node, device in (("n1", "/dev/rdsk/c0t6d0s6"), ("n2", "/dev/rdsk/c3t6d0s6")):
         said = site.sh(node, f"sundog quorum init-disk {device} 2>&1 || :")
-        assert f"{device}: all of its disk belongs to the ZFS pool whole" in said
+        assert f"{device}: the whole disk belongs to the ZFS pool whole" in said
 
 
 @pytest.mark.spoils_lab

@@ -143,7 +143,7 @@ def test_check_here_says_what_this_host_lacks(file: Path, capsys: pytest.Capture
     (file.parent / "key").chmod(0o644)
     assert sundog(file, "check", str(file), "--here") == 2
     out = said(capsys)[0]
-    assert "mode 0644 lets others than its owner use it; chmod 600" in out
+    assert "mode 0644 gives access to users other than its owner; chmod 600" in out
     assert out.endswith("\nthe file is good; this host lacks 2 things\n")
 
 
@@ -350,7 +350,7 @@ def test_apply_on_a_host_without_a_key_says_so_and_what_to_do(file: Path, capsys
     out = said(capsys)[0]
     assert out.startswith(
         f"this host lacks the cluster's key: key file {file.parent}/key: No such file or directory; "
-        "copy it from a host that has it, or make one with: (umask 077; "
+        "copy it from a host that has it, or create one with: (umask 077; "
     )
     assert "installed" not in out
     assert sundog(file, "apply", str(file), "--into", str(file.parent / "etc"), "--json") == 0

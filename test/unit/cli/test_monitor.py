@@ -41,7 +41,7 @@ def test_a_monitor_is_tried_from_a_file_that_nobody_has_applied(
         assert code == 0 and out.startswith("web.shop-page: good after ") and out.endswith(" s: status 200 OK\n")
     code, out, _ = sundog(capsys, "monitor", "test", "web.shop-page", "--file", str(file), "--json")
     told = json.loads(out)
-    assert (code, told["ok"], told["state"]) == (1, False, "bad") and "nobody listens" in told["said"]
+    assert (code, told["ok"], told["state"]) == (1, False, "bad") and "nothing is listening" in told["said"]
     code, _, err = sundog(capsys, "monitor", "test", "shop-pgae", "--file", str(file))
     assert code == 2 and "did you mean 'shop-page'" in err
 

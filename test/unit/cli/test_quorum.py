@@ -64,7 +64,7 @@ def ufs(size: int) -> bytes:
     [
         (
             ufs(1 << 20),
-            "holds a UFS file system; choose another partition, or if nothing on it matters: "
+            "holds a UFS file system; choose another partition, or to overwrite its contents: "
             "sundog quorum init-disk {device} --force ufs",
         ),
         (bytes(64 << 10), "too small for 2 nodes"),

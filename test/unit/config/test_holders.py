@@ -262,7 +262,7 @@ def test_what_is_wrong_with_the_file_of_a_witness_is_data_with_places(tmp_path: 
         "severity": "error",
         "file": str(file),
         "text": f"key file {key}: No such file or directory",
-        "remedy": f"make one with: (umask 077; openssl rand -base64 32 > {key}), the same on every node",
+        "remedy": f"create one with: (umask 077; openssl rand -base64 32 > {key}), and copy it to every node",
     }
     assert problems(good) == [{**absent, "line": line, "column": 20} for line in (3, 4)]
     [unknown, no_server] = problems(good.replace("listen:", "lisen: x\nlisten:").replace(":3122", ""))

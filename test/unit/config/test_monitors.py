@@ -61,11 +61,14 @@ def test_what_is_written_counts_and_the_rest_is_as_the_resource_has_it() -> None
         ("page: {type: tcp, port: 80, timeout: 5s}", "did you mean 'within'"),
         ("page: {type: tcp, port: 80, server: 10.0.0.1}", "did you mean 'host'"),
         ("page: {type: htttp, url: x}", "unknown type 'htttp'; did you mean 'http'"),
-        ("page: {type: http, url: 'http://me:secret@10.0.0.100/'}", "it holds a user: write user and password_file"),
+        (
+            "page: {type: http, url: 'http://me:secret@10.0.0.100/'}",
+            "it contains a user name: use the keys user and password_file",
+        ),
         ("page: {type: http, url: 10.0.0.100}", "it does not begin with http://HOST"),
         ("page: {type: http, url: 'http://10.0.0.100:99999/'}", "ort out of range"),
-        ("page: {type: tcp, port: 70000}", "it is out of bounds; write it like 8080"),
-        ("page: {type: tcp, port: 80, host: '10.0.0.1:80'}", "it has a port, or is no IPv6 address"),
+        ("page: {type: tcp, port: 70000}", "it is out of range; write it like 8080"),
+        ("page: {type: tcp, port: 80, host: '10.0.0.1:80'}", "it has a port, or is not an IPv6 address"),
         ("page: {type: tcp, port: 80, tries: 0}", "write a whole number from 1 to 20"),
     ],
 )

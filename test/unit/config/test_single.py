@@ -40,8 +40,8 @@ def test_a_single_host_needs_no_nodes_links_or_fence_and_is_no_cluster_by_an_app
         *(
             (SINGLE + f"monitors: {{a: {{type: swap}}, b: {{type: memory}}, c: {{type: {keys}}}}}", said)
             for keys, said in (
-                ("disk", "it needs 'read"),
-                ("console", "it needs 'zone"),
+                ("disk", "'write: DIRECTORY' or both are required"),
+                ("console", "'zone: NAME' is required"),
                 ("ping", "has no 'targets'"),
                 ("ping, targets: []", "1 to 16 targets"),
                 ("ping, targets: [10.0.0.1], least: 2", "'least' must be"),

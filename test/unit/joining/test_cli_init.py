@@ -156,7 +156,7 @@ def test_a_partition_that_holds_something_is_no_vote_disk_and_nothing_is_written
 ) -> None:
     (tmp_path / "disk").write_bytes(b"precious" * 100000)
     assert begin(tmp_path, "--name", "shop", "--vote-disk", str(tmp_path / "disk")) != 0
-    assert "holds something that has no known mark" in said(capsys)[1]
+    assert "holds data with no known signature" in said(capsys)[1]
     assert not Path(places.etc).exists()
 
 

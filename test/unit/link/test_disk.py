@@ -179,7 +179,7 @@ def test_a_label_that_is_replaced_during_an_exchange_makes_it_fail(partition, mo
         two.exchange(block("n2", 1))
 
     meanwhile(monkeypatch, "_newest", anew)
-    with pytest.raises(DiskFailed, match="labelled anew meanwhile"):
+    with pytest.raises(DiskFailed, match="relabelled during the exchange"):
         one.exchange(block("n1", 2))
     one.exchange(block("n1", 3))
     assert one.life == two.life != life
@@ -272,7 +272,7 @@ def test_a_label_that_another_node_writes_during_the_look_is_not_taken_for_somet
     one = disk(partition)
     two = disk(partition, "n2")
     meanwhile(monkeypatch, "_must_be_blank", lambda: one.exchange(block("n1", 1)))
-    with pytest.raises(DiskFailed, match="several nodes label it at once"):
+    with pytest.raises(DiskFailed, match="several nodes are labelling it at the same time"):
         two.exchange(block("n2", 1))
     assert two.exchange(block("n2", 1)) == (block("n1", 1), block("n2", 1))
 

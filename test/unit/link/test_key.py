@@ -26,7 +26,7 @@ def test_a_password_is_the_first_line_with_its_blanks(tmp_path: Path, text: byte
 @pytest.mark.parametrize(
     ("text", "mode", "said"),
     [
-        (b"sesame\n", 0o640, "mode 0640 lets others than its owner use it; chmod 600 "),
+        (b"sesame\n", 0o640, "mode 0640 gives access to users other than its owner; chmod 600 "),
         (b"", 0o600, "its first line is empty; write the password into it"),
         (b"\nsesame", 0o600, "its first line is empty"),
         (b"\xff\n", 0o600, "it is not UTF-8"),
@@ -40,9 +40,9 @@ def test_a_password_file_that_is_of_no_use_is_refused(tmp_path: Path, text: byte
 @pytest.mark.parametrize(
     ("text", "mode", "said"),
     [
-        (base64.b64encode(bytes(32)), 0o604, "mode 0604 lets others than its owner use it; chmod 600 "),
-        (base64.b64encode(bytes(31)), 0o600, "31 bytes, not 32; make one with: "),
-        (b"?", 0o600, "not base64; make one"),
+        (base64.b64encode(bytes(32)), 0o604, "mode 0604 gives access to users other than its owner; chmod 600 "),
+        (base64.b64encode(bytes(31)), 0o600, "31 bytes, not 32; create one with: "),
+        (b"?", 0o600, "not base64; create one"),
     ],
 )
 def test_a_key_file_that_is_of_no_use_is_refused(tmp_path: Path, text: bytes, mode: int, said: str) -> None:
@@ -52,7 +52,7 @@ def test_a_key_file_that_is_of_no_use_is_refused(tmp_path: Path, text: bytes, mo
 
 
 def test_a_secret_that_is_not_there_is_said_with_how_to_make_it(tmp_path: Path) -> None:
-    with pytest.raises(ConfigProblem, match="No such file or directory; make one with: .*openssl rand"):
+    with pytest.raises(ConfigProblem, match="No such file or directory; create one with: .*openssl rand"):
         load_key(str(tmp_path / "key"))
     with pytest.raises(ConfigProblem, match="No such file or directory; write the password into it"):
         password_of(str(tmp_path / "password"))

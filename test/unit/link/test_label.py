@@ -160,7 +160,7 @@ def test_votes_that_another_cluster_or_key_writes_now_are_not_given_up(device, m
     disk = labelled(device)
     monkeypatch.setattr("time.sleep", lambda for_s: disk.exchange(Block("n1", (7, "n1"))))
     raw = device.read_bytes()[:UNIT]
-    with pytest.raises(DiskUnusable, match="is written to now"):
+    with pytest.raises(DiskUnusable, match="is in use by a cluster"):
         initialise(str(device), cluster, NODES, key, force)
     assert device.read_bytes()[:UNIT] == raw
     monkeypatch.setattr("time.sleep", lambda for_s: None)
@@ -192,7 +192,7 @@ def test_a_label_of_another_key_is_told_as_such(device):
 
 def test_a_name_of_what_is_not_there_is_refused(device):
     device.write_bytes(bytes(SIZE))
-    with pytest.raises(DiskUnusable, match="holds nothing"):
+    with pytest.raises(DiskUnusable, match="is blank"):
         initialise(str(device), "shop", NODES, KEY, "zfs")
     assert device.read_bytes()[:UNIT] == bytes(UNIT)
 
@@ -234,7 +234,7 @@ def test_no_votes_go_beside_a_pool_that_has_the_whole_disk(tmp_path, slice_, who
         calls[0]()
         return
     for call in calls:
-        with pytest.raises(DiskUnusable, match="all of its disk belongs to the ZFS pool tank.*choose a"):
+        with pytest.raises(DiskUnusable, match="the whole disk belongs to the ZFS pool tank.*choose a"):
             call()
 
 

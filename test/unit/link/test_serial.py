@@ -116,7 +116,7 @@ def test_a_line_carries_datagrams_over_a_terminal_and_says_once_when_it_is_not_t
             assert await asyncio.wait_for(end.told.get(), 5) == "LINK-NO-DEVICE"
             assert end.texts == [
                 f"link com1: cannot use {place}: No such file or directory; 'ls -lL {place}' shows "
-                f"whether it is there and whose it is, 'fuser {place}' who else uses it"
+                f"whether it exists and who owns it, 'fuser {place}' shows which processes use it"
             ]
             assert not end.line.send("Ask", b"x")
             place.symlink_to(name)

@@ -253,7 +253,7 @@ def test_a_path_of_somebody_else_is_refused_and_left_alone(nodes: Nodes) -> None
     client.start(30)
     try:
         client.create(nodes.holder.path, b"not yours")
-        with pytest.raises(HolderRefused, match="not Sundog's; name another path"):
+        with pytest.raises(HolderRefused, match="not Sundog's; set another path"):
             nodes.node().exchange(block("n1", 1))
         assert client.get_children(nodes.holder.path) == []
     finally:

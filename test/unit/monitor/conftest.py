@@ -1,4 +1,4 @@
-"""What the tests with real servers share."""
+"""Fixtures for monitor tests, mostly those with real servers."""
 
 import os
 from contextlib import ExitStack
@@ -14,7 +14,7 @@ from unit.monitor.real_servers import running, zlogin
 
 @pytest.fixture
 def start():
-    """Starts a real server for this test, and waits until its monitor finds it good, or as a claim says."""
+    """Start a real server for this test, and wait until its check is good or satisfies a given predicate."""
     with ExitStack() as stack:
 
         def started(real, *claim):
@@ -29,7 +29,7 @@ def start():
 
 @pytest.fixture
 def entered_zone(tmp_path, monkeypatch):
-    """The name of a zone that is this host."""
+    """Provide a zone name whose fake zlogin runs commands on this host."""
     monkeypatch.setattr(inside, "ZLOGIN", zlogin(tmp_path))
     return "web1"
 
@@ -42,7 +42,7 @@ def reserve():
 
 
 class CallFromFirstAnswer(Call):
-    """Waits long for the first bytes. After those, only silence uses up its time."""
+    """Waits long for the first bytes. After them, only silence counts against the timeout."""
 
     def __init__(self, within_s, zone=""):
         super().__init__(within_s, zone, clock=lambda: 0.0)
@@ -58,5 +58,5 @@ class CallFromFirstAnswer(Call):
 
 @pytest.fixture
 def timed_from_first_answer(monkeypatch):
-    """For a short timeout that must not run out before a server or zlogin on a loaded machine has said anything."""
+    """Keep a short timeout from expiring before a server or zlogin on a loaded machine has sent anything."""
     monkeypatch.setattr("sundog.monitor.Call", CallFromFirstAnswer)

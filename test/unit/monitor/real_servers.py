@@ -1,4 +1,4 @@
-"""Real servers of Debian's packages, each on loopback and in a folder of its own, for the monitors to ask."""
+"""Starts real servers from Debian's packages for the monitors to check, each on loopback and in its own directory."""
 
 import ctypes
 import os
@@ -24,7 +24,11 @@ SECRET = "right"
 
 
 class Real(NamedTuple):
-    """`lay_out` writes its files and gives its command. `wrong`: what makes it refuse. `type`: of its monitor."""
+    """A server and the monitor that checks it.
+
+    `type` is the monitor type. `lay_out` writes the server's files and returns its command line. `wrong` holds
+    parameters that the server refuses.
+    """
 
     type: str
     program: str
@@ -183,7 +187,7 @@ EXPORT {{ Export_Id = 1; Path = "{top}/files"; Pseudo = "/export/files"; Access_
 
 @contextmanager
 def private_network() -> Iterator[None]:
-    """This thread, and what it starts, has a loopback of its own."""
+    """Give this thread, and the processes that it starts, a private network namespace."""
     libc = ctypes.CDLL(None)
     with open("/proc/thread-self/ns/net") as before:
         assert libc.unshare(CLONE_NEWNET) == 0
@@ -272,7 +276,7 @@ def mariadb(top: Path, port: int) -> list[str]:
 
 
 def expired_certificate(top: Path, owner: str) -> str:
-    """A file with a key, and a certificate that ended yesterday."""
+    """Create a file with a key and a certificate that expired yesterday, and return its path."""
     subprocess.run(
         "umask 077; openssl ecparam -genkey -name prime256v1 -noout -out key && openssl x509 -new -key key "
         "-subj /CN=db -days -1 -out crt && cat key crt > tls.pem",
@@ -329,7 +333,7 @@ SERVERS: dict[str, Real] = {
 
 
 class Running:
-    """A server that was started just now."""
+    """A started server."""
 
     def __init__(self, real: Real, top: Path) -> None:
         self.real = real
@@ -343,7 +347,7 @@ class Running:
         self.began_at = time.monotonic()
 
     def look(self, within_s=30.0, again=False, zone="", reserve=None, real=None, verified=False, **changed) -> State:
-        """What its monitor, or that of `real`, finds with some parameters changed."""
+        """Run the server's monitor, or that of `real`, with some parameters changed."""
         real = real or self.real
         kind = MONITORS.module(real.type).Params
         place = {"url": f"http://127.0.0.1:{self.port}/"} if "url" in kind._fields else {"port": str(self.port)}
@@ -359,7 +363,7 @@ class Running:
         return found
 
     def all(self) -> list[int]:
-        """Its processes, and theirs: some servers give each a session of its own."""
+        """Return the pids of the server and all its descendants. Some servers give each process its own session."""
         parents = {}
         for stat in Path("/proc").glob("[0-9]*/stat"):
             try:
@@ -380,7 +384,7 @@ class Running:
                 pass
 
     def end(self) -> None:
-        """All of it at once: stopped, so that none begins another meanwhile."""
+        """Kill all processes. They are stopped first, so that none can fork in the meantime."""
         found: list[int] = []
         while self.process.poll() is None and found != self.all():
             found = self.all()
@@ -393,7 +397,7 @@ class Running:
             time.sleep(0.01)
 
     def params(self, given: Mapping[str, str]) -> dict[str, str]:
-        """Passwords in files of their own."""
+        """Replace the password in the parameters by the path of a file that holds it."""
         found = dict(given)
         if "password_file" in found:
             file = self.top / f"secret-{found['password_file']}"
@@ -404,7 +408,10 @@ class Running:
 
 
 def has_files(pid: int) -> bool:
-    """A killed process keeps its sockets until its last thread has ended."""
+    """Return whether the process has open files.
+
+    A killed process keeps its sockets until its last thread has exited.
+    """
     try:
         return any(os.listdir(f"/proc/{pid}/task/{task}/fd") for task in os.listdir(f"/proc/{pid}/task"))
     except OSError:
@@ -412,7 +419,7 @@ def has_files(pid: int) -> bool:
 
 
 def zlogin(folder: Path) -> str:
-    """The zlogin of a zone that is this host."""
+    """Write a fake zlogin that runs commands on this host, and return its path."""
     file = folder / "zlogin"
     file.write_text(f'#!/bin/sh\necho $1 >> {folder}/entered\nshift\nexec /bin/sh -c "$*"\n')
     file.chmod(0o755)

@@ -1,4 +1,4 @@
-"""Monitors of databases: what they make of a server's errors, and of what is no database."""
+"""Database monitors: how they classify a server's errors, and replies in other protocols."""
 
 import sys
 from pathlib import Path
@@ -14,7 +14,7 @@ from unit.talkers import Act, goes_on_for_ever, keeps_silent, says, server
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
-UNSURE = Condition.UNKNOWN
+UNKNOWN = Condition.UNKNOWN
 
 
 def look(type_name: str, port: int, within_s: float = 30.0) -> State:
@@ -24,7 +24,7 @@ def look(type_name: str, port: int, within_s: float = 30.0) -> State:
 
 
 def fails(state: str, said: str) -> Act:
-    """PostgreSQL's answer to a login."""
+    """Return a handler that answers a login with a PostgreSQL error."""
     text = f"SFATAL\0C{state}\0M{said}\0\0".encode()
 
     def act(line: Any) -> None:
@@ -35,7 +35,7 @@ def fails(state: str, said: str) -> Act:
 
 
 def greets(number: int, said: str) -> Act:
-    """MariaDB's greeting, when it is a no."""
+    """Return a handler that greets with a MariaDB error packet."""
     text = b"\xff" + number.to_bytes(2, "little") + said.encode()
     return lambda line: line.sendall(len(text).to_bytes(3, "little") + b"\0" + text)
 
@@ -43,45 +43,75 @@ def greets(number: int, said: str) -> Act:
 @pytest.mark.parametrize(
     ("type_name", "act", "condition", "said", "tells"),
     [
-        ("postgresql", fails("57P03", "the database system is starting up"), UNSURE, "it says 'the database", False),
-        ("postgresql", fails("53300", "sorry, too many clients already"), UNSURE, "too many clients", False),
-        ("postgresql", fails("28P01", "password authentication failed"), UNSURE, "it refuses: 'password auth", True),
-        ("postgresql", fails("08P01", "no such user: shop"), UNSURE, "it refuses: 'no such user", True),
+        (
+            "postgresql",
+            fails("57P03", "the database system is starting up"),
+            UNKNOWN,
+            "the database reports 'the database",
+            False,
+        ),
+        ("postgresql", fails("53300", "sorry, too many clients already"), UNKNOWN, "too many clients", False),
+        (
+            "postgresql",
+            fails("28P01", "password authentication failed"),
+            UNKNOWN,
+            "the database refuses: 'password auth",
+            True,
+        ),
+        ("postgresql", fails("08P01", "no such user: shop"), UNKNOWN, "the database refuses: 'no such user", True),
         (
             "postgresql",
             fails("XX001", "could not read block 0"),
             BAD,
-            "it fails: 'could not read block 0' (XX001)",
+            "database failure: 'could not read block 0' (XX001)",
             False,
         ),
-        ("mysql", greets(1040, "Too many connections"), UNSURE, "it says 'Too many connections'", False),
-        ("mysql", greets(1130, "Host is not allowed to connect"), UNSURE, "it refuses: 'Host is not allowed", True),
+        ("mysql", greets(1040, "Too many connections"), UNKNOWN, "the database reports 'Too many connections'", False),
+        (
+            "mysql",
+            greets(1130, "Host is not allowed to connect"),
+            UNKNOWN,
+            "the database refuses: 'Host is not allowed",
+            True,
+        ),
         (
             "postgresql",
             fails("08P01", "no more connections allowed (max_client_conn)"),
-            UNSURE,
-            "it says 'no more",
+            UNKNOWN,
+            "the database reports 'no more",
             False,
         ),
         (
             "postgresql",
             fails("08P01", "server login has been failing, cached error: connect failed (server_login_retry)"),
             BAD,
-            "it fails: 'server login",
+            "database failure: 'server login",
             False,
         ),
         (
             "postgresql",
             fails("08P01", "server login has been failing, cached error: password authentication failed"),
-            UNSURE,
-            "it refuses: 'server login",
+            UNKNOWN,
+            "the database refuses: 'server login",
             True,
         ),
-        ("postgresql", says(b"ERROR unknown command\r\n"), UNSURE, "does not speak PostgreSQL", True),
-        ("mysql", greets(1135, "Can't create a new thread (errno 11)"), UNSURE, "it says 'Can't create", False),
-        ("mysql", greets(1812, "Tablespace is missing for table shop.orders"), BAD, "it fails: 'Tablespace", False),
-        ("mysql", greets(1932, "Table 'shop.orders' doesn't exist in engine"), BAD, "it fails: 'Table", False),
-        ("mysql", greets(1030, "Got error 5 from storage engine"), BAD, "it fails: 'Got error 5", False),
+        ("postgresql", says(b"ERROR unknown command\r\n"), UNKNOWN, "does not speak PostgreSQL", True),
+        (
+            "mysql",
+            greets(1135, "Can't create a new thread (errno 11)"),
+            UNKNOWN,
+            "the database reports 'Can't create",
+            False,
+        ),
+        (
+            "mysql",
+            greets(1812, "Tablespace is missing for table shop.orders"),
+            BAD,
+            "database failure: 'Tablespace",
+            False,
+        ),
+        ("mysql", greets(1932, "Table 'shop.orders' doesn't exist in engine"), BAD, "database failure: 'Table", False),
+        ("mysql", greets(1030, "Got error 5 from storage engine"), BAD, "database failure: 'Got error 5", False),
     ],
 )
 def test_what_a_database_refuses_is_told_from_its_failure(
@@ -96,10 +126,10 @@ def test_what_a_database_refuses_is_told_from_its_failure(
 @pytest.mark.parametrize(
     ("act", "condition"),
     [
-        (goes_on_for_ever, UNSURE),
-        (keeps_silent, UNSURE),
-        (says(b"SSH-2.0-OpenSSH_9\r\n"), UNSURE),
-        (says(b"E"), UNSURE),
+        (goes_on_for_ever, UNKNOWN),
+        (keeps_silent, UNKNOWN),
+        (says(b"SSH-2.0-OpenSSH_9\r\n"), UNKNOWN),
+        (says(b"E"), UNKNOWN),
         (lambda line: None, BAD),
     ],
 )
@@ -113,7 +143,7 @@ def test_what_is_no_database_is_no_failure_of_one(type_name: str, act: Act, cond
 def test_a_driver_that_is_absent_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(MONITORS.module("mysql"), "NEEDS", ("no_such_driver",))
     found = ask("mysql", made(MONITORS.module("mysql").Params, {"user": "shop"}), 1.0)
-    assert found.condition is UNSURE and f"{sys.executable} -m pip install no_such_driver" in found.warning
+    assert found.condition is UNKNOWN and f"{sys.executable} -m pip install no_such_driver" in found.warning
 
 
 def test_the_platforms_own_package_of_a_driver_is_named(monkeypatch):
@@ -128,7 +158,7 @@ def test_without_its_password_mysql_is_not_even_called() -> None:
     with server(called.append) as port:
         params = {"port": str(port), "user": "shop", "password_file": "/no/such/file"}
         found = ask("mysql", made(MONITORS.module("mysql").Params, params), 2.0)
-    assert found.condition is UNSURE and "/no/such/file" in found.warning and not called
+    assert found.condition is UNKNOWN and "/no/such/file" in found.warning and not called
 
 
 def test_the_monitor_service_sees_drivers_that_pip_has_installed() -> None:

@@ -10,7 +10,7 @@ import pytest
 from sundog.monitor import ask, console, disk
 from sundog.monitor.parts import diskio, forecast, host
 from sundog.solaris.run import Done
-from unit.monitor.test_system import BAD, GOOD, UNSURE, look
+from unit.monitor.test_system import BAD, GOOD, UNKNOWN, look
 
 GIB = 1 << 30
 POOL = """  pool: data
@@ -55,7 +55,7 @@ def memory(free, cache):
 
 @pytest.fixture
 def prints(monkeypatch, tmp_path):
-    """A part of a command line -> its output. Other commands fail."""
+    """Map a part of a command line to its output. All other commands fail."""
     outputs = {}
 
     def run(argv, **_):
@@ -94,12 +94,12 @@ def prints(monkeypatch, tmp_path):
             "",
             "port net1",
         ),
-        ("nic", "link=net9", {}, UNSURE, "failed", "net9"),
+        ("nic", "link=net9", {}, UNKNOWN, "failed", "net9"),
         ("ipmp", "interface=ipmp0", {"-g": "ipmp0:failed:[net0 net1]\n"}, BAD, "unusable: net0 net1", ""),
         ("ping", "targets=10.0.0.1,10.0.0.2,", {"0.1": "alive"}, GOOD, "1 of 2", "no answer from 10.0.0.2"),
         ("ping", "targets=10.0.0.1,10.0.0.2, least=2", {"0.1": "alive"}, BAD, "no answer from 10.0.0.2", ""),
         *(
-            (kind, "pool=data" * (kind == "pool"), {"": "what?"}, UNSURE, "not understood", "what?")
+            (kind, "pool=data" * (kind == "pool"), {"": "what?"}, UNKNOWN, "cannot be parsed", "what?")
             for kind in ("pool", "memory", "swap", "process-table", "faults", "root-disk")
         ),
     ],
@@ -118,7 +118,7 @@ def test_a_pool_that_grows_is_told_the_day_on_which_it_is_full(prints, monkeypat
         monkeypatch.setattr(time, "time", lambda hour=hour: monday + hour * 3600)
         prints.update(pool(used=20 + hour))
         warnings.append(look("pool", pool="data").warning)
-    assert warnings == [""] * 5 + ["pool data is full on Thursday if it keeps growing at this rate"]
+    assert warnings == [""] * 5 + ["pool data will be full on Thursday if it keeps growing at this rate"]
 
 
 @pytest.mark.parametrize("used", [[10] * 3 + [60] * 3, [10] * 36 + [60] * 36, list(range(24)) * 3, range(9, 0, -1)])
@@ -129,9 +129,9 @@ def test_one_large_copy_or_a_daily_cycle_is_no_trend(used):
 def test_a_disk_is_really_written_and_read_and_a_wrong_path_is_no_failure(tmp_path):
     found = look("disk", within_s=60, read="/dev/zero", write=str(tmp_path), slow="0.001ms")
     assert found.condition is GOOD and "a write in" in found.warning and not os.listdir(tmp_path)
-    assert look("disk", within_s=60, write=str(tmp_path / "absent")).condition is UNSURE
+    assert look("disk", within_s=60, write=str(tmp_path / "absent")).condition is UNKNOWN
     os.mkfifo(tmp_path / "hangs")
-    assert "did not end within" in look("disk", within_s=0.2, read=str(tmp_path / "hangs")).detail
+    assert "did not finish within" in look("disk", within_s=0.2, read=str(tmp_path / "hangs")).detail
     assert ask("disk", disk.Params(read=str(tmp_path / "hangs")), 0.05, again=True).condition is BAD
 
 
@@ -162,8 +162,8 @@ CONNECTED = "echo \"[Connected to zone 'web1' console]\"; read line; "
         (CONNECTED + "printf 'web1 console login: '; read line", GOOD, "login prompt"),
         (CONNECTED + "printf 'root@web1:~# '; read line", GOOD, "a shell answers"),
         (CONNECTED + "printf 'Enter user name for system maintenance: '; read line", BAD, "maintenance mode"),
-        (CONNECTED + "exec yes", UNSURE, "more than 64 KiB"),
-        ("echo 'zlogin: Console is already in use by process ID 7.'", UNSURE, "already in use"),
+        (CONNECTED + "exec yes", UNKNOWN, "more than 64 KiB"),
+        ("echo 'zlogin: Console is already in use by process ID 7.'", UNKNOWN, "already in use"),
     ],
 )
 def test_a_console_is_judged_by_what_it_answers(tmp_path, monkeypatch, script, condition, said):

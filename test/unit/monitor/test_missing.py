@@ -1,4 +1,4 @@
-"""A server that has lost its data is bad once the same question has been good. A refused login never is."""
+"""Missing data is bad once the same check has been good. A refused login is never bad."""
 
 import os
 import shutil
@@ -18,7 +18,7 @@ from unit.talkers import answers, page, server
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
-UNSURE = Condition.UNKNOWN
+UNKNOWN = Condition.UNKNOWN
 
 
 def look(type_name, verified=False, **params):
@@ -28,13 +28,13 @@ def look(type_name, verified=False, **params):
 def assert_missing(look, text, **params):
     before = look(**params)
     after = look(verified=True, **params)
-    assert before.condition is UNSURE and text in before.warning, before
+    assert before.condition is UNKNOWN and text in before.warning, before
     assert after.condition is BAD and text in after.detail, after
 
 
 def assert_never_bad(look, **params):
     found = look(verified=True, **params)
-    assert found.condition is UNSURE and found.warning, found
+    assert found.condition is UNKNOWN and found.warning, found
 
 
 @pytest.mark.slow
@@ -111,10 +111,10 @@ def test_a_postgresql_database_or_table_is_gone(start):
     assert_missing(postgres.look, "does not exist", real=SERVERS["odbc"], table="gone")
 
 
-@pytest.mark.parametrize(("number", "condition"), [(1049, BAD), (1146, BAD), (1045, UNSURE)])
+@pytest.mark.parametrize(("number", "condition"), [(1049, BAD), (1146, BAD), (1045, UNKNOWN)])
 def test_a_mysql_database_or_table_is_gone(number, condition):
     with server(greets(number, "no")) as port:
-        assert look("mysql", port=str(port), user="shop").condition is UNSURE
+        assert look("mysql", port=str(port), user="shop").condition is UNKNOWN
         assert look("mysql", True, port=str(port), user="shop").condition is condition
 
 

@@ -9,7 +9,7 @@ pytestmark = pytest.mark.slow
 
 pymysql = pytest.importorskip("pymysql")
 GOOD = Condition.ONLINE
-UNSURE = Condition.UNKNOWN
+UNKNOWN = Condition.UNKNOWN
 
 
 def as_root(server):
@@ -30,22 +30,25 @@ def test_an_expired_certificate_rights_locks_and_a_full_server_are_no_failure(st
         return [*mariadb(top, port), f"--ssl-cert={file}", f"--ssl-key={file}"]
 
     server = start(SERVERS["mysql"]._replace(lay_out=with_tls))
-    assert warns("ended on")(server.look(certificate="any"))
+    assert warns("expired on")(server.look(certificate="any"))
     assert "doesn't exist" in server.look(table="orders").warning
     with as_root(server) as root:
         root.query("grant select on shop.* to reader@'127.0.0.1' identified by 'sécret€' with max_user_connections 1")
         reader = {"user": "reader", "password_file": "sécret€"}
         assert warns("falls back to level read")(server.look(reserve=reserve, **reader))
-        assert server.look(reserve=reserve, **reader).detail == "it reads, by the reserved connection"
-        assert server.look(again=True, **reader).condition is UNSURE
+        assert server.look(reserve=reserve, **reader).detail == "read succeeded on the reserved connection"
+        assert server.look(again=True, **reader).condition is UNKNOWN
         root.query("lock tables shop.sundog_monitor write")
-        assert server.until(lambda found: found.detail.startswith("it says"), within_s=1.0).condition is UNSURE
+        assert (
+            server.until(lambda found: found.detail.startswith("the database reports"), within_s=1.0).condition
+            is UNKNOWN
+        )
 
 
 def test_a_replica_that_lags_or_is_disconnected_is_a_warning(start):
     source = start(with_options("--log-bin=log"))
     replica = start(with_options("--server-id=2", "--read-only"))
-    assert warns("speaks no TLS")(source.look(certificate="any"))
+    assert warns("does not offer TLS")(source.look(certificate="any"))
     with as_root(source) as first, as_root(replica) as second:
         for root in first, second:
             root.query("grant all on *.* to shop@'127.0.0.1'")
@@ -53,7 +56,7 @@ def test_a_replica_that_lags_or_is_disconnected_is_a_warning(start):
             f"change master to master_host='127.0.0.1', master_port={source.port}, master_user='shop', "
             f"master_password='{SECRET}', master_delay=600"
         )
-        replica.until(warns("this replica is not connected; it is read-only"))
+        replica.until(warns("this replica is not connected; the database is read-only"))
         source.until(warns("0 of 1 replicas are connected"), replicas="1")
         second.query("start slave")
         source.until(lambda found: not found.warning, replicas="1")
@@ -63,4 +66,4 @@ def test_a_replica_that_lags_or_is_disconnected_is_a_warning(start):
 def test_the_unix_socket_lets_root_in_without_a_password(start):
     server = start(SERVERS["mysql"])
     found = server.look(real=server.real._replace(params={"user": "root"}), socket=f"{server.top}/socket")
-    assert found.detail == "it reads", found
+    assert found.detail == "read succeeded", found

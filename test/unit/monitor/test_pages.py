@@ -1,4 +1,4 @@
-"""What the http monitor takes for the page: the final answer, whole, in the character set that it declares."""
+"""The http monitor evaluates the complete final response, in the character set that it declares."""
 
 import pytest
 
@@ -10,7 +10,7 @@ from unit.talkers import answers, page, server
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
-UNSURE = Condition.UNKNOWN
+UNKNOWN = Condition.UNKNOWN
 HINTS = b"HTTP/1.1 103 Early Hints\r\nLink: </shop.css>; rel=preload\r\n\r\n"
 WELCOME = "ようこそ"
 
@@ -21,7 +21,7 @@ def look(answer: bytes, **params: str) -> State:
 
 
 def test_an_interim_answer_is_not_the_answer() -> None:
-    assert look(HINTS + page(b"", "503 Busy"))[:2] == (BAD, "it answers status 503 Busy")
+    assert look(HINTS + page(b"", "503 Busy"))[:2] == (BAD, "the server returns status 503 Busy")
     assert look(HINTS * 2 + page(b"Welcome"), expect="Welcome")[:2] == (GOOD, "status 200 OK")
     assert look(HINTS).condition is BAD
 
@@ -49,7 +49,7 @@ def test_a_text_is_found_in_the_character_set_that_the_page_declares(charset: st
 def test_a_page_that_ends_before_its_length_is_not_good() -> None:
     cut = page(b"Welcome to the shop")[:-4]
     for found in (look(cut), look(cut, expect="Welcome")):
-        assert found.condition is BAD and "hangs up in the middle of the page" in found.detail
+        assert found.condition is BAD and "closed the connection in the middle of the page" in found.detail
 
 
 def test_a_page_longer_than_what_is_read_is_not_cut() -> None:
@@ -57,4 +57,4 @@ def test_a_page_longer_than_what_is_read_is_not_cut() -> None:
 
 
 def test_a_refused_login_makes_nothing_ill_though_its_page_is_cut() -> None:
-    assert look(page(b"who are you?", "401 Unauthorized")[:-4], expect="Welcome").condition is UNSURE
+    assert look(page(b"who are you?", "401 Unauthorized")[:-4], expect="Welcome").condition is UNKNOWN

@@ -1,4 +1,4 @@
-"""Levels, the reserved connection and replication, with a real PostgreSQL: by its own driver, and by unixODBC."""
+"""Levels, the reserved connection and replication with a real PostgreSQL, through pg8000 and through unixODBC."""
 
 import os
 import re
@@ -27,7 +27,7 @@ pytestmark = [
 ]
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
-UNSURE = Condition.UNKNOWN
+UNKNOWN = Condition.UNKNOWN
 
 
 def connected(server):
@@ -69,7 +69,7 @@ def wait_for_sessions(sql, user, count):
 def test_level_write_creates_its_table_and_keeps_one_row(server, look, sql, reserve):
     sql("drop table sundog_monitor")
     try:
-        assert [look(reserve=reserve).detail for _ in range(2)] == ["it reads and writes"] * 2
+        assert [look(reserve=reserve).detail for _ in range(2)] == ["read and write succeeded"] * 2
         assert sql("select id from sundog_monitor") == [[1]]
     finally:
         sql("drop table if exists sundog_monitor")
@@ -79,7 +79,7 @@ def test_level_write_creates_its_table_and_keeps_one_row(server, look, sql, rese
 def test_a_user_who_may_not_write_falls_back_to_read_whatever_its_password(look, sql, driver):
     sql(f"create user reader_{driver} password 'a;b}}=é {{'")
     found = look(user=f"reader_{driver}", password_file="a;b}=é {")
-    assert (found.condition, found.detail) == (GOOD, "it reads") and "falls back to level read" in found.warning
+    assert (found.condition, found.detail) == (GOOD, "read succeeded") and "falls back to level read" in found.warning
 
 
 @pytest.mark.parametrize(
@@ -88,7 +88,7 @@ def test_a_user_who_may_not_write_falls_back_to_read_whatever_its_password(look,
 )
 def test_a_mistake_in_the_monitor_is_named_and_never_bad(look, changed, named):
     found = look(again=True, **changed)
-    assert found.condition is UNSURE and named in found.warning, found
+    assert found.condition is UNKNOWN and named in found.warning, found
 
 
 def test_the_reserved_connection_serves_when_none_is_free_until_its_group_stops(look, sql, driver, entered_zone):
@@ -98,12 +98,12 @@ def test_the_reserved_connection_serves_when_none_is_free_until_its_group_stops(
     asked = {"user": user, "level": "read", "zone": entered_zone}
     reserves.follow({"db": {"epoch": 1}})
     try:
-        assert look(reserve=reserves.of("db"), **asked).detail == "it reads"
+        assert look(reserve=reserves.of("db"), **asked).detail == "read succeeded"
         reserves.follow({"db": {"epoch": 1}, "web": {"epoch": 4}})
         found = look(reserve=reserves.of("db"), **asked)
-        assert found.detail == "it reads, by the reserved connection" and "no free connection" in found.warning
+        assert found.detail == "read succeeded on the reserved connection" and "no free connection" in found.warning
         found = look(again=True, **asked)
-        assert found.condition is UNSURE and "too many connections" in found.detail
+        assert found.condition is UNKNOWN and "too many connections" in found.detail
     finally:
         reserves.follow({})
     wait_for_sessions(sql, user, 0)
@@ -112,7 +112,7 @@ def test_the_reserved_connection_serves_when_none_is_free_until_its_group_stops(
 def test_a_reserved_connection_that_the_server_has_ended_is_no_failure(look, sql, driver, reserve):
     asked = {"user": f"ended_{driver}", "level": "read", "reserve": reserve}
     sql(f"create user ended_{driver} password '{SECRET}'")
-    for limit, condition in ((-1, GOOD), (-1, GOOD), (0, UNSURE)):
+    for limit, condition in ((-1, GOOD), (-1, GOOD), (0, UNKNOWN)):
         sql(f"alter user ended_{driver} connection limit {limit}")
         assert look(**asked).condition is condition
         sql(f"select pg_terminate_backend(pid) from pg_stat_activity where usename = 'ended_{driver}'")
@@ -125,7 +125,7 @@ def test_a_locked_table_is_no_failure_and_no_statement_keeps_waiting(server, loo
     assert look(user=user, reserve=reserve).condition is GOOD
     with connected(server) as locker:
         locker.run("begin; lock table sundog_monitor")
-        assert look(user=user, reserve=reserve, within_s=0.6).condition is UNSURE
+        assert look(user=user, reserve=reserve, within_s=0.6).condition is UNKNOWN
         reserve.release()
         wait_for_sessions(sql, user, 0)
 
@@ -144,15 +144,15 @@ def test_a_hung_postmaster_is_bad_though_the_reserved_connection_lives(server, l
         found = look(reserve=reserve, within_s=0.15, again=True)
     finally:
         os.kill(server.process.pid, signal.SIGCONT)
-    assert found.condition is BAD and "says nothing" in found.detail, found
+    assert found.condition is BAD and "did not respond" in found.detail, found
 
 
 def test_a_slow_login_does_not_cost_the_reserved_connection(server, sql, reserve):
     sql(f"create user slow password '{SECRET}' connection limit 1")
     asked = {"user": "slow", "level": "read", "reserve": reserve}
     assert server.look(**asked).condition is GOOD
-    assert server.look(within_s=0.0, **asked).condition is UNSURE
-    assert server.look(**asked).detail == "it reads, by the reserved connection"
+    assert server.look(within_s=0.0, **asked).condition is UNKNOWN
+    assert server.look(**asked).detail == "read succeeded on the reserved connection"
 
 
 def test_an_expired_certificate_is_a_warning(server, sql):
@@ -163,7 +163,7 @@ def test_an_expired_certificate_is_a_warning(server, sql):
     warning = server.until(certificate="trusted").warning
     sql("alter system reset ssl")
     sql("select pg_reload_conf()")
-    assert "not trusted" in warning and "ended on" in warning
+    assert "not trusted" in warning and "expired on" in warning
 
 
 def test_nobody_listening_is_bad_also_in_a_zone(look, entered_zone):
@@ -219,7 +219,7 @@ def test_a_standby_that_lags_or_is_disconnected_is_a_warning_on_both_sides(serve
     replica = start(server.real._replace(lay_out=standby))
     server.until(lambda found: not found.warning, replicas="1")
     replica.until(lambda found: not found.warning, level="read", lag="1ms")
-    replica.until(warns("it is read-only"))
+    replica.until(warns("the database is read-only"))
     with connected(replica) as connection:
         connection.run("select pg_wal_replay_pause()")
         server.until(warns("replica 'walreceiver' is more than 200ms behind"), lag="200ms")
@@ -259,12 +259,12 @@ def test_the_task_in_the_manual_works_as_typed(server, sql, tmp_path, monkeypatc
         TWO + "groups: {db: {nodes: [n1, n2], resources: {server: {type: exec, "
         "start: /opt/db}}, monitors: {" + monitor + "}}}"
     )
-    assert run(command.split()) == 0 and "it reads and writes" in capsys.readouterr().out
+    assert run(command.split()) == 0 and "read and write succeeded" in capsys.readouterr().out
 
 
 @pytest.fixture
 def setting(server, sql):
-    """Changes a setting of the server for this test."""
+    """Change a server setting for the duration of this test."""
     names = []
 
     def change(name, value):
@@ -345,14 +345,14 @@ def test_a_postmaster_that_cannot_fork_has_no_free_connection(server, certificat
         found = server.look(certificate=certificate)
     finally:
         limit_processes(str(resource.getrlimit(resource.RLIMIT_NPROC)[0]).replace("-1", "unlimited"))
-    assert found.condition is UNSURE and "could not fork" in found.detail and "port" not in found.warning, found
+    assert found.condition is UNKNOWN and "could not fork" in found.detail and "port" not in found.warning, found
 
 
 def test_a_session_that_an_administrator_ends_is_no_failure(server, sql):
     sql("create view farewell as select pg_terminate_backend(pg_backend_pid()) as done, pg_sleep(10)::text")
     sql("create view ends_session as select 1 from farewell where done")
     found = server.look(table="ends_session", again=True)
-    assert found.condition is UNSURE and "57P01" in found.detail, found
+    assert found.condition is UNKNOWN and "57P01" in found.detail, found
 
 
 def test_a_login_that_the_driver_cannot_make_names_its_cause(server, sql):
@@ -365,7 +365,7 @@ def test_a_login_that_the_driver_cannot_make_names_its_cause(server, sql):
 
 def test_a_database_in_an_encoding_that_python_lacks_is_read(server, sql):
     sql("create database taiwan encoding 'EUC_TW' template template0")
-    assert server.look(database="taiwan").detail == "it reads and writes"
+    assert server.look(database="taiwan").detail == "read and write succeeded"
 
 
 def test_the_unix_socket_lets_a_peer_in_without_a_password(server, sql):
@@ -374,9 +374,9 @@ def test_the_unix_socket_lets_a_peer_in_without_a_password(server, sql):
     sql("create user root")
     sql("select pg_reload_conf()")
     by_socket = server.real._replace(params={"user": "root", "database": "postgres"})
-    assert server.until(real=by_socket, socket=f"{server.top}/.s.PGSQL.{server.port}").detail == "it reads"
+    assert server.until(real=by_socket, socket=f"{server.top}/.s.PGSQL.{server.port}").detail == "read succeeded"
     found = server.look(real=by_socket, socket=f"{server.top}/.s.PGSQL.1")
-    assert found.condition is BAD and found.detail == f"nobody listens at {server.top}/.s.PGSQL.1", found
+    assert found.condition is BAD and found.detail == f"nothing is listening at {server.top}/.s.PGSQL.1", found
 
 
 def pgbouncer(server, database_port, settings):
@@ -394,7 +394,7 @@ def pgbouncer(server, database_port, settings):
 
 
 def test_pgbouncer_in_statement_mode_is_good(server, start):
-    assert start(pgbouncer(server, server.port, "pool_mode = statement\n")).look().detail == "it reads and writes"
+    assert start(pgbouncer(server, server.port, "pool_mode = statement\n")).look().detail == "read and write succeeded"
 
 
 def test_pgbouncer_with_a_busy_pool_is_no_failure(server, start, sql):
@@ -405,7 +405,7 @@ def test_pgbouncer_with_a_busy_pool_is_no_failure(server, start, sql):
         conf.write_text(conf.read_text() + "query_wait_timeout = 0.2\n")
         pooler.process.send_signal(signal.SIGHUP)
         found = pooler.look(again=True)
-    assert found.condition is UNSURE and "query_wait_timeout" in found.detail, found
+    assert found.condition is UNKNOWN and "query_wait_timeout" in found.detail, found
 
 
 def test_pgbouncer_without_its_database_is_bad(server, start):

@@ -1,4 +1,4 @@
-"""Monitors of mail, files, directories and names: what each says, and what it makes of the replies."""
+"""The mail, FTP, LDAP and DNS monitors: the requests that they send, and how they classify the replies."""
 
 import socket
 import ssl
@@ -19,7 +19,7 @@ from unit.talkers import Act, goes_on_for_ever, hangs_up, keeps_silent, says, se
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
-UNSURE = Condition.UNKNOWN
+UNKNOWN = Condition.UNKNOWN
 LINES = ("smtp", "ftp", "pop3", "imap")
 
 
@@ -38,21 +38,46 @@ def login(tmp_path: Path) -> dict[str, str]:
 @pytest.mark.parametrize(
     ("type_name", "replies", "condition", "said"),
     [
-        ("smtp", [b"220-mx\r\n220 mx\r\n", b"250-mx\r\n250 SIZE\r\n", b"221 bye\r\n"], GOOD, "takes mail: '250 SIZE'"),
-        ("smtp", [b"421 too many connections\r\n"], UNSURE, "it has no time: '421 too many connections'"),
-        ("smtp", [b"554 no service\r\n"], BAD, "it answers '554 no service'"),
-        ("smtp", [b"220 mx\r\n", b"502 what?\r\n"], BAD, "it answers '502 what?'"),
-        ("smtp", [b"220 mx\r\n", b"550 you are not localhost\r\n"], UNSURE, "it refuses this host: '550 you are"),
-        ("smtp", [b"* OK Dovecot\r\n"], UNSURE, "does not speak SMTP: it says '* OK Dovecot'"),
-        ("ftp", [b"220 files\r\n", b"530 Please login with USER and PASS.\r\n", b"221 bye\r\n"], GOOD, "it greets"),
-        ("ftp", [b"421 there are too many connected users\r\n"], UNSURE, "no time"),
-        ("pop3", [b"+OK ready\r\n", b"+OK bye\r\n"], GOOD, "it greets"),
-        ("pop3", [b"-ERR [SYS/TEMP] later\r\n"], UNSURE, "no time"),
-        ("imap", [b"* OK ready\r\n", b"* 3 EXISTS\r\na OK done\r\n", b"* BYE\r\na OK\r\n"], GOOD, "it answers"),
-        ("ftp", [b"220-Welcome\r\n\r\n2027 rules\r\n220 files\r\n", b"200 ok\r\n", b"221 bye\r\n"], GOOD, "it greets"),
-        ("imap", [b"* OK Waiting\r\n* OK ready\r\n", b"a OK done\r\n", b"* BYE\r\n"], GOOD, "it answers"),
-        ("imap", [b"* BYE [UNAVAILABLE] later\r\n"], UNSURE, "no time"),
-        ("imap", [b"* BYE disabled\r\n"], BAD, "it answers '* BYE disabled'"),
+        (
+            "smtp",
+            [b"220-mx\r\n220 mx\r\n", b"250-mx\r\n250 SIZE\r\n", b"221 bye\r\n"],
+            GOOD,
+            "accepts mail: '250 SIZE'",
+        ),
+        ("smtp", [b"421 too many connections\r\n"], UNKNOWN, "the server is busy: '421 too many connections'"),
+        ("smtp", [b"554 no service\r\n"], BAD, "the server returns '554 no service'"),
+        ("smtp", [b"220 mx\r\n", b"502 what?\r\n"], BAD, "the server returns '502 what?'"),
+        (
+            "smtp",
+            [b"220 mx\r\n", b"550 you are not localhost\r\n"],
+            UNKNOWN,
+            "the server refuses this host: '550 you are",
+        ),
+        ("smtp", [b"* OK Dovecot\r\n"], UNKNOWN, "does not speak SMTP: it sent '* OK Dovecot'"),
+        (
+            "ftp",
+            [b"220 files\r\n", b"530 Please login with USER and PASS.\r\n", b"221 bye\r\n"],
+            GOOD,
+            "the server sent its greeting",
+        ),
+        ("ftp", [b"421 there are too many connected users\r\n"], UNKNOWN, "the server is busy"),
+        ("pop3", [b"+OK ready\r\n", b"+OK bye\r\n"], GOOD, "the server sent its greeting"),
+        ("pop3", [b"-ERR [SYS/TEMP] later\r\n"], UNKNOWN, "the server is busy"),
+        (
+            "imap",
+            [b"* OK ready\r\n", b"* 3 EXISTS\r\na OK done\r\n", b"* BYE\r\na OK\r\n"],
+            GOOD,
+            "the server responds",
+        ),
+        (
+            "ftp",
+            [b"220-Welcome\r\n\r\n2027 rules\r\n220 files\r\n", b"200 ok\r\n", b"221 bye\r\n"],
+            GOOD,
+            "the server sent its greeting",
+        ),
+        ("imap", [b"* OK Waiting\r\n* OK ready\r\n", b"a OK done\r\n", b"* BYE\r\n"], GOOD, "the server responds"),
+        ("imap", [b"* BYE [UNAVAILABLE] later\r\n"], UNKNOWN, "the server is busy"),
+        ("imap", [b"* BYE disabled\r\n"], BAD, "the server returns '* BYE disabled'"),
     ],
 )
 def test_a_server_of_lines_is_asked_in_its_own_language(
@@ -67,11 +92,11 @@ def test_a_server_of_lines_is_asked_in_its_own_language(
 @pytest.mark.parametrize(
     ("act", "condition", "said"),
     [
-        (goes_on_for_ever, UNSURE, "it does not speak"),
-        (keeps_silent, UNSURE, "says nothing within 0.2 s"),
-        (says(b"SSH-2.0-x\r\n"), UNSURE, "it does not speak"),
-        (lambda line: None, BAD, "hangs up after saying nothing"),
-        (lambda line: line.sendall(b"220 hal"), BAD, "hangs up after half a line: '220 hal'"),
+        (goes_on_for_ever, UNKNOWN, "the server does not speak"),
+        (keeps_silent, UNKNOWN, "did not respond within 0.2 s"),
+        (says(b"SSH-2.0-x\r\n"), UNKNOWN, "the server does not speak"),
+        (lambda line: None, BAD, "closed the connection after sending nothing"),
+        (lambda line: line.sendall(b"220 hal"), BAD, "closed the connection after a partial line: '220 hal'"),
     ],
 )
 def test_what_is_no_answer_is_named_and_bounded(type_name: str, act: Act, condition: Condition, said: str) -> None:
@@ -82,7 +107,7 @@ def test_what_is_no_answer_is_named_and_bounded(type_name: str, act: Act, condit
 
 def test_half_a_line_is_no_answer_yet(timed_from_first_answer: None) -> None:
     with server(says(b"22")) as port:
-        assert "has not answered to the end within 1 s" in look("smtp", port, 1.0).detail
+        assert "did not finish its response within 1 s" in look("smtp", port, 1.0).detail
 
 
 @pytest.mark.parametrize(
@@ -106,7 +131,7 @@ def test_a_login_that_is_refused_makes_nothing_ill_and_is_told(
 
     with server(act) as port:
         found = look(type_name, port, **login)
-    assert found.condition is UNSURE and "it refuses the login: " in found.detail
+    assert found.condition is UNKNOWN and "the server refuses the login: " in found.detail
     assert "correct user and password_file" in found.warning and "word" not in found.warning.replace("password", "")
     assert heard in lines
 
@@ -138,7 +163,7 @@ def test_a_conversation_goes_on_by_tls(
 
     with server(act) as port:
         found = look(type_name, port, tls="starttls")
-    assert found.condition is GOOD and "ends on 20" in found.warning
+    assert found.condition is GOOD and "expires on 20" in found.warning
 
 
 def test_a_server_that_wants_a_client_certificate_has_not_failed() -> None:
@@ -153,11 +178,11 @@ def test_a_server_that_wants_a_client_certificate_has_not_failed() -> None:
 
     with server(act) as port:
         found = look("imap", port, tls="direct")
-    assert found.condition is UNSURE and "wants a client certificate" in found.warning, found
+    assert found.condition is UNKNOWN and "requires a client certificate" in found.warning, found
 
 
 def says_goodbye(line: socket.socket) -> None:
-    """With the alert close_notify."""
+    """Send the TLS alert close_notify."""
     line.recv(4096)
     line.sendall(b"\x15\3\3\0\2\1\0")
 
@@ -165,9 +190,9 @@ def says_goodbye(line: socket.socket) -> None:
 @pytest.mark.parametrize(
     ("act", "condition", "said"),
     [
-        (hangs_up, BAD, "hangs up instead of TLS"),
-        (says_goodbye, BAD, "hangs up instead of TLS"),
-        (says(b"* OK no TLS here\r\n"), UNSURE, "does not agree on TLS"),
+        (hangs_up, BAD, "closed the connection during the TLS handshake"),
+        (says_goodbye, BAD, "closed the connection during the TLS handshake"),
+        (says(b"* OK no TLS here\r\n"), UNKNOWN, "TLS handshake with 127.0.0.1:"),
     ],
 )
 def test_a_server_that_hangs_up_instead_of_tls_has_failed(act: Act, condition: Condition, said: str) -> None:
@@ -185,16 +210,20 @@ LDAP_OK = bytes.fromhex("0a0100 0400 0400")
         (
             [b"\x30\x0c\2\1\1\x61\7" + LDAP_OK, b"\x30\x05\2\1\2\x64\0\x30\x84\0\0\0\x0c\2\1\2\x65\7" + LDAP_OK],
             GOOD,
-            "it has 'dc=x'",
+            "entry 'dc=x' exists",
         ),
-        ([b"\x30\x0f\2\1\1\x61\x0a\x0a\1\x31\4\0\4\3bad"], UNSURE, "it refuses: wrong user or password, 'bad'"),
-        ([b"\x30\x0c\2\1\1\x61\7\x0a\1\x33\4\0\4\0"], UNSURE, "it refuses: busy"),
-        ([b"\x30\x0c\2\1\1\x61\7\x0a\1\x0a\4\0\4\0"], UNSURE, "it refuses: another server has it"),
-        ([b"\x30\x0c\2\1\1\x61\7\x0a\1\x34\4\0\4\0"], BAD, "it answers error 52"),
-        ([b"HTTP/1.1 400 Bad Request\r\n\r\n"], UNSURE, "it does not speak LDAP: it says 'HTTP/1.1 400"),
-        ([b"\x30\x84\xff\xff\xff\xff" + b"x" * 300_000], UNSURE, "it does not speak LDAP"),
-        ([b"\x30\x80"], UNSURE, "it does not speak LDAP"),
-        ([b"\x30\x0c\2"], BAD, "hangs up after half an answer"),
+        (
+            [b"\x30\x0f\2\1\1\x61\x0a\x0a\1\x31\4\0\4\3bad"],
+            UNKNOWN,
+            "the server refuses: wrong user or password, 'bad'",
+        ),
+        ([b"\x30\x0c\2\1\1\x61\7\x0a\1\x33\4\0\4\0"], UNKNOWN, "the server refuses: busy"),
+        ([b"\x30\x0c\2\1\1\x61\7\x0a\1\x0a\4\0\4\0"], UNKNOWN, "the server refuses: referral to another server"),
+        ([b"\x30\x0c\2\1\1\x61\7\x0a\1\x34\4\0\4\0"], BAD, "the server returns error 52"),
+        ([b"HTTP/1.1 400 Bad Request\r\n\r\n"], UNKNOWN, "the server does not speak LDAP: it sent 'HTTP/1.1 400"),
+        ([b"\x30\x84\xff\xff\xff\xff" + b"x" * 300_000], UNKNOWN, "the server does not speak LDAP"),
+        ([b"\x30\x80"], UNKNOWN, "the server does not speak LDAP"),
+        ([b"\x30\x0c\2"], BAD, "closed the connection after a partial response"),
         ([], BAD, "127.0.0.1:"),
     ],
 )
@@ -210,7 +239,7 @@ def test_a_directory_finds_an_entry(replies: list[bytes], condition: Condition, 
 
 
 def name_server(flags: bytes, records: bytes, count: int, loses: int = 0, port: int = 0) -> Any:
-    """The socket of one, with a thread that answers one question after it has lost so many."""
+    """Return the socket of a name server that drops `loses` queries and then answers one."""
     line = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     line.bind(("127.0.0.1", port))
 
@@ -234,9 +263,9 @@ ADDRESS = b"\3www\xc0\x0c\0\1\0\1\0\0\0\1\0\4\x0a\0\0\x50"
         (b"\x81\x80", ALIAS + ADDRESS, 2, GOOD, "www.example.com has 10.0.0.80"),
         (b"\x81\x80", ALIAS, 1, BAD, "no address, and not 10.0.0.80"),
         (b"\x81\x82", b"", 0, BAD, "error 2, server"),
-        (b"\x81\x83", b"", 0, UNSURE, "it has no such name: www.example.com"),
-        (b"\x81\x80", b"\xc0", 1, UNSURE, "its answer breaks off"),
-        (b"\x81\x80", ADDRESS, 9, UNSURE, "breaks off"),
+        (b"\x81\x83", b"", 0, UNKNOWN, "the server has no such name: www.example.com"),
+        (b"\x81\x80", b"\xc0", 1, UNKNOWN, "the server's answer is incomplete"),
+        (b"\x81\x80", ADDRESS, 9, UNKNOWN, "is incomplete"),
     ],
 )
 def test_a_name_server_knows_a_name(flags: bytes, records: bytes, count: int, condition: Condition, said: str) -> None:
@@ -259,9 +288,9 @@ def by_tcp(records: bytes) -> Act:
     [
         (by_tcp(ADDRESS), {"expect": "10.0.0.80"}, GOOD, "x has 10.0.0.80"),
         (by_tcp(ADDRESS), {"expect": "10.0.0.81"}, BAD, "and not 10.0.0.81"),
-        (hangs_up, {"expect": "10.0.0.80"}, UNSURE, "its answer is truncated"),
-        (lambda line: line.sendall(b"\0\1?"), {"expect": "10.0.0.80"}, UNSURE, "its answer is truncated"),
-        (hangs_up, {}, GOOD, "it answers"),
+        (hangs_up, {"expect": "10.0.0.80"}, UNKNOWN, "the answer is truncated"),
+        (lambda line: line.sendall(b"\0\1?"), {"expect": "10.0.0.80"}, UNKNOWN, "the answer is truncated"),
+        (hangs_up, {}, GOOD, "the server answers for x"),
     ],
 )
 def test_a_truncated_answer_is_asked_for_again_by_tcp(
@@ -284,7 +313,7 @@ def test_a_question_that_is_lost_is_asked_again_and_silence_is_no_answer() -> No
         assert look("dns", line.getsockname()[1], name="x").condition is GOOD
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as silent:
         silent.bind(("127.0.0.1", 0))
-        assert look("dns", silent.getsockname()[1], 0.1, name="x").condition is UNSURE
+        assert look("dns", silent.getsockname()[1], 0.1, name="x").condition is UNKNOWN
     assert look("dns", free_port(), name="x").condition is BAD
 
 

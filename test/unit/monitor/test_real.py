@@ -1,4 +1,4 @@
-"""Monitors ask real servers of Debian's packages, which serve, refuse a login, and are gone."""
+"""Monitors against real servers from Debian's packages: healthy, refusing a login, and stopped."""
 
 import os
 from pathlib import Path
@@ -11,7 +11,7 @@ from unit.monitor.real_servers import SERVERS, private_network
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.geteuid() != 0, reason="the servers are started by root")]
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
-UNSURE = Condition.UNKNOWN
+UNKNOWN = Condition.UNKNOWN
 
 
 def warns(found, condition, text):
@@ -21,13 +21,13 @@ def warns(found, condition, text):
 @pytest.mark.parametrize("name", ["http", "ftp", "ldap"])
 def test_a_real_server_is_good_refuses_a_login_and_is_bad_when_it_is_gone(start, name):
     server = start(SERVERS[name])
-    warns(server.look(**server.real.wrong), UNSURE, "password_file")
+    warns(server.look(**server.real.wrong), UNKNOWN, "password_file")
     server.end()
     assert server.look().condition is BAD
 
 
 def test_an_absent_ftp_directory_is_named(start):
-    warns(start(SERVERS["ftp"]).look(directory="/pub"), UNSURE, "/pub cannot be entered: '550")
+    warns(start(SERVERS["ftp"]).look(directory="/pub"), UNKNOWN, "/pub cannot be entered: '550")
 
 
 def test_a_samba_share_is_written_in_a_signed_session(start, entered_zone):
@@ -35,11 +35,11 @@ def test_a_samba_share_is_written_in_a_signed_session(start, entered_zone):
     server = start(SERVERS["smb"])
     files = server.top / "files"
     os.utime(files, (0, 0))
-    assert server.look(zone=entered_zone).detail == "it reads and writes files"
+    assert server.look(zone=entered_zone).detail == "read and write on files succeeded"
     assert files.stat().st_mtime and not list(files.iterdir())
     warns(server.look(share="archive"), GOOD, "access denied, so the monitor falls back to level read")
-    warns(server.look(share="absent"), UNSURE, "no such share")
-    warns(server.look(password_file="wrong"), UNSURE, "it refuses the login")
+    warns(server.look(share="absent"), UNKNOWN, "no such share")
+    warns(server.look(password_file="wrong"), UNKNOWN, "the server refuses the login")
 
 
 def test_an_nfs_share_is_read_and_written_in_both_versions(start, entered_zone):
@@ -48,11 +48,11 @@ def test_an_nfs_share_is_read_and_written_in_both_versions(start, entered_zone):
         files = Path(f"/proc/{server.process.pid}/root{server.top}/files")
         for version in "34":
             os.utime(files, (0, 0))
-            assert server.look(version=version, zone=entered_zone).detail == "it reads and writes /export/files"
+            assert server.look(version=version, zone=entered_zone).detail == "read and write on /export/files succeeded"
             assert files.stat().st_mtime and os.listdir(files) == ["private"]
             warns(server.look(version=version, uid="1234"), GOOD, "falls back to level read")
-            warns(server.look(version=version, share="/absent"), UNSURE, "/absent cannot be")
-            warns(server.look(version=version, **server.real.wrong), UNSURE, "permission denied")
+            warns(server.look(version=version, share="/absent"), UNKNOWN, "/absent cannot be")
+            warns(server.look(version=version, **server.real.wrong), UNKNOWN, "permission denied")
 
 
 @pytest.mark.timeout(300)
@@ -60,4 +60,4 @@ def test_tomcat_tells_a_stopped_application_from_a_refused_login(start):
     """test/bench/servers.py installs Tomcat."""
     server = start(SERVERS["tomcat"])
     assert server.look(application="/broken").detail == "application /broken is stopped"
-    warns(server.look(120.0, **server.real.wrong), UNSURE, "it refuses the login: status 401")
+    warns(server.look(120.0, **server.real.wrong), UNKNOWN, "the server refuses the login: status 401")

@@ -1,4 +1,4 @@
-"""Servers that Debian does not package, played by small ones: Oracle's listener, application servers; bad input."""
+"""Monitors against simulations of servers that Debian does not package (Oracle, application servers), and bad input."""
 
 import json
 import re
@@ -28,7 +28,7 @@ from unit.two_nodes import TWO
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
-UNSURE = Condition.UNKNOWN
+UNKNOWN = Condition.UNKNOWN
 
 
 @pytest.fixture
@@ -62,7 +62,7 @@ def look(tmp_path):
 
 
 def listener_refuses(number):
-    """A TNS packet of type REFUSE."""
+    """Return a handler that replies with a TNS packet of type REFUSE."""
     text = f"(DESCRIPTION=(TMP=)(ERR={number})(ERROR_STACK=(ERROR=(CODE={number})(EMFI=4))))".encode()
 
     def act(line):
@@ -73,7 +73,7 @@ def listener_refuses(number):
     return act
 
 
-@pytest.mark.parametrize(("number", "condition"), [(12514, BAD), (12516, UNSURE), (12528, UNSURE)])
+@pytest.mark.parametrize(("number", "condition"), [(12514, BAD), (12516, UNKNOWN), (12528, UNKNOWN)])
 def test_oracle_without_its_instance_is_bad_but_not_when_full_or_starting(look, entered_zone, number, condition):
     with server(listener_refuses(number)) as port:
         found = look("oracle", port, zone=entered_zone)
@@ -112,7 +112,7 @@ def test_oracle_without_a_listener_is_bad(look):
 def test_oracle_that_hangs_up_on_a_client_it_forbids_is_a_warning(look):
     with server(hangs_up) as port:
         found = look("oracle", port, again=True)
-    assert found.condition is UNSURE and "sqlnet.ora" in found.warning, found
+    assert found.condition is UNKNOWN and "sqlnet.ora" in found.warning, found
 
 
 def test_a_db2_client_without_a_catalogue_is_no_failure_of_the_server():
@@ -120,7 +120,7 @@ def test_a_db2_client_without_a_catalogue_is_no_failure_of_the_server():
 
 
 def mysql_8(line: socket.socket, tls_works: bool = True) -> None:
-    """caching_sha2_password with an empty cache: it takes the password by TLS, or encrypted with its RSA key."""
+    """Simulate caching_sha2_password with an empty cache, which accepts the password only over TLS or RSA-encrypted."""
 
     def reply(body: bytes) -> bytes:
         line.sendall(len(body).to_bytes(3, "little") + bytes(((head[3] + 1) % 256,)) + body)
@@ -160,12 +160,12 @@ def test_mysql_whose_tls_fails_is_tried_without_unless_the_monitor_asks_for_tls(
     monkeypatch.setattr(pytest.importorskip("pymysql._auth"), "_have_cryptography", False)
     with server(lambda line: mysql_8(line, tls_works=False)) as port:
         found = look("mysql", port, level="connect")
-        assert found.condition is UNSURE and "turn on TLS in the server" in found.warning, found
+        assert found.condition is UNKNOWN and "turn on TLS in the server" in found.warning, found
         assert "TLS" in look("mysql", port, level="connect", certificate="any").detail
 
 
 def pages(*answers):
-    """One for each request; what is not bytes is sent as JSON."""
+    """Return a handler that sends one response per request. Anything but bytes is sent as JSON."""
     left = list(answers)
 
     def act(line):
@@ -185,10 +185,10 @@ DOWN = page(b'{"status": "DOWN"}', "503 Service Unavailable")
     [
         ("tomcat", [LISTED], {"application": "shop"}, GOOD, "/shop is running"),
         ("tomcat", [LISTED], {"application": "/old"}, BAD, "/old is stopped"),
-        ("tomcat", [LISTED], {"application": "/shpo"}, UNSURE, "no application /shpo"),
+        ("tomcat", [LISTED], {"application": "/shpo"}, UNKNOWN, "no application /shpo"),
         ("tomcat", [LISTED], {}, GOOD, "'/old' is stopped"),
-        ("wildfly", [page(b'{"failure-description": "WFLYCTL0379"}', "500 Error")], {}, UNSURE, "starting"),
-        ("wildfly", ["starting"], {}, UNSURE, "starting"),
+        ("wildfly", [page(b'{"failure-description": "WFLYCTL0379"}', "500 Error")], {}, UNKNOWN, "starting"),
+        ("wildfly", ["starting"], {}, UNKNOWN, "starting"),
         ("wildfly", ["reload-required", "OK"], {"application": "shop.war"}, GOOD, "reload-required"),
         ("wildfly", ["running", "FAILED"], {"application": "shop.war"}, BAD, "shop.war is FAILED"),
         ("weblogic", [{"state": "RUNNING", "healthState": {"state": "overloaded"}}], {}, GOOD, "overloaded"),
@@ -200,9 +200,9 @@ DOWN = page(b'{"status": "DOWN"}', "503 Service Unavailable")
             GOOD,
             "a subsystem is 'failed'",
         ),
-        ("weblogic", [{"state": "ADMIN", "healthState": {"state": "ok"}}], {}, UNSURE, "resume it"),
+        ("weblogic", [{"state": "ADMIN", "healthState": {"state": "ok"}}], {}, UNKNOWN, "resume it"),
         ("websphere", [{"status": "UP"}], {}, GOOD, "UP"),
-        ("websphere", [DOWN, {"status": "UP"}], {}, UNSURE, "not ready"),
+        ("websphere", [DOWN, {"status": "UP"}], {}, UNKNOWN, "not ready"),
         ("websphere", [DOWN, DOWN], {}, BAD, "DOWN"),
         ("websphere", [page(b"<h1>Snoop Servlet</h1>")], {"edition": "traditional"}, GOOD, "snoop"),
     ],
@@ -218,7 +218,7 @@ def test_a_page_that_is_absent_closed_or_another_is_a_warning(look, name):
     for answer in page(b"", "404 Not Found"), page(b"", "401 Unauthorized"), page(b"[" * 300_000), [1], {"state": 1}:
         with server(pages(answer, answer)) as port:
             found = look(name, port, again=True)
-        assert found.condition is UNSURE and found.warning, found
+        assert found.condition is UNKNOWN and found.warning, found
 
 
 def test_a_digest_login_never_sends_the_password(look):
@@ -251,7 +251,7 @@ def other_protocol(line):
 def test_another_protocol_or_an_endless_reply_is_named_and_never_bad(look, name, act):
     with server(act) as port:
         found = look(name, port, 10.0, again=True)
-    assert found.condition is UNSURE and found.warning and len(found.detail) < 300, found
+    assert found.condition is UNKNOWN and found.warning and len(found.detail) < 300, found
 
 
 def test_an_nfs_file_operation_that_hangs_alone_is_bad(look):
@@ -289,7 +289,7 @@ def test_sql_in_a_table_name_and_a_password_in_a_source_are_refused(kind, text):
     ("keys", "named"),
     [
         ("odbc, source: shop, zone: db1", "needs @HOST@"),
-        ("odbc, source: shop, port: 5000", "need each other"),
+        ("odbc, source: shop, port: 5000", "must be used together"),
         ("mysql, user: shop, socket: /tmp/mysql.sock, zone: db1", "exclude each other"),
         ("nfs, level: write", "level write needs"),
         ("smb, share: files", "'share' needs 'user'"),

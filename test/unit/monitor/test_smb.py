@@ -1,4 +1,4 @@
-"""The smb monitor against Samba as sites harden it, with and without the package cryptography."""
+"""The smb monitor against hardened Samba configurations, with and without the package cryptography."""
 
 import os
 import shutil
@@ -16,7 +16,7 @@ from unit.talkers import hangs_up, server
 pytestmark = pytest.mark.slow
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
-UNSURE = Condition.UNKNOWN
+UNKNOWN = Condition.UNKNOWN
 
 
 def samba(*options):
@@ -50,9 +50,9 @@ def test_a_hardened_share_is_really_opened(start, options):
     running = start(samba(*options))
     files = running.top / "files"
     os.utime(files, (0, 0))
-    assert running.look() == State(GOOD, "it reads and writes files")
+    assert running.look() == State(GOOD, "read and write on files succeeded")
     assert files.stat().st_mtime and not list(files.iterdir())
-    assert running.look(verified=True, password_file="wrong").condition is UNSURE
+    assert running.look(verified=True, password_file="wrong").condition is UNKNOWN
     shutil.rmtree(files)
     assert running.look(verified=True).condition is BAD
 
@@ -60,24 +60,24 @@ def test_a_hardened_share_is_really_opened(start, options):
 def test_without_cryptography_smb_2_0_2_is_used(start, monkeypatch):
     remove_cryptography(monkeypatch)
     running = start(SERVERS["smb"])
-    assert running.look() == State(GOOD, "it reads and writes files")
+    assert running.look() == State(GOOD, "read and write on files succeeded")
     assert running.look(verified=True, share="gone").condition is BAD
-    assert running.look(verified=True, password_file="wrong").condition is UNSURE
+    assert running.look(verified=True, password_file="wrong").condition is UNKNOWN
 
 
 def test_without_cryptography_a_share_that_cannot_be_opened_is_not_good(start, monkeypatch):
     running = start(samba("server min protocol = SMB3_00"))
     remove_cryptography(monkeypatch)
     found = running.look(verified=True)
-    assert found.condition is UNSURE and "install the Python package cryptography" in found.warning, found
+    assert found.condition is UNKNOWN and "install the Python package cryptography" in found.warning, found
     found = running.look(share=None, level=None)
     assert found.condition is GOOD and "cannot log in" in found.warning, found
 
 
 def test_a_guest_reads_a_public_share_and_a_wrong_password_is_no_lost_share(start):
     running = start(samba("map to guest = bad password", "guest ok = yes"))
-    assert running.look(user="stranger", level="read").detail == "it reads files"
-    assert running.look(verified=True, password_file="wrong", share="home").condition is UNSURE
+    assert running.look(user="stranger", level="read").detail == "read on files succeeded"
+    assert running.look(verified=True, password_file="wrong", share="home").condition is UNKNOWN
 
 
 def test_a_server_that_stands_still_is_bad_in_the_long_look(start):
@@ -89,15 +89,15 @@ def test_a_server_that_stands_still_is_bad_in_the_long_look(start):
 def test_a_server_that_speaks_only_smb_1_has_not_failed(start):
     running = start(
         samba("server min protocol = NT1", "server max protocol = NT1"),
-        lambda found: "nobody listens" not in found.detail,
+        lambda found: "nothing is listening" not in found.detail,
     )
     for verified in False, True:
         found = running.look(verified=verified)
-        assert found.condition is UNSURE and "only SMB 1" in found.warning, found
+        assert found.condition is UNKNOWN and "only SMB 1" in found.warning, found
 
 
 def test_a_server_that_was_good_and_hangs_up_on_everything_has_failed():
     with server(hangs_up) as port:
         params = made(smb.Params, {"port": str(port)})
-        assert ask("smb", params, 60.0).condition is UNSURE
+        assert ask("smb", params, 60.0).condition is UNKNOWN
         assert ask("smb", params, 60.0, verified=True).condition is BAD

@@ -1,4 +1,4 @@
-"""What the process of a database driver answers."""
+"""The replies of the database driver's child process."""
 
 from types import SimpleNamespace
 

@@ -1,4 +1,4 @@
-"""Monitors of shared files, processes, services, and by a command of the operator's own."""
+"""The nfs, smb, process, services and command monitors, against scripted servers and commands."""
 
 import shlex
 from typing import Any
@@ -14,7 +14,7 @@ from unit.talkers import Act, goes_on_for_ever, says, server
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
-UNSURE = Condition.UNKNOWN
+UNKNOWN = Condition.UNKNOWN
 
 
 def look(type_name: str, zone: str = "", within_s: float = 10.0, **params: str) -> State:
@@ -22,7 +22,7 @@ def look(type_name: str, zone: str = "", within_s: float = 10.0, **params: str) 
 
 
 def rpc(*words: int) -> Act:
-    """Answers a call with these, after its own mark."""
+    """Return a handler that replies to an RPC call with its XID and these words."""
 
     def act(line: Any) -> None:
         mark = line.recv(1000)[4:8]
@@ -38,12 +38,12 @@ def rpc(*words: int) -> Act:
         (rpc(1, 0, 0, 0, 0), GOOD, "nfsd answers"),
         (rpc(1, 0, 0, 0, 1), BAD, "nfsd is not served"),
         (rpc(1, 0, 0, 0, 5), BAD, "system error"),
-        (rpc(1, 0, 0, 0, 3), UNSURE, "does not understand the call"),
-        (rpc(1, 0, 0, 0, 4), UNSURE, "does not understand the call"),
-        (rpc(1, 1, 0, 3, 3), UNSURE, "another version of RPC"),
-        (rpc(0), UNSURE, "it does not speak RPC"),
-        (says(b"SSH-2.0-x\r\n"), UNSURE, "it does not speak RPC: it says 'SSH-2.0-x'"),
-        (goes_on_for_ever, UNSURE, "it does not speak RPC"),
+        (rpc(1, 0, 0, 0, 3), UNKNOWN, "does not understand the call"),
+        (rpc(1, 0, 0, 0, 4), UNKNOWN, "does not understand the call"),
+        (rpc(1, 1, 0, 3, 3), UNKNOWN, "does not support RPC version 2"),
+        (rpc(0), UNKNOWN, "the server does not speak RPC"),
+        (says(b"SSH-2.0-x\r\n"), UNKNOWN, "the server does not speak RPC: it sent 'SSH-2.0-x'"),
+        (goes_on_for_ever, UNKNOWN, "the server does not speak RPC"),
     ],
 )
 def test_a_server_of_files_answers_the_call_that_does_nothing(act: Act, condition: Condition, said: str) -> None:
@@ -56,7 +56,7 @@ def test_a_server_of_files_answers_the_call_that_does_nothing(act: Act, conditio
 def test_a_server_of_another_nfs_version_has_not_failed(lowest: int, highest: int, said: str) -> None:
     with server(rpc(1, 0, 0, 0, 2, lowest, highest)) as port:
         found = look("nfs", port=str(port))
-    assert found.condition is UNSURE and said in found.detail and "'version'" in found.warning, found
+    assert found.condition is UNKNOWN and said in found.detail and "'version'" in found.warning, found
 
 
 AGREES = b"\0\0\0\x80\xfeSMB" + bytes(64) + b"\x02\x03" + bytes(58)
@@ -65,13 +65,13 @@ AGREES = b"\0\0\0\x80\xfeSMB" + bytes(64) + b"\x02\x03" + bytes(58)
 @pytest.mark.parametrize(
     ("reply", "condition", "said"),
     [
-        (AGREES, GOOD, "it speaks SMB 3.0.2"),
-        (AGREES[:12] + b"\xbb\0\0\xc0" + AGREES[16:], GOOD, "only newer than 3.0.2"),
-        (AGREES[:12] + b"\x0d\0\0\xc0" + AGREES[16:], GOOD, "only newer than 3.0.2"),
-        (AGREES[:12] + b"\x05\2\0\xc0" + AGREES[16:], BAD, "it answers status 0xc0000205"),
-        (AGREES.replace(b"\xfeSMB", b"\xffSMB"), UNSURE, "it does not speak SMB 2"),
-        (b"SSH-2.0-x\r\n", UNSURE, "it does not speak SMB"),
-        (AGREES[:50], BAD, "hangs up after half an answer"),
+        (AGREES, GOOD, "the server speaks SMB 3.0.2"),
+        (AGREES[:12] + b"\xbb\0\0\xc0" + AGREES[16:], GOOD, "only SMB dialects newer than 3.0.2"),
+        (AGREES[:12] + b"\x0d\0\0\xc0" + AGREES[16:], GOOD, "only SMB dialects newer than 3.0.2"),
+        (AGREES[:12] + b"\x05\2\0\xc0" + AGREES[16:], BAD, "the server returns status 0xc0000205"),
+        (AGREES.replace(b"\xfeSMB", b"\xffSMB"), UNKNOWN, "the server does not speak SMB 2"),
+        (b"SSH-2.0-x\r\n", UNKNOWN, "the server does not speak SMB"),
+        (AGREES[:50], BAD, "closed the connection after a partial response"),
     ],
 )
 def test_a_server_of_windows_shares_agrees_on_a_protocol(reply: bytes, condition: Condition, said: str) -> None:
@@ -87,11 +87,11 @@ def test_a_server_of_windows_shares_agrees_on_a_protocol(reply: bytes, condition
 @pytest.mark.parametrize(
     ("command", "condition", "said"),
     [
-        ("echo; echo all is well", GOOD, "it says 'all is well'"),
+        ("echo; echo all is well", GOOD, "output: 'all is well'"),
         ("echo no such order; exit 3", BAD, "(status 3)"),
-        ("sleep 5", UNSURE, "did not end within 0.5 s"),
-        ("kill -9 $$", UNSURE, "ended with status -9"),
-        ("exec /no/such/command", UNSURE, "ended with status 127"),
+        ("sleep 5", UNKNOWN, "did not finish within 0.5 s"),
+        ("kill -9 $$", UNKNOWN, "exited with status -9"),
+        ("exec /no/such/command", UNKNOWN, "exited with status 127"),
     ],
 )
 def test_a_command_of_the_operators_own_tells_by_its_status(command: str, condition: Condition, said: str) -> None:
@@ -101,7 +101,7 @@ def test_a_command_of_the_operators_own_tells_by_its_status(command: str, condit
 
 
 class Host:
-    """Answers all commands with one text, and remembers them."""
+    """Answers every command with the same output, and records the commands."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, rc: int, out: str) -> None:
         self.asked: list[str] = []
@@ -120,10 +120,10 @@ class Host:
 @pytest.mark.parametrize(
     ("rc", "out", "condition", "said"),
     [
-        (0, "12\n13\n", GOOD, "2 run"),
-        (0, "12\n", BAD, "1 processes httpd run, not 2"),
-        (1, "", BAD, "0 processes"),
-        (2, "", UNSURE, "cannot be counted"),
+        (0, "12\n13\n", GOOD, "2 running"),
+        (0, "12\n", BAD, "1 httpd processes are running, expected at least 2"),
+        (1, "", BAD, "0 httpd processes"),
+        (2, "", UNKNOWN, "cannot be counted"),
     ],
 )
 def test_processes_are_counted_in_one_zone(
@@ -162,11 +162,11 @@ STARTING = "svc:/site/app:default (?)\n State: offline since Monday\nReason: Sta
 @pytest.mark.parametrize(
     ("rc", "out", "condition", "said"),
     [
-        (0, STARTING, UNSURE, "app:default is starting"),
+        (0, STARTING, UNKNOWN, "app:default is starting"),
         (0, STARTING + ILL, BAD, "apache24 is not online"),
         (0, ILL.replace("maintenance", "degraded"), GOOD, "apache24 is degraded"),
         (3, ILL, BAD, "apache24 is not online"),
-        (1, "", UNSURE, "does not tell"),
+        (1, "", UNKNOWN, "svcs -x failed"),
     ],
 )
 def test_not_every_service_that_svcs_explains_has_failed(
@@ -202,4 +202,4 @@ def test_a_zone_that_lets_nobody_in_says_nothing_of_what_runs_there(err: str, mo
 
     monkeypatch.setattr(talk, "run", run)
     found = look("command", "web1", run="/opt/ask")
-    assert found.condition is UNSURE and "zone web1 cannot be entered" in found.detail
+    assert found.condition is UNKNOWN and "zone web1 cannot be entered" in found.detail

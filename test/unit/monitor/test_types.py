@@ -1,4 +1,4 @@
-"""Monitors ask small servers on loopback: good, bad, or could not tell, within their time and a few bytes."""
+"""The tcp and http monitors against scripted servers on loopback: results, timeouts and size limits."""
 
 import os
 import socket
@@ -28,7 +28,7 @@ from unit.talkers import (
 CHUNKED = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nWel\r\n4\r\ncome\r\n0\r\n\r\n"
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
-UNSURE = Condition.UNKNOWN
+UNKNOWN = Condition.UNKNOWN
 
 
 def look(type_name: str, port: int, within_s: float = 10.0, again: bool = False, **params: str) -> State:
@@ -40,10 +40,10 @@ def look(type_name: str, port: int, within_s: float = 10.0, again: bool = False,
     ("act", "params", "condition", "said"),
     [
         (says(b"+PONG\r\n"), {"expect": "PONG"}, GOOD, "'+PONG'"),
-        (says(b"+PO"), {"expect": "PO"}, GOOD, "'+PO'"),  # half a line may be enough
+        (says(b"+PO"), {"expect": "PO"}, GOOD, "'+PO'"),  # a partial line may be enough
         (says(b"-LOADING\r\n"), {"expect": "PONG"}, BAD, "only '-LOADING', without 'PONG'"),
-        (hangs_up, {"say": "PING", "expect": "PONG"}, BAD, "hangs up after saying nothing"),
-        (goes_on_for_ever, {"expect": "PONG"}, UNSURE, "not in the first 256 KiB"),
+        (hangs_up, {"say": "PING", "expect": "PONG"}, BAD, "closed the connection after sending nothing"),
+        (goes_on_for_ever, {"expect": "PONG"}, UNKNOWN, "not in the first 256 KiB"),
     ],
 )
 def test_a_server_says_what_it_should(act: Act, params: Any, condition: Condition, said: str) -> None:
@@ -59,21 +59,21 @@ def test_a_server_says_what_it_should(act: Act, params: Any, condition: Conditio
     [
         (page(b"Welcome to the shop"), {"expect": "Welcome * shop"}, GOOD, "status 200 OK"),
         (page(b"", "302 Found"), {}, GOOD, "status 302"),
-        (page(b"", "503 Service Unavailable"), {}, BAD, "it answers status 503 Service Unavailable"),
+        (page(b"", "503 Service Unavailable"), {}, BAD, "the server returns status 503 Service Unavailable"),
         (page(b"", "503 Service Unavailable"), {"status": "503"}, GOOD, "503"),
         (page(b""), {"status": "204"}, BAD, "status 200"),
-        (page(b"It works!"), {"expect": "Welcome"}, BAD, "the page is without 'Welcome'"),
-        (page(b"x" * 300_000), {"expect": "Welcome"}, UNSURE, "first 256 KiB"),
-        (page(b"", "401 Unauthorized"), {}, UNSURE, "status 401"),
-        (page(b"", "401 Unauthorized"), {"status": "200"}, UNSURE, "status 401"),
-        (page(b"", "400 Bad Request"), {}, UNSURE, "status 400"),
+        (page(b"It works!"), {"expect": "Welcome"}, BAD, "the page does not contain 'Welcome'"),
+        (page(b"x" * 300_000), {"expect": "Welcome"}, UNKNOWN, "first 256 KiB"),
+        (page(b"", "401 Unauthorized"), {}, UNKNOWN, "status 401"),
+        (page(b"", "401 Unauthorized"), {"status": "200"}, UNKNOWN, "status 401"),
+        (page(b"", "400 Bad Request"), {}, UNKNOWN, "status 400"),
         (page(b"", "400 Bad Request"), {"status": "400"}, GOOD, "status 400"),
         (CHUNKED, {"expect": "Welcome"}, GOOD, "200"),
         (CHUNKED[:-20], {"expect": "Welcome"}, BAD, "in the middle of the page"),
         (b"HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\nWel", {"expect": "Welcome"}, BAD, "in the middle"),
-        (b"SSH-2.0-OpenSSH_9.2\r\n", {}, UNSURE, "does not speak HTTP: it says 'SSH-2.0-OpenSSH_9.2'"),
-        (b"HTTP/1.1 200 OK\r\n" + b"X: y\r\n" * 5000 + b"\r\n", {}, UNSURE, "does not speak HTTP"),
-        (b"", {}, BAD, "hangs up without an answer"),
+        (b"SSH-2.0-OpenSSH_9.2\r\n", {}, UNKNOWN, "does not speak HTTP: it sent 'SSH-2.0-OpenSSH_9.2'"),
+        (b"HTTP/1.1 200 OK\r\n" + b"X: y\r\n" * 5000 + b"\r\n", {}, UNKNOWN, "does not speak HTTP"),
+        (b"", {}, BAD, "closed the connection without a response"),
     ],
 )
 def test_a_page_is_served(text: bytes, params: Any, condition: Condition, said: str) -> None:
@@ -85,17 +85,17 @@ def test_a_page_is_served(text: bytes, params: Any, condition: Condition, said: 
 @pytest.mark.parametrize("type_name", ["http", "tcp"])
 def test_where_nobody_listens_that_is_bad(type_name: str) -> None:
     found = look(type_name, free_port())
-    assert found.condition is BAD and "nobody listens at 127.0.0.1:" in found.detail
+    assert found.condition is BAD and "nothing is listening at 127.0.0.1:" in found.detail
 
 
 def test_silence_cannot_be_told_until_it_lasts_many_times_as_long() -> None:
     with server(keeps_silent) as port:
         began_at = time.monotonic()
         found = look("http", port, 0.1)
-        assert found.condition is UNSURE and "says nothing within 0.1 s" in found.detail
+        assert found.condition is UNKNOWN and "did not respond within 0.1 s" in found.detail
         assert time.monotonic() - began_at < 5.0
         found = look("http", port, 0.1, again=True)
-        assert found.condition is BAD and "says nothing within 0.6 s" in found.detail
+        assert found.condition is BAD and "did not respond within 0.6 s" in found.detail
 
 
 def test_who_has_begun_to_answer_is_slow_and_not_ill(timed_from_first_answer: None) -> None:
@@ -104,16 +104,16 @@ def test_who_has_begun_to_answer_is_slow_and_not_ill(timed_from_first_answer: No
         keeps_silent(line)
 
     with server(begins) as port:
-        assert look("http", port, 0.1, again=True).condition is UNSURE
+        assert look("http", port, 0.1, again=True).condition is UNKNOWN
 
 
 def test_a_certificate_that_ends_soon_or_is_not_trusted_is_a_warning() -> None:
     with server(answers(page(b"")), certificate().context) as port:
         url = {"url": f"https://127.0.0.1:{port}/"}
         found = look("http", port, **url)
-        assert found.condition is GOOD and "ends on 20" in found.warning and "trusted" not in found.warning
+        assert found.condition is GOOD and "expires on 20" in found.warning and "trusted" not in found.warning
         found = look("http", port, certificate="trusted", **url)
-        assert found.condition is GOOD and "not trusted: self" in found.warning and "ends on" in found.warning
+        assert found.condition is GOOD and "not trusted: self" in found.warning and "expires on" in found.warning
     with server(answers(page(b""))) as port:
         found = look("http", port, 0.2, url=f"https://127.0.0.1:{port}/")
         assert found.condition is not GOOD
@@ -131,7 +131,7 @@ def test_a_password_comes_from_a_file_that_is_the_hosts_own(tmp_path: Path) -> N
     with server(login) as port:
         os.chmod(file, 0o644)
         found = look("http", port, user="shop", password_file=str(file))
-        assert found.condition is UNSURE and "chmod 600" in found.warning
+        assert found.condition is UNKNOWN and "chmod 600" in found.warning
         os.chmod(file, 0o600)
         assert look("http", port, user="shop", password_file=str(file)).condition is GOOD
     assert any(b"Authorization: Basic c2hvcDpzw6ljcmV0\r\n" in one for one in heard)
@@ -139,11 +139,11 @@ def test_a_password_comes_from_a_file_that_is_the_hosts_own(tmp_path: Path) -> N
 
 def test_a_name_that_nobody_knows_makes_nothing_ill() -> None:
     found = look("tcp", 80, host="no-such-host.invalid")
-    assert found.condition is UNSURE and "has no address" in found.detail
+    assert found.condition is UNKNOWN and "cannot be resolved" in found.detail
 
 
 def test_another_answer_on_a_connection_that_stays_open_is_quoted(monkeypatch: pytest.MonkeyPatch) -> None:
     line = Mock(recv=Mock(side_effect=[b"-NOAUTH\r\n", socket.timeout()]))
     monkeypatch.setattr("sundog.monitor.parts.talk.Talk._connected", lambda *_: line)
     found = look("tcp", 6379, again=True, say="PING", expect="PONG")
-    assert found.condition == UNSURE and "it says '-NOAUTH', without 'PONG'" in found.detail
+    assert found.condition == UNKNOWN and "it sent '-NOAUTH', without 'PONG'" in found.detail

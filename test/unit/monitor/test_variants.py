@@ -1,4 +1,4 @@
-"""Real servers that are set up otherwise than by default: old TLS, compression, IPv6, a full queue, StartTLS."""
+"""Real servers with non-default configurations: old TLS, compression, IPv6, a full queue, StartTLS."""
 
 import gzip
 import os
@@ -22,12 +22,12 @@ from unit.two_nodes import TWO
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
-UNSURE = Condition.UNKNOWN
+UNKNOWN = Condition.UNKNOWN
 as_root = pytest.mark.skipif(os.geteuid() != 0, reason="a network namespace needs root")
 
 
 def variant(name, file, old, new, prepare=lambda top: None):
-    """The server with one text of its configuration replaced. {top} and {port} are filled in."""
+    """Return the server with one string of its configuration replaced. {top} and {port} are filled in."""
 
     def lay_out(top, port):
         argv = SERVERS[name].lay_out(top, port)
@@ -53,7 +53,7 @@ def make_certificate(top):
 
 
 def listens(found):
-    return "nobody listens" not in found.detail
+    return "nothing is listening" not in found.detail
 
 
 def assert_warns(found, condition, text):
@@ -97,7 +97,7 @@ def test_a_server_that_needs_the_sites_name_says_so_and_gets_it_with_the_port(st
         listens,
     )
     url = f"https://127.0.0.1:{nginx.port}/"
-    assert_warns(nginx.look(url=url), UNSURE, "set 'name'")
+    assert_warns(nginx.look(url=url), UNKNOWN, "set 'name'")
     assert nginx.look(url=url, name="shop").condition is GOOD
 
 
@@ -128,10 +128,10 @@ TEXT = b"Welcome, welcome, " * 20
         ("deflate", zlib.compress(TEXT)[2:-4], GOOD, "200"),
         ("gzip", gzip.compress(b"<html>") + gzip.compress(TEXT), GOOD, "200"),
         ("gzip", TEXT, GOOD, "200"),
-        ("gzip", gzip.compress(bytes(1 << 20) + TEXT), UNSURE, "first 256 KiB"),
-        ("gzip", b"\x1f\x8b\xff\xff\xff", UNSURE, "cannot be unpacked"),
-        ("br", b"\x1b\x0c", UNSURE, "cannot be unpacked"),
-        ("utf-8", b"Goodbye", BAD, "without 'Welcome'"),
+        ("gzip", gzip.compress(bytes(1 << 20) + TEXT), UNKNOWN, "first 256 KiB"),
+        ("gzip", b"\x1f\x8b\xff\xff\xff", UNKNOWN, "cannot be unpacked"),
+        ("br", b"\x1b\x0c", UNKNOWN, "cannot be unpacked"),
+        ("utf-8", b"Goodbye", BAD, "does not contain 'Welcome'"),
     ],
     ids=range(8),
 )
@@ -144,18 +144,18 @@ def test_unpacking_has_a_limit_and_what_cannot_be_unpacked_is_not_bad(encoding, 
 def test_a_mail_server_with_a_full_queue_is_not_good(start):
     """test/bench/servers.py installs Postfix."""
     postfix = start(variant("smtp", "conf/main.cf", "alias_maps =", f"queue_minfree = {2**60}\nalias_maps ="), listens)
-    assert_warns(postfix.look(), UNSURE, "it takes no mail: '452 4.3.1")
+    assert_warns(postfix.look(), UNKNOWN, "the server accepts no mail: '452 4.3.1")
 
 
 @pytest.mark.slow
 def test_a_healthy_mail_server_takes_the_sender(start):
     found = start(SERVERS["smtp"]).look()
-    assert found.detail.startswith("it takes mail") and not found.warning
+    assert found.detail.startswith("the server accepts mail") and not found.warning
 
 
 def test_a_sender_that_is_put_off_is_not_good():
     with server(says(b"220 mx\r\n", b"250 mx\r\n", b"452 4.3.1 Insufficient system storage\r\n", b"221 \r\n")) as port:
-        assert_warns(test_protocols.look("smtp", port), UNSURE, "check the space for its queue")
+        assert_warns(test_protocols.look("smtp", port), UNKNOWN, "check the space for its queue")
 
 
 @pytest.mark.parametrize(
@@ -165,13 +165,13 @@ def test_a_sender_that_is_put_off_is_not_good():
 def test_a_mail_server_that_only_refuses_the_monitor_stays_good(reply):
     with server(says(b"220 mx\r\n", b"250 mx\r\n", reply + b"\r\n", b"221 bye\r\n")) as port:
         found = test_protocols.look("smtp", port)
-    assert found.condition is GOOD and found.detail.startswith("it greets") and not found.warning, found
+    assert found.condition is GOOD and found.detail.startswith("the server responds, but") and not found.warning, found
 
 
 @pytest.mark.slow
 def test_a_referral_and_an_empty_answer_are_no_address(start):
     named = start(variant("dns", "zone", "www IN", "branch IN NS ns.example.net.\nwww IN"))
-    assert_warns(named.look(name="www.branch.example.com", expect=None), UNSURE, "refers to another server")
+    assert_warns(named.look(name="www.branch.example.com", expect=None), UNKNOWN, "refers to another server")
     assert named.look(name="www.branch.example.com", expect=None, verified=True).condition is BAD
     assert_warns(named.look(name="example.com", expect=None, verified=True), GOOD, "no IPv4 address of example.com")
 
@@ -188,14 +188,14 @@ def test_a_directory_that_requires_tls_is_entered_by_starttls(start):
         ),
         listens,
     )
-    assert_warns(slapd.look(), UNSURE, "set tls to starttls")
-    assert slapd.look(tls="starttls") == State(GOOD, "it has 'dc=example,dc=com'")
+    assert_warns(slapd.look(), UNKNOWN, "set tls to starttls")
+    assert slapd.look(tls="starttls") == State(GOOD, "entry 'dc=example,dc=com' exists")
     assert_warns(slapd.look(tls="starttls", certificate="trusted"), GOOD, "not trusted")
 
 
 @pytest.mark.slow
 def test_a_directory_without_tls_has_not_failed(start):
-    assert_warns(start(SERVERS["ldap"]).look(tls="starttls", verified=True), UNSURE, "it refuses StartTLS")
+    assert_warns(start(SERVERS["ldap"]).look(tls="starttls", verified=True), UNKNOWN, "the server refuses StartTLS")
 
 
 @as_root
@@ -203,7 +203,7 @@ def test_a_directory_without_tls_has_not_failed(start):
 def test_nfs_version_3_is_checked_over_ipv6(start):
     with private_network():
         ganesha = start(SERVERS["nfs3"])
-        assert ganesha.look(host="::1") == State(GOOD, "it reads and writes /export/files")
+        assert ganesha.look(host="::1") == State(GOOD, "read and write on /export/files succeeded")
 
 
 @as_root
@@ -215,9 +215,9 @@ def test_nfs_version_3_without_a_lock_manager_is_bad_only_where_one_is_required(
     with private_network():
         ganesha = start(variant("nfs3", "conf", "Enable_RQUOTA", "Enable_NLM = false; Enable_RQUOTA"), serves)
         for host in "127.0.0.1", "::1":
-            assert_warns(ganesha.look(host=host, verified=True), GOOD, "lockd does not run")
+            assert_warns(ganesha.look(host=host, verified=True), GOOD, "lockd is not running")
         assert ganesha.look(lock_manager="required").condition is BAD
-        assert ganesha.look(lock_manager="unused") == State(GOOD, "it reads and writes /export/files")
+        assert ganesha.look(lock_manager="unused") == State(GOOD, "read and write on /export/files succeeded")
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""Monitors ask from inside a zone: here the zlogin of a zone that is this host."""
+"""Monitors that connect from inside a zone, with a fake zlogin that runs commands on this host."""
 
 import os
 import socket
@@ -16,7 +16,7 @@ from unit.talkers import Act, answers, hangs_up, keeps_silent, page, server
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
-UNSURE = Condition.UNKNOWN
+UNKNOWN = Condition.UNKNOWN
 
 
 @pytest.fixture(autouse=True)
@@ -42,8 +42,8 @@ def children() -> int:
     ("act", "condition", "said"),
     [
         (answers(page(b"x" * 200_000 + bytes(range(256)) + b"Welcome")), GOOD, "status 200 OK"),
-        (hangs_up, BAD, "in zone web1 hangs up without an answer"),
-        (keeps_silent, UNSURE, "says nothing within 0.5 s"),
+        (hangs_up, BAD, "in zone web1 closed the connection without a response"),
+        (keeps_silent, UNKNOWN, "did not respond within 0.5 s"),
     ],
 )
 def test_a_server_in_a_zone_is_asked_there_and_nothing_stays_behind(
@@ -64,9 +64,9 @@ def test_a_zone_with_the_bash_of_solaris_10_is_asked_too(zlogin: Path) -> None:
 
 def test_where_nobody_listens_in_the_zone_that_is_bad_and_a_zone_that_is_away_is_not() -> None:
     found = look(free_port())
-    assert found.condition is BAD and "nobody listens at 127.0.0.1:" in found.detail
+    assert found.condition is BAD and "nothing is listening at 127.0.0.1:" in found.detail
     found = look(80, "web2")
-    assert found.condition is UNSURE and "zone 'web2' unknown" in found.detail
+    assert found.condition is UNKNOWN and "zone 'web2' unknown" in found.detail
 
 
 def test_a_name_server_in_a_zone_is_asked_too() -> None:

@@ -1,4 +1,4 @@
-"""Commands in a zone, by a zlogin that behaves as that of illumos: own process group, status 0 after a signal."""
+"""Commands in a zone, with a fake zlogin that acts like that of illumos: own process group, status 0 after a signal."""
 
 import os
 import shutil
@@ -16,8 +16,8 @@ from sundog.words import made
 
 GOOD = Condition.ONLINE
 BAD = Condition.FAILED
-UNSURE = Condition.UNKNOWN
-#: Every process in the zone inherits the FIFO, which so ends with the last of them.
+UNKNOWN = Condition.UNKNOWN
+#: Every process in the zone inherits the FIFO, so it reaches end of file when the last one exits.
 ZLOGIN = """#!{python} -IS
 import os, sys
 os.set_inheritable(os.open("{fifo}", os.O_WRONLY), True)
@@ -29,7 +29,7 @@ Wait = Callable[[], object]
 
 @pytest.fixture
 def until_empty(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Wait]:
-    """Waits until nothing runs in the zone."""
+    """Provide a function that waits until no process runs in the zone."""
     fifo = tmp_path / "alive"
     zlogin = tmp_path / "zlogin"
     os.mkfifo(fifo)
@@ -57,12 +57,12 @@ def look(type_name: str, within_s: float, **params: str) -> State:
     ("command", "condition", "said"),
     [
         ("cat; echo 'a  b' \"it's\" '$HOME'", GOOD, "a  b it's $HOME"),
-        ("true", GOOD, "it says nothing"),
-        ("echo no order >&2; exit 3", BAD, "it says 'no order' (status 3)"),
-        ("exit 250", UNSURE, "status 251"),
-        ("kill -9 $$", UNSURE, "status 137"),
-        ("kill -TERM $$", UNSURE, "status 143"),
-        ("kill -9 0", UNSURE, "status -9"),
+        ("true", GOOD, "no output"),
+        ("echo no order >&2; exit 3", BAD, "output: 'no order' (status 3)"),
+        ("exit 250", UNKNOWN, "status 251"),
+        ("kill -9 $$", UNKNOWN, "status 137"),
+        ("kill -TERM $$", UNKNOWN, "status 143"),
+        ("kill -9 0", UNKNOWN, "status -9"),
     ],
 )
 def test_only_a_command_that_ends_well_is_good_and_nothing_stays_behind(
@@ -75,11 +75,11 @@ def test_only_a_command_that_ends_well_is_good_and_nothing_stays_behind(
 
 def test_a_command_whose_time_is_over_is_ended_with_its_children(shell: None, until_empty: Wait) -> None:
     found = look("command", 0.5, run="trap '' TERM; sleep 300 & sleep 300")
-    assert found.condition is UNSURE and "did not end within 0.5 s" in found.detail, found
+    assert found.condition is UNKNOWN and "did not finish within 0.5 s" in found.detail, found
     until_empty()
 
 
 def test_a_connection_that_is_never_accepted_is_given_up_in_the_zone_too(until_empty: Wait) -> None:
     with socket.create_server(("127.0.0.1", 0), backlog=0) as full, socket.create_connection(full.getsockname()):
-        assert look("tcp", 0.5, port=str(full.getsockname()[1]), expect="hello").condition is UNSURE
+        assert look("tcp", 0.5, port=str(full.getsockname()[1]), expect="hello").condition is UNKNOWN
         until_empty()

@@ -63,4 +63,4 @@ def test_escape_sequences_and_endless_text_end_here_and_the_remedy_stays():
 def test_a_commands_output_is_quoted_without_escape_sequences_and_cut_between_words():
     run = "/usr/bin/printf '\\033[1mdatabase\\033[0m" + " unavailable" * 30 + "'; exit 1"
     said = ask_once("command", command.Params(run), 60.0, "")["said"]
-    assert said.startswith("it says 'database unavailable") and said.endswith("unavailable...' (status 1)")
+    assert said.startswith("output: 'database unavailable") and said.endswith("unavailable...' (status 1)")

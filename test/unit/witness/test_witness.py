@@ -140,7 +140,7 @@ def test_older_files_put_back_are_noticed_by_who_has_seen_later_ones(site: Site,
     shutil.rmtree(site.store)
     shutil.copytree(tmp_path / "backup", site.store)
     site.start()
-    with pytest.raises(HolderRefused, match="gone back.*remove the folder of shop"):
+    with pytest.raises(HolderRefused, match="rolled back.*remove the subdirectory of shop"):
         persistent(one, block("n1", 5))
     assert any("lost or restored from a backup" in line for line in site.said)
 

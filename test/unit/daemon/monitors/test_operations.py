@@ -51,7 +51,7 @@ def test_any_host_answers_for_all_and_a_freeze_ends_by_itself(tmp_path, monkeypa
         failures = (await three.ask(op="monitor-replay", **SQL, tries=1))["proposed"]["failures"]
         assert [(one["node"], one["action"]) for one in failures] == [("n2", "restart")]
         tried = await three.ask(op="monitor-test", **SQL)
-        assert (tried["node"], tried["said"]) == (owner, "it says 'fine'")
+        assert (tried["node"], tried["said"]) == (owner, "output: 'fine'")
         for wrong in ({"monitor": "../sql"}, {"group": "shop"}, {"since_s": 10**400}, {"within_s": -1}, {"tries": 99}):
             assert not (await three.ask(op="monitor-replay", **{**SQL, **wrong}))["ok"]
         frozen = await three.ask(op="freeze", request="suspend", name="swap", reason="load", for_s=1, by="ann")

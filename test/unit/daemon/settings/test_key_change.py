@@ -210,7 +210,9 @@ def test_a_witness_cannot_speak_as_a_node_nor_make_its_block(site: Site) -> None
     forger = site.node("n2", key=own)
     node.holder = "w1"
     forger.exchange(block("n2"))
-    with pytest.raises(HolderRefused, match="the block of n2 was not made with the cluster's key; .* with a new life"):
+    with pytest.raises(
+        HolderRefused, match="the block of n2 was not signed with the cluster key; .* has a new store ID"
+    ):
         node.exchange(None)
     stranger = site.node("n1", key=OLD)
     stranger.holder = "w2"
