@@ -1,4 +1,4 @@
-"""Entries that stay the same from one ledger to the next are converted once."""
+"""The codec caches group entries that stay the same from one ledger to the next."""
 
 import pytest
 

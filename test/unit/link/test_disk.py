@@ -1,4 +1,4 @@
-"""Slots on a shared partition: the newest whole block counts, nothing that is not ours is touched."""
+"""The quorum disk client: the newest intact block is used, and foreign data is never overwritten."""
 
 import hashlib
 import hmac
@@ -65,7 +65,7 @@ def test_a_torn_slot_leaves_the_older_one(partition):
 
 
 def test_what_was_acknowledged_is_seen_though_two_writes_pass_during_the_read(partition, monkeypatch):
-    """One half of the slots is read before them, the other when the second is under way."""
+    """One slot is read before both writes, and the other while the second write is in progress."""
     leader = disk(partition, "n2")
     candidate = disk(partition)
     for version in range(1, 5):
@@ -117,7 +117,7 @@ def test_garbage_in_a_slot_never_shows_as_a_block(partition, noise, at):
 
 
 def test_a_label_of_another_key_is_refused_with_what_to_do_and_nothing_is_written(partition):
-    """Neither of two keys would see the other's blocks, and the disk would give its vote to both."""
+    """With two keys, neither side would see the other's blocks, and the disk would give its vote to both."""
     disk(partition).exchange(block("n1", 1))
     raw = partition.read_bytes()
     with pytest.raises(HolderRefused, match="labelled with another key.*same key_file.*init-disk .* --force sundog$"):
@@ -155,20 +155,20 @@ def test_a_disk_labelled_anew_with_another_key_is_refused_to_who_used_it(partiti
         one.exchange(block("n1", 2))
 
 
-def meanwhile(monkeypatch, when, happens):
-    """Let something happen once, before the next call of that method on any disk."""
-    whole = getattr(SlotDisk, when)
+def meanwhile(monkeypatch, method, callback):
+    """Run a callback once, before the next call of the named method on any disk client."""
+    original = getattr(SlotDisk, method)
 
     def other(self, *args):
-        monkeypatch.setattr(SlotDisk, when, whole)
-        happens()
-        return whole(self, *args)
+        monkeypatch.setattr(SlotDisk, method, original)
+        callback()
+        return original(self, *args)
 
-    monkeypatch.setattr(SlotDisk, when, other)
+    monkeypatch.setattr(SlotDisk, method, other)
 
 
 def test_a_label_that_is_replaced_during_an_exchange_makes_it_fail(partition, monkeypatch):
-    """What others had acknowledged may have been gone when it was read: it must not pass for the life before."""
+    """Acknowledged writes may have been lost before the read, so the result must not count for the old store ID."""
     one = disk(partition)
     two = disk(partition, "n2")
     one.exchange(block("n1", 1))
@@ -187,7 +187,7 @@ def test_a_label_that_is_replaced_during_an_exchange_makes_it_fail(partition, mo
 
 @pytest.mark.parametrize("key", [KEY, OTHER_KEY])
 def test_of_two_nodes_that_label_a_blank_disk_at_once_both_go_by_what_stands_there(partition, monkeypatch, key):
-    """n2 has seen it blank and is slower: its label replaces that of n1, whatever n1 has done meanwhile."""
+    """n2 saw a blank disk and is slower, so its label replaces that of n1, whatever n1 has written since."""
     one = disk(partition)
     two = disk(partition, "n2", key=key)
     meanwhile(monkeypatch, "_write_label", lambda: one.exchange(block("n1", 1)))
@@ -278,7 +278,7 @@ def test_a_label_that_another_node_writes_during_the_look_is_not_taken_for_somet
 
 
 def test_a_slot_of_a_newer_format_is_refused_and_never_overwritten(partition):
-    """Its own and another node's: what cannot be read may hold the ledger that was chosen."""
+    """This holds for the node's own slot and for another's: an unreadable slot may hold the chosen ledger."""
     disk(partition).exchange(block("n1", 1))
     raw = bytearray(partition.read_bytes())
     end = UNIT + _SLOT_HEAD.size + _SLOT_HEAD.unpack_from(raw, UNIT)[3]
@@ -323,7 +323,7 @@ def test_an_older_copy_put_back_under_a_running_node_gets_another_life(partition
 
 @pytest.fixture
 def flushes(monkeypatch):
-    """How often a disk's cache was flushed."""
+    """Record each flush of a disk's cache."""
     done = []
     fsync = os.fsync
     monkeypatch.setattr(os, "fsync", lambda fd: done.append(fd) or fsync(fd))

@@ -1,4 +1,4 @@
-"""Frames: what goes in comes out; anything else is a FrameError with the right reason, and nothing else."""
+"""Frames survive a round trip, and any other input raises only FrameError, with the right reason."""
 
 import json
 import zlib
@@ -153,7 +153,7 @@ def test_authentic_nonsense_is_a_frame_error_too(name, value):
 
 @given(beats, st.none() | st.integers(0, 10), json_values)
 def test_a_beat_is_taken_or_refused_like_any_other_body(beat, spoilt, junk):
-    """What follows its first two numbers is remembered; blanks between the fields make it a text that is not."""
+    """The fields after the first two numbers are cached. Spaces between the fields make the text bypass that cache."""
     packed = pack_body(beat)
     assume(packed[:1] == b"j")
     name, values = json.loads(packed[1:])

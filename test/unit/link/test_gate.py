@@ -1,4 +1,4 @@
-"""The gate: what was there before is dropped, what another run of the receiver was sent is not let in."""
+"""The replay filter drops repeated frames, and frames that were sent to another run of the receiver."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Secrets in files: what is read of them, and which files are refused."""
+"""Reading key files and password files, and refusing unusable ones."""
 
 import base64
 import os
@@ -19,7 +19,7 @@ def kept(folder: Path, text: bytes, mode: int = 0o600) -> str:
 
 @pytest.mark.parametrize("text", [b" pass word ", b" pass word \n", b" pass word \r\nmore\n"])
 def test_a_password_is_the_first_line_with_its_blanks(tmp_path: Path, text: bytes) -> None:
-    """As ipmitool reads the same file."""
+    """ipmitool reads the same file in the same way."""
     assert password_of(kept(tmp_path, text)) == " pass word "
 
 

@@ -1,4 +1,4 @@
-"""What a raw partition holds is told by its own marks, and is given up only when it is called by its name."""
+"""A partition's contents are identified by their signatures, and overwritten only if --force names them."""
 
 import os
 import struct
@@ -110,7 +110,7 @@ def test_a_blank_partition_is_labelled_and_each_label_has_its_own_life(device):
 
 
 def labelled(device, cluster: str = "shop", key: bytes = KEY) -> SlotDisk:
-    """A partition with a cluster's votes, as its n1 sees it."""
+    """Initialise the partition as a cluster's quorum disk, and return n1's client for it."""
     device.write_bytes(bytes(SIZE))
     initialise(str(device), cluster, NODES, key, "")
     disk = SlotDisk(str(device), cluster, NODES, "n1", key)
@@ -156,7 +156,7 @@ def test_a_damaged_label_of_another_cluster_is_not_given_up_as_ours(device):
     ("cluster", "key", "force"), [("shop", bytes([1] * 32), "sundog"), ("other", KEY, "sundog:shop")]
 )
 def test_votes_that_another_cluster_or_key_writes_now_are_not_given_up(device, monkeypatch, cluster, key, force):
-    """The host with the wrong key must not take the disk from those that have the right one and run groups by it."""
+    """A host with the wrong key must not take the disk from nodes that have the right key and rely on its vote."""
     disk = labelled(device)
     monkeypatch.setattr("time.sleep", lambda for_s: disk.exchange(Block("n1", (7, "n1"))))
     raw = device.read_bytes()[:UNIT]
@@ -168,7 +168,7 @@ def test_votes_that_another_cluster_or_key_writes_now_are_not_given_up(device, m
 
 
 def test_a_coordinator_that_labels_it_while_it_is_cleared_does_not_keep_that_life(device, monkeypatch):
-    """What it had written by then may have been cleared."""
+    """The blocks that the coordinator wrote until then may have been cleared."""
     disk = labelled(device)
     fsync = os.fsync
 
@@ -198,7 +198,7 @@ def test_a_name_of_what_is_not_there_is_refused(device):
 
 
 def pool(path, whole: bool, state: int = 0) -> None:
-    """A slice that is in pool tank, with or without the rest of its disk."""
+    """Write a slice of the pool tank, which may or may not own the whole disk."""
     raw = bytearray(SIZE)
     pairs = b""
     zfs(raw)

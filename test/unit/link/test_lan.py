@@ -1,7 +1,7 @@
-"""LAN links over real sockets on loopback addresses: who is heard, over what, and what is dropped.
+"""Heartbeat links over real loopback sockets: which frames are delivered, on which link, and which are dropped.
 
-IPv6 has one loopback address, so its sockets are tried with those of IPv4 in it (RFC 4291, 2.5.5.2), and with ::1
-where one node is enough; lab tests have networks of IPv6.
+IPv6 has only one loopback address, so its sockets are tested with IPv4-mapped addresses (RFC 4291, 2.5.5.2), and with
+::1 where one node is enough. The lab tests use real IPv6 networks.
 """
 
 import asyncio
@@ -52,7 +52,7 @@ def cluster(family: Family) -> Cluster:
 
 
 class Ear:
-    """A node's links, and what came in over them."""
+    """A node's links, with the events and journal entries that they produce."""
 
     def __init__(self, cluster: Cluster, name: str, boot: tuple[str, int] = ("boot", 1), key: bytes = KEY) -> None:
         self.heard: "asyncio.Queue[Heard]" = asyncio.Queue()
@@ -69,12 +69,12 @@ class Ear:
             self.heard.put_nowait(event)
 
     def forget(self) -> None:
-        """What has come so far."""
+        """Discard the events received so far."""
         while not self.heard.empty():
             self.heard.get_nowait()
 
     async def body(self) -> Any:
-        """The next body that comes."""
+        """Wait for the next event that has a body."""
         while True:
             heard = await asyncio.wait_for(self.heard.get(), 5)
             if heard.body is not None:
@@ -93,7 +93,7 @@ def opened(*ears: Ear) -> Iterator[None]:
 
 
 async def acquainted(*ears: Ear) -> None:
-    """Every one has greeted every other."""
+    """Wait until every node knows the session of every other."""
     while not all(one.lan.gate.known(other.lan.name) for one in ears for other in ears if one is not other):
         await asyncio.wait_for(asyncio.gather(*(ear.heard.get() for ear in ears)), 5)
 
@@ -115,7 +115,7 @@ def test_a_body_arrives_once_and_counts_for_every_link(cluster):
 
 
 def lose(monkeypatch: pytest.MonkeyPatch, lost: Callable[[bytes, str], bool]) -> None:
-    """Sockets opened from now on lose the datagrams for which `lost` holds: their bytes, and the address they go to."""
+    """Make new sockets drop each datagram for which `lost(data, destination)` is true."""
 
     class Path(socket.socket):
         def sendto(self, datagram: bytes, to: tuple[str, int]) -> int:  # type: ignore[override]
@@ -128,7 +128,7 @@ LARGE = Told("n1:1", True, random.Random(1).randbytes(5000).hex())
 
 
 def test_a_large_body_arrives_where_the_network_loses_every_large_datagram(cluster, monkeypatch):
-    """Jumbo frames on the hosts and none on the switch, or a filter that drops fragments."""
+    """This happens with jumbo frames on the hosts but not on the switch, or with a filter that drops IP fragments."""
 
     async def scene() -> None:
         one = Ear(cluster, "n1")
@@ -169,7 +169,7 @@ def test_a_body_is_whole_when_each_of_its_parts_has_come_over_any_link(cluster, 
 
 
 async def ignored(one: Ear, two: Ear, reason: str) -> None:
-    """Until each has dropped more than ten frames of the other for that reason."""
+    """Wait until each node has dropped more than ten frames of the other for this reason."""
     while not (one.lan.dropped[reason] > 10 and two.lan.dropped[reason] > 10):
         for ear in (one, two):
             ear.lan.greet("private")
@@ -191,7 +191,7 @@ def test_a_frame_of_another_key_is_counted_and_dropped_and_its_sender_is_told_of
 
 
 def test_a_node_with_another_timeout_is_as_good_as_dead_and_told_of_once(cluster):
-    """It was forgotten when the file was changed: its leases would be longer than the others wait."""
+    """The node missed a configuration change, so its leases would last longer than the others wait."""
 
     async def scene() -> None:
         one = Ear(cluster, "n1")
@@ -222,7 +222,7 @@ def test_garbage_and_frames_of_another_cluster_are_counted_and_dropped(cluster):
 
 
 def test_a_node_that_only_one_side_has_is_heard_and_answered_and_greeted_once_both_have_it(cluster):
-    """It has come to the cluster, or gone, and not everybody knows."""
+    """The node has been added or removed, and not every node knows yet."""
 
     async def scene() -> None:
         alone = replace(cluster, nodes={"n1": cluster.nodes["n1"]})

@@ -1,4 +1,4 @@
-"""When a node is woken for every datagram and when it looks for many at once."""
+"""When a node wakes for every datagram, and when it polls for batches."""
 
 from sundog.link.pace import Pace
 
@@ -11,14 +11,14 @@ def wake(pace: Pace, rate: float, seconds: float, begin: float = 0.0) -> bool:
 
 
 def leader() -> Pace:
-    """At 0.2 s."""
+    """Return a pacer that has switched to polling, at time 0.2 s."""
     pace = Pace(BEAT_S)
     assert wake(pace, rate=370, seconds=BEAT_S) and pace.polls
     return pace
 
 
 def looks(pace: Pace, begin: float, beats: int) -> list[float]:
-    """When a leader looks that writes to the vote holders in each beat."""
+    """Return the poll times of a leader that writes to the voters in every heartbeat interval."""
     found = []
     for beat in range(beats):
         now = begin + beat * BEAT_S

@@ -1,4 +1,4 @@
-"""Large bodies in parts: in any order they make the body whole, once; those that miss others cost a bounded memory."""
+"""Fragments of a large body are reassembled once, in any order. Incomplete bodies use bounded memory."""
 
 import random
 
@@ -18,7 +18,7 @@ larges = st.builds(
 
 
 def numbered(*bodies: bytes) -> list[tuple[int, bytes]]:
-    """The parts of all bodies with the sequence numbers of their frames."""
+    """Return the fragments of all bodies, with the sequence numbers of their frames."""
     return list(enumerate((part for body in bodies for part in cut(body)), 7))
 
 
@@ -38,7 +38,7 @@ def test_a_body_that_has_room_in_a_datagram_is_not_cut():
 
 
 def test_no_part_makes_a_datagram_that_a_path_may_lose_for_its_size():
-    """1200 bytes with the longest names that a node and a boot can have."""
+    """The limit is 1200 bytes, even with the longest node name and boot ID."""
     sizes = [
         len(seal(Frame("n" * 32, "b" * 32, 1, NO_SESSION, NO_SESSION, 1, part), bytes(8), bytes(32)))
         for part in (*cut(bytes(LARGEST)), *cut(bytes(ROOM)))

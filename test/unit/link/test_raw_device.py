@@ -1,4 +1,4 @@
-"""Slots on a real block device, which takes whole sectors only."""
+"""The quorum disk client on a raw device, which accepts only whole sectors."""
 
 import errno
 import os
@@ -14,7 +14,7 @@ __all__ = ["partition"]  # fixtures
 
 @pytest.fixture(params=[512, 4096])
 def raw_partition(partition, monkeypatch, request):
-    """A partition that refuses what does not begin and end at a sector of the disk, as a raw device does."""
+    """Provide a partition that refuses I/O that is not sector-aligned, as a raw device does."""
     real = {"pread": os.pread, "pwrite": os.pwrite}
 
     def checked(name, size_of):
@@ -63,7 +63,7 @@ def test_a_raw_device_is_looked_at_and_labelled_in_whole_sectors_only(raw_partit
     initialise(str(raw_partition), "shop", NODES, KEY, "sundog")
     assert one.exchange(block("n1", 2)) == (block("n1", 2),)
     raw_partition.write_bytes(b"x" * (2 << 20))
-    with pytest.raises(DiskUnusable, match="holds something that"):
+    with pytest.raises(DiskUnusable, match="holds data with no known signature"):
         disk(raw_partition).exchange(block("n1", 1))
     initialise(str(raw_partition), "shop", NODES, KEY, "unknown")
     assert disk(raw_partition).exchange(block("n1", 1)) == (block("n1", 1),)

@@ -1,4 +1,4 @@
-"""Serial lines: packets survive noise, the newest of a kind goes first, a device that fails is tried again."""
+"""Serial links: packets survive noise, only the newest message of a kind is sent, and a failed device is retried."""
 
 import asyncio
 import os
@@ -82,7 +82,7 @@ def test_a_message_of_several_datagrams_goes_whole_though_newer_ones_come_meanwh
 
 
 class End:
-    """One end of a line: a SerialLine on a pseudo-terminal's own side."""
+    """One end of a serial link, on the slave side of a pseudo-terminal."""
 
     def __init__(self, path: str) -> None:
         self.came: "asyncio.Queue[bytes]" = asyncio.Queue()
@@ -99,7 +99,7 @@ class End:
 
 
 def terminal() -> tuple[int, int, str]:
-    """Both sides of a raw pseudo-terminal, and the name of the inner one, which stays open as a modem line does."""
+    """Return both sides of a raw pseudo-terminal and the slave's name. The slave stays open, like a modem line."""
     outer, inner = pty.openpty()
     tty.setraw(inner)
     os.set_blocking(outer, False)
@@ -259,7 +259,7 @@ def test_two_nodes_hear_each_other_over_a_serial_line_alone(body: Body) -> None:
                 os.write(sink, os.read(source, 4096))
 
             loop.add_reader(ends[node][0], carry, ends[node][0], ends[other][0])
-        # A LAN whose addresses this host does not have: only the line works.
+        # This host has no address on the LAN, so only the serial line works.
         cluster = Cluster(
             "shop",
             "",

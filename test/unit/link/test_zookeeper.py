@@ -75,7 +75,7 @@ def test_each_node_reads_what_every_node_wrote_last(nodes: Nodes) -> None:
     assert one.exchange(block("n1", 1)) == (block("n1", 1),)
     assert two.exchange(block("n2", 2)) == (replace(block("n1", 1), ledger=None), block("n2", 2))
     assert one.exchange(block("n1", 3)) == (block("n1", 3), replace(block("n2", 2), ledger=None))
-    # What only reads may get it from a server that lags (docs/reference/witness.md): never older than it saw before.
+    # A read may come from a lagging server (docs/reference/witness.md), but is never older than an earlier read.
     for _ in range(1000):
         read = two.exchange(None)
         assert read[0].counter in (1, 3)
@@ -101,7 +101,7 @@ def test_two_writers_at_once_lose_nothing(nodes: Nodes) -> None:
     for thread in threads:
         thread.join()
     assert {one.writer: one.counter for one in nodes.node().exchange(None)} == {"n1": 20, "n2": 20, "n3": 20}
-    # Whoever wrote last has read the last of everybody (Disk Paxos rests on that).
+    # The last writer has read every node's last block. Disk Paxos relies on this.
     assert any({one.counter for one in found} == {20} for found in seen.values())
 
 
@@ -131,7 +131,7 @@ def test_a_killed_server_costs_an_exchange_and_no_block(nodes: Nodes, ensemble: 
 
 
 def test_a_silent_server_is_left_for_another_before_a_lease_ends(nodes: Nodes, ensemble: Servers) -> None:
-    """A lease is two exchanges long. kazoo by itself waits as long as a session lasts: 4 s and more."""
+    """A lease lasts two exchanges. On its own, kazoo would wait for the session timeout of 4 s or more."""
     silent = Relay(ensemble.names[0])
     try:
         holder = replace(nodes.holder, servers=(silent.name, *ensemble.names[1:]))
@@ -140,7 +140,7 @@ def test_a_silent_server_is_left_for_another_before_a_lease_ends(nodes: Nodes, e
         one._ensemble._turn = 0
         one.exchange(block("n1", 1))
         silent.open.clear()
-        # only the exchange that must fail has little time
+        # Only the exchange that must fail gets a short timeout.
         began = time.monotonic()
         one.within_s = 0.2
         with pytest.raises(HolderFailed):
@@ -157,7 +157,7 @@ def test_a_silent_server_is_left_for_another_before_a_lease_ends(nodes: Nodes, e
 
 
 def test_a_login_that_was_refused_is_tried_again(nodes: Nodes, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """kazoo stops for good after AUTH_FAILED."""
+    """kazoo gives up permanently after AUTH_FAILED."""
     (tmp_path / "password").touch(0o600)
     (tmp_path / "password").write_text("sesame\n")
     one = nodes.node(user="sundog", password_file=str(tmp_path / "password"))
@@ -171,7 +171,7 @@ def test_a_login_that_was_refused_is_tried_again(nodes: Nodes, tmp_path: Path, m
 def test_a_server_is_reached_by_tls_and_known_by_its_certificate(
     nodes: Nodes, ensemble: Servers, tmp_path: Path
 ) -> None:
-    """Each side asks for the other's certificate, as ZooKeeper does by itself."""
+    """Each side requires the other's certificate, which is ZooKeeper's default."""
     for name in ("server", "client"):
         pem = tmp_path / f"{name}.pem"
         subprocess.run(
@@ -222,7 +222,7 @@ def test_an_expired_session_is_a_failed_exchange_or_a_new_session(nodes: Nodes) 
 
     one = nodes.node()
     one.exchange(block("n1", 1))
-    # As ZooKeeper's own tests expire a session: a second connection takes it over and ends it.
+    # Expire the session as ZooKeeper's own tests do: a second connection takes it over and closes it.
     session = one._client.client_id
     other = KazooClient(",".join(nodes.holder.servers), client_id=session)
     other.start(30)

@@ -1,4 +1,4 @@
-"""Real ZooKeeper servers (Debian's package), each a process of its own with its files in a folder."""
+"""Starts real ZooKeeper servers from Debian's package, each as its own process with its own directory."""
 
 import contextlib
 import os
@@ -13,7 +13,7 @@ from typing import Callable, Optional, Sequence
 from unit.ports import free_port
 
 JAR = "/usr/share/java/zookeeper.jar"  # its manifest names the others
-#: A small heap: three of them run side by side.
+#: The heap is small, because three servers run at once.
 JAVA = (
     "/usr/bin/java",
     "-Xmx96m",
@@ -34,7 +34,7 @@ def here(argv: Sequence[str]) -> "subprocess.Popen[bytes]":
 
 
 class Servers:
-    """An ensemble of `count` servers at `address`. `popen` starts a command where the servers are to be."""
+    """An ensemble of `count` servers at `address`. `popen` starts a command on the host where the servers run."""
 
     def __init__(
         self,
@@ -92,7 +92,7 @@ class Servers:
             self.kill(number)
 
     def ask(self, number: int, word: str) -> str:
-        """A four-letter word's answer; "" while the server gives none."""
+        """Send a four-letter command and return the reply, or "" if the server does not answer."""
         try:
             with socket.create_connection((self.address, self.ports[3 * number]), timeout=5) as sock:
                 sock.sendall(word.encode())
@@ -110,13 +110,13 @@ class Servers:
         return next(number for number in self.processes if "Mode: leader" in self.ask(number, "srvr"))
 
     def requests(self) -> int:
-        """Packets that the servers have had from clients so far, pings and these questions included."""
+        """Return the number of packets received from clients so far, including pings and these queries."""
         rows = (row.split() for number in self.processes for row in self.ask(number, "mntr").splitlines())
         return sum(int(row[1]) for row in rows if row and row[0] == "zk_packets_received")
 
 
 class Relay:
-    """A way to a server that can fall silent, connections and all; with `tls` it is what secureClientPort is."""
+    """A proxy to a server that can go silent, even on open connections. With `tls` it acts as a secureClientPort."""
 
     def __init__(self, to: str, tls: Optional[ssl.SSLContext] = None) -> None:
         host, _, port = to.rpartition(":")
