@@ -173,7 +173,7 @@ def test_a_referral_and_an_empty_answer_are_no_address(start):
     named = start(variant("dns", "zone", "www IN", "branch IN NS ns.example.net.\nwww IN"))
     assert_warns(named.look(name="www.branch.example.com", expect=None), UNKNOWN, "refers to another server")
     assert named.look(name="www.branch.example.com", expect=None, verified=True).condition is BAD
-    assert_warns(named.look(name="example.com", expect=None, verified=True), GOOD, "no IPv4 address of example.com")
+    assert_warns(named.look(name="example.com", expect=None, verified=True), GOOD, "no IPv4 address for example.com")
 
 
 @pytest.mark.slow
