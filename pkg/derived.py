@@ -9,12 +9,14 @@ TOP = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "lib"))
 
 import click  # noqa: E402
+from replies_page import render_page, render_type  # noqa: E402
 
 from sundog.cli.main import sundog  # noqa: E402
 from sundog.codes import SECTIONS  # noqa: E402
 from sundog.config.schema import Types  # noqa: E402
 from sundog.config.shape import Integer, ListOf, Named, Scalar  # noqa: E402
 from sundog.control.operations import NEEDED, OPERATIONS, Word  # noqa: E402
+from sundog.control.replies.table import REPLY_TYPES  # noqa: E402
 from sundog.kinds import ALERTS, FENCES, MONITORS, Family  # noqa: E402
 from sundog.resource import RESOURCES  # noqa: E402
 from sundog.resource.parts.instances import method_line  # noqa: E402
@@ -65,6 +67,7 @@ def files() -> dict[Path, str]:
         **pages,
         EVENTS: within(EVENTS, BEGIN_EVENTS, codes()),
         CONTROL: within(CONTROL, BEGIN_OPERATIONS, operations()),
+        TOP / "docs/reference/replies.md": render_page(),
         TOP / "docs/reference/commands.md": COMMANDS + "".join(commands(sundog, "sundog")),
     }
 
@@ -97,12 +100,13 @@ def within(page: Path, mark: str, lines: Iterator[str]) -> str:
 
 
 def operations() -> Iterator[str]:
-    yield "| op | from | right | needed words | optional words | answer, beside `ok` |"
-    yield "| --- | --- | --- | --- | --- | --- |"
+    yield "| op | from | right | needed words | optional words | purpose | reply |"
+    yield "| --- | --- | --- | --- | --- | --- | --- |"
     for name, one in OPERATIONS.items():
         needed = named({key: word for key, word in one.words.items() if word.default is NEEDED})
         optional = named({key: word for key, word in one.words.items() if word.default is not NEEDED})
-        yield f"| `{name}` | {one.who} | {one.right} | {needed} | {optional} | {one.answer} |"
+        reply = render_type(REPLY_TYPES[name], "replies.md")
+        yield f"| `{name}` | {one.who} | {one.right} | {needed} | {optional} | {one.description} | {reply} |"
 
 
 def named(words: dict[str, Word]) -> str:

@@ -9,6 +9,7 @@ from sundog.resource import zone
 from sundog.resource.parts import smbserver
 from sundog.solaris.net import neighbours
 from sundog.solaris.storage import pooldisks
+from unit.replies import checked_replies
 
 
 @pytest.fixture(autouse=True)
@@ -21,4 +22,11 @@ def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
         patch.setattr(neighbours, "ASKED", str(folder / "addresses"))
         patch.setattr(zone, "LOCKS", str(folder.parent))
         patch.setattr(main, "reset", lambda how: None)
+        yield
+
+
+@pytest.fixture(autouse=True)
+def typed_replies() -> Iterator[None]:
+    """Every reply of a real coordinator must match its type."""
+    with checked_replies():
         yield

@@ -21,7 +21,7 @@ def test_the_type_of_the_page_is_one_file_and_its_test(tmp_path: Path) -> None:
     assert sum(code.count("\n") for code in files.values()) < 60
     shutil.copytree(TOP / "lib/sundog", tmp_path / "lib/sundog", ignore=shutil.ignore_patterns("__pycache__"))
     shutil.copytree(TOP / "docs", tmp_path / "docs")
-    for name in ("test/unit/test_kinds.py", "pkg/derived.py"):
+    for name in ("test/unit/test_kinds.py", "pkg/derived.py", "pkg/replies_page.py"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(TOP / name, tmp_path / name)
     for name, code in files.items():

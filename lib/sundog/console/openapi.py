@@ -1,12 +1,16 @@
-"""The OpenAPI description of the web API, written from the table of operations. Pure."""
+"""The OpenAPI description of the web API, written from the tables of operations and of replies. Pure."""
 
-from typing import Any, Mapping
+from typing import Any, Mapping, Optional
 
-from sundog.console.answer_types import ANSWER_TYPES, SHARED_TYPES, OrNull, Shared, to_schema
 from sundog.console.endpoints import PORT
 from sundog.console.login.sessions import COOKIE
 from sundog.console.summaries import SUMMARIES
 from sundog.control.operations import COMMAND, NEEDED, OPERATIONS, ROOT, Operation, Word
+from sundog.control.replies.access import UserRights
+from sundog.control.replies.common import ErrorReply, Reply
+from sundog.control.replies.schema import build_components, build_schema
+from sundog.control.replies.status import ClusterStatus
+from sundog.control.replies.table import REPLY_TYPES
 from sundog.control.rights import AUTHORISATIONS
 from sundog.json_types import Plain
 from sundog.version import VERSION
@@ -45,15 +49,15 @@ def offered() -> dict[str, Operation]:
 
 
 def description() -> Plain:
-    rights = _object(read=_FLAG, manage=_FLAG, configure=_FLAG, groups=_KINDS["list"])
-    refusal = _object(ok={"const": False}, error=_TEXT, remedy=_TEXT)
-    refusal["properties"].update(code=_TEXT, fields={"type": "object"})
+    rights = {**build_components([UserRights])[UserRights.__name__], "required": list(UserRights.__annotations__)}
+    replies = [REPLY_TYPES.get(name, Reply) for name in offered()]
+    refusal = {**build_components([ErrorReply])[ErrorReply.__name__], "required": ["ok", "error", "remedy"]}
     health = {
         "type": "string",
         "description": "ok, degraded, critical or stopped; unknown if the cluster does not "
         "answer, or its coordinator is too old to say",
     }
-    status = {**to_schema(OrNull(Shared("Status"))), "description": "As `sundog status --json`; the last one known"}
+    status = {**build_schema(Optional[ClusterStatus]), "description": "As `sundog status --json`; the last one known"}
     return {
         "openapi": "3.1.0",
         "info": {
@@ -97,22 +101,10 @@ def description() -> Plain:
                 "Cluster": _object(
                     name=_TEXT, reachable=_FLAG, error={"type": ["string", "null"]}, health=health, status=status
                 ),
-                **{name: to_schema(shape) for name, shape in SHARED_TYPES.items()},
-                **{answer_name(name): _answer(name) for name in offered()},
+                **build_components(replies),
             },
         },
     }
-
-
-def answer_name(operation: str) -> str:
-    """The name of the schema of an operation's answer, such as AlertTestAnswer."""
-    return operation.title().replace("-", "") + "Answer"
-
-
-def _answer(operation: str) -> Plain:
-    schema = _object(ok={"type": "boolean", "const": True})
-    schema["properties"].update(to_schema(ANSWER_TYPES.get(operation, {}))["properties"])
-    return schema
 
 
 def _own_paths() -> Plain:
@@ -172,11 +164,12 @@ def _own_paths() -> Plain:
 
 
 def _operation(name: str, one: Operation) -> Plain:
-    answer = '`"entries": [{…}]`' if name == "log" else one.answer
+    reply = REPLY_TYPES.get(name, Reply)
+    purpose = SUMMARIES[name] if name == "log" else one.description  # The web API gathers the lines of `log`.
     return _method(
         name,
-        answer,
-        _content(_named(answer_name(name))),
+        str(reply.__doc__),
+        _content(build_schema(reply)),
         400,
         401,
         403,
@@ -187,7 +180,7 @@ def _operation(name: str, one: Operation) -> Plain:
         tags=[one.right],
         parameters=_CLUSTER,
         requestBody=_body(_words(one.words)),
-        description=f"Takes `{AUTHORISATIONS[one.right]}`" + ", or the group's own right" * one.by_group,
+        description=f"{purpose}. Takes `{AUTHORISATIONS[one.right]}`" + ", or the group's own right" * one.by_group,
     )
 
 
@@ -200,7 +193,7 @@ def _words(words: Mapping[str, Word]) -> Plain:
             key: {
                 **_KINDS[word.kind],
                 **({"enum": list(word.allowed)} if word.allowed else {}),
-                **({"default": word.default} if word.default and word.default is not NEEDED else {}),
+                **({"default": word.default} if word.default not in (None, NEEDED) else {}),
             }
             for key, word in words.items()
         },

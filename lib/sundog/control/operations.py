@@ -1,6 +1,7 @@
-"""Every operation of the control socket, once: its words, who asks, the right that it takes, what comes back.
+"""Every operation of the control socket, once: its words, who asks, the right that it takes, and its purpose.
 
 The coordinator's server checks requests by this table, and docs/reference/control.md is written from it.
+control/replies/table.py has the type of each reply.
 What a request has besides is ignored: it may come from a later version.
 """
 
@@ -53,7 +54,7 @@ class Operation(NamedTuple):
     who: str
     right: str
     words: Mapping[str, Word]
-    answer: str
+    description: str
     follows: bool = False
     by_group: bool = False
 
@@ -74,15 +75,14 @@ OPERATIONS: dict[str, Operation] = {
         METHOD,
         ROOT,
         {"group": TEXT, "resource": ABSENT},
-        '`"epoch": N, "force": bool, "why": TEXT`, or a refusal. With `"withheld": true` the instance '
-        "is to stay disabled",
+        "Requests a permit to start a resource or a group. After a refusal with `withheld`, the instance must stay "
+        "disabled",
     ),
     "dependents": Operation(
         METHOD,
         ROOT,
         {"fmri": TEXT, "group": TEXT},
-        '`"running": [RESOURCE]`: what needs this storage and has to stop first. The coordinator '
-        "stops it, and the stop method asks again",
+        "Lists the running resources that need this storage and have to stop first",
     ),
     "outcome": Operation(
         METHOD,
@@ -97,14 +97,14 @@ OPERATIONS: dict[str, Operation] = {
             "refused": Word("flag", False),
             "known": TEXTS,
         },
-        '`"again": false` if a method that has failed is not to be tried again. `refused`: the start had no permit and '
-        'has begun nothing; `known`: what was started, `"pool tank"` and its GUID',
+        "Reports the result of a method. `refused`: the start had no permit and has begun nothing; `known`: the "
+        'identities of the started resources, such as `"pool tank"` and its GUID',
     ),
     "rights": Operation(
         COMMAND,
         READ,
         {},
-        '`"user": NAME, "rights": {"read", "manage", "configure", "groups"}` of the caller; everybody may ask',
+        "Shows the caller's rights; every user may ask",
     ),
     "allow": Operation(
         COMMAND,
@@ -117,143 +117,122 @@ OPERATIONS: dict[str, Operation] = {
             "here": Word("flag", False),
             "by": ABSENT,
         },
-        '`"user": NAME, "hosts": {NODE: {"rights": {…}, "error"}}, "changed": bool` afterwards. `rights`: read, '
-        "manage, configure",
+        "Grants or revokes a user's rights. `rights`: read, manage, configure",
     ),
     "secrets": Operation(
         COMMAND,
         READ,
         {},
-        ('`"secrets": [{"name", "file", "in_use", "time", "by", "hosts": {NODE: STATE}}], "unreached": {NODE: TEXT}`'),
+        "Lists the secrets",
     ),
     "secret-set": Operation(
         COMMAND,
         CONFIGURE,
         {"name": TEXT, "value": TEXT, "dry_run": Word("flag", False), "by": ABSENT},
-        '`"name", "file", "hosts": {NODE: {"error", "up"}}, "changed": bool`',
+        "Stores a secret on all nodes",
     ),
     "secret-remove": Operation(
         COMMAND,
         CONFIGURE,
         {"name": TEXT, "force": Word("flag", False), "dry_run": Word("flag", False), "by": ABSENT},
-        "as `secret-set`",
+        "Removes a secret from all nodes",
     ),
     "secret-offer": Operation(
         COMMAND,
         ROOT,
         {"versions": TEXT},
-        '`"wanted": [NAME], "states"`. Another node offers its versions of the secrets',
+        "Another node offers its versions of the secrets",
     ),
     "secret-store": Operation(
-        COMMAND, ROOT, {"updates": TEXT, "node": TEXT}, "nothing. Another node sends the secrets that this one wants"
+        COMMAND, ROOT, {"updates": TEXT, "node": TEXT}, "Another node sends the secrets that this one needs"
     ),
-    "backup-written": Operation(COMMAND, ROOT, {"file": TEXT, "by": ABSENT}, "nothing. It is written to the journal"),
+    "backup-written": Operation(COMMAND, ROOT, {"file": TEXT, "by": ABSENT}, "Records a backup in the journal"),
     "accept-restored": Operation(
-        COMMAND, ROOT, {"group": TEXT}, '`"changed": bool`. Another node passes `accept` on, for pools after a restore'
+        COMMAND, ROOT, {"group": TEXT}, "Another node passes `accept` on, for pools after a restore"
     ),
     "outages": Operation(
         COMMAND,
         READ,
         {"here": Word("flag", False)},
-        '`"outages": {WINDOW: {GROUP: {"failovers", "planned_s", "unplanned_s"}}}`, for `1d` and `30d`',
+        "Sums up failovers and downtime by group",
     ),
     "status": Operation(
         COMMAND,
         READ,
         {},
-        '`"status": {…}`, with [health](health.md#json). '
-        "A group has `ill` and [`cause`](causes.md). "
-        '`layout_failures` is `[{"node", "group", "cause"}]`: '
-        "hosts that cannot set up a group, or with a null `group` "
-        'the configuration. A group with a stale device has `"stale_pools": [{"pool", "since", '
-        '"since_s", "loss_accepted"}]`. A row of `maintenance` has `"scope": {"node", "group", '
-        '"name"}`, all empty for the cluster',
+        "Shows the cluster's status and [health](health.md#json)",
     ),
-    "watch": Operation(COMMAND, READ, {}, '`"status": {…}`, now and at every change', follows=True),
+    "watch": Operation(COMMAND, READ, {}, "Sends the status now and at every change", follows=True),
     "explain": Operation(
         COMMAND,
         READ,
         {"group": TEXT},
-        '`"explain": {…}`, as the leader sees it; `seen_by` is null when none answers',
+        "Explains a group's placement, as the leader sees it",
         by_group=True,
     ),
     "instances": Operation(
         COMMAND,
         READ,
         {"group": TEXT, "here": Word("flag", False)},
-        (
-            '`"instances": {NODE: {"resources", "ill", "explanation"}}, "missing": {NODE: TEXT}`: the states in each '
-            "host's SMF, and what `svcs -x` says of those that are not disabled"
-        ),
+        "Shows a group's SMF instances on each node",
         by_group=True,
     ),
     "resources": Operation(
         COMMAND,
         READ,
         {"group": ABSENT},
-        (
-            '`"resources": [{"group", "resource", "type", "needs", "node", "state", "health", "said", "suspended"}], '
-            '"unreached": {NODE: TEXT}`, as the owner of each group sees them'
-        ),
+        "Lists the resources, as the owner of each group sees them",
         by_group=True,
     ),
     "resource-restart": Operation(
         COMMAND,
         MANAGE,
         {"group": TEXT, "resource": TEXT, "wait_s": Word("number", 0), "here": Word("flag", False), "by": ABSENT},
-        '`"node", "resources": [NAME], "result", "reason"`: restarts it and its dependents on the owner. `result` is '
-        "done, failed, or running if `wait_s` (a day at most) has passed",
+        "Restarts a resource and its dependents on the owner, and waits up to `wait_s` (a day at most)",
         by_group=True,
     ),
     "quorum": Operation(
         COMMAND,
         READ,
         {},
-        '`"quorum": {…}`: voters, lives, who answered the leader when. A voter '
-        'has `"answers": true` if its vote counts now',
+        "Shows the voters, and when each last replied to the leader",
     ),
     "quorum-force": Operation(
         COMMAND,
         CONFIGURE,
         {"dry_run": Word("flag", False), "lost": Word("list", None), "by": ABSENT},
-        '`"force": {…}, "changed": bool`, as `sundog quorum force --json`; or `"wait_s": N`: ask again, the nodes '
-        "still listen. If `lost` is given, it is refused unless exactly these nodes are lost",
+        "Forces quorum. If `lost` is given, the request is refused unless exactly these nodes are lost",
     ),
-    "quorum-survivor": Operation(
-        COMMAND, ROOT, {}, '`"survivor": BASE64`: what this node knows, for the node that forces quorum'
-    ),
+    "quorum-survivor": Operation(COMMAND, ROOT, {}, "The node that forces quorum asks for this node's state"),
     "links": Operation(
         COMMAND,
         READ,
         {},
-        '`"links": {"leader", "node", "links": [{"from", "to", "link", "state", "for_s"}]}`: who hears whom on what',
+        "Shows which node hears which on each heartbeat link",
     ),
     "standbys": Operation(
         COMMAND,
         READ,
         {},
-        '`"alone": {GROUP: TEXT}`: groups that run and that no other of their '
-        "nodes could take, as the leader sees it, and why",
+        "Lists the running groups that none of their other nodes could take over",
     ),
     "simulate": Operation(
         COMMAND,
         READ,
         {"fail": ABSENT},
-        '`"simulate": {"failed", "quorum", "nodes", "groups", "homeless", "notes"}`: where groups '
-        "would go. `fail`: hosts, links, vote holders or HOST:LINK, with commas",
+        "Forecasts where groups would go. `fail`: nodes, links, quorum devices or HOST:LINK, separated by commas",
     ),
     "balance": Operation(
         COMMAND,
         READ,
         {},
-        '`"balance": {"moves": [{"group", "with", "from", "to", "why"}], "before", '
-        '"after"}`: the moves that would even out the load; none is carried out',
+        "Proposes switchovers that would even out the load, and carries out none",
     ),
     "log": Operation(
         COMMAND,
         READ,
         {"lines": Word("number", 100), "follow": Word("flag", False)},
-        '`"entry": {…}`, a line each, at last one with `ok`',
+        "Sends this node's journal, one [LogLine](replies.md#logline) for each entry, before the reply",
     ),
     "journal": Operation(
         COMMAND,
@@ -275,71 +254,63 @@ OPERATIONS: dict[str, Operation] = {
             "advice": Word("flag", False),
             "here": Word("flag", False),
         },
-        '`"entries": [{…, "host"}]` of all hosts by time, 10000 at most; `"missing": {NODE: TEXT}`. Names are '
-        "separated by commas. A follower sends back the `cursors` of the last answer, and gets what is new; `after` is "
-        "a `since` for each host that has no cursor. `clock` is for coordinators",
+        "Searches the journals of all nodes. Names are separated by commas. A follower sends back the `cursors` of the "
+        "last reply, and gets the new entries; `after` is a `since` for each node that has no cursor. `clock` is for "
+        "coordinators",
         by_group=True,
     ),
     "incidents": Operation(
         COMMAND,
         READ,
         {"lines": Word("number", 20), "id": ABSENT, "group": ABSENT, "planned": Word("flag", False)},
-        '`"incidents": [{…}]`, the oldest first, with planned work if `planned`; `"skipped": [TEXT]`, for each '
-        "damaged file",
+        "Lists incidents; with `planned` also planned work",
     ),
     "history-records": Operation(
         COMMAND,
         ROOT,
         {"buckets": Word("list", ()), "start": Word("number", 0), "digest": ABSENT},
-        '`"records": [TEXT], "more": bool, "digests", "clock", "time_of_day"`. Another node compares its history '
-        "with this one",
+        "Another node compares its cluster history with this one",
     ),
     "history-fetch": Operation(
-        COMMAND, ROOT, {"node": ABSENT}, "nothing, when this node has fetched the history of `node`, or of the leader"
+        COMMAND, ROOT, {"node": ABSENT}, "Replies when this node has fetched the history of `node`, or of the leader"
     ),
     "timeline": Operation(
         COMMAND,
         READ,
         {"group": TEXT, "moves": Word("number", 10), "here": Word("flag", False)},
-        '`"moves": [{…}]`, the oldest first; `"missing": {NODE: TEXT}`; `"skipped": [TEXT]`',
+        "Shows the phases of a group's last moves",
         by_group=True,
     ),
     "alerts": Operation(
         COMMAND,
         READ,
         {"here": Word("flag", False), "fresh": Word("flag", False)},
-        '`"alerts": [{"alert", "type", "when", "groups", "waiting", "held", "trouble", "ping_s", '
-        '"keys"}]`, of all hosts; `held` of those that wait are repetitions. `"senders": {NODE: '
-        "STATE}` has the state of each alertd; `fresh` waits up to 15 s for its next report",
+        "Lists the alerts, with the queues of all nodes. `fresh` waits up to 15 s for the next report of each alertd",
     ),
     "alert-test": Operation(
         COMMAND,
         MANAGE,
         {"alert": ABSENT, "by": ABSENT},
-        '`"alerts": [{"alert", "type", "ok", "error", "hint"}], "warnings": [TEXT]`, within two '
-        "minutes. An alert is not `ok` if no node has a working alertd",
+        "Sends test alerts, and replies within two minutes",
     ),
     "alert-receipts": Operation(
         COMMAND,
         ROOT,
         {"nodes": Word("list", ()), "keys": Word("list", ())},
-        '`"receipts": {NODE: {INCIDENT: {…}}}, "reports": {NODE: {…}}`: what those nodes, or '
-        "this one, have sent, and how their alertd is",
+        "Shows the alerts that those nodes, or this one, have sent, and the state of their alertd",
     ),
-    "alert-report": Operation(
-        MONITOR, ROOT, {"report": TEXT}, "nothing. The process that sends alerts reports its state, as JSON"
-    ),
+    "alert-report": Operation(MONITOR, ROOT, {"report": TEXT}, "alertd reports its state, as JSON"),
     "events": Operation(
         COMMAND,
         READ,
         {"lines": Word("number", 20), "id": ABSENT},
-        '`"events": [{"direction", "link", "event", "id", "group", "time", "state", "text"}]` of cluster links',
+        "Lists the events of linked clusters",
     ),
     "event-send": Operation(
         COMMAND,
         MANAGE,
         {"link": TEXT, "event": TEXT, "id": ABSENT, "by": ABSENT},
-        '`"id": TEXT, "changed": bool`, when the event is queued',
+        "Queues an event for a linked cluster",
     ),
     "event-step": Operation(
         COMMAND,
@@ -353,7 +324,7 @@ OPERATIONS: dict[str, Operation] = {
             "state": Word(default="waiting"),
             "text": ABSENT,
         },
-        '`"result"` or `"record"`: what coordinators ask of each other about an event',
+        "Coordinators ask each other about an event of a linked cluster",
     ),
     "note": Operation(
         COMMAND,
@@ -364,7 +335,7 @@ OPERATIONS: dict[str, Operation] = {
             "group": ABSENT,
             "by": ABSENT,
         },
-        '`"text": TEXT`, as it is in the journal of this node now',
+        "Writes a note into this node's journal, and returns its text as written",
         by_group=True,
     ),
     "request": Operation(
@@ -376,19 +347,18 @@ OPERATIONS: dict[str, Operation] = {
             "node": ABSENT,
             "by": ABSENT,
         },
-        '`"text": TEXT`; for `accept` also `"changed": bool`. `explain` changes nothing and needs only the right to '
-        "read; its text has a line `NODE VERDICT` for each node of the group, from the leader",
+        "Sends a request for a group or the cluster to the leader. `explain` changes nothing and needs only the right "
+        "to read; its text has a line `NODE VERDICT` for each node of the group, from the leader",
         by_group=True,
     ),
     "accept-loss": Operation(
         COMMAND,
         CONFIGURE,
         {"group": TEXT, "node": ABSENT, "dry_run": Word("flag", False), "by": ABSENT},
-        '`"node", "stale": [{"pool", "devices", "last_written"}]`: the group starts there on these stale devices. If '
-        "`stale` is empty there is no loss to accept, and nothing is changed",
+        "Starts a group on stale devices",
     ),
     "stale-devices": Operation(
-        COMMAND, ROOT, {"group": TEXT}, '`"stale", "usable"`: what coordinators ask of each other for `accept-loss`'
+        COMMAND, ROOT, {"group": TEXT}, "Coordinators ask each other for stale devices, for `accept-loss`"
     ),
     "maintain": Operation(
         COMMAND,
@@ -402,60 +372,51 @@ OPERATIONS: dict[str, Operation] = {
             "for_s": Word("number", 0),
             "fail_over": Word("flag", False),
         },
-        '`"text": TEXT`. Of the node, which is drained, or the group, or the cluster; `for_s` 0: until it is resumed',
+        "Begins or ends maintenance of the node (a drain), the group, or the cluster. `for_s` 0: until it is resumed",
     ),
     "stretch": Operation(
         COMMAND,
         MANAGE,
         {"factor": Word("real"), "for_s": Word("number", 0), "group": ABSENT, "reason": ABSENT, "by": ABSENT},
-        '`"text": TEXT`. Time-outs of the group, or all, are so many times as long; factor 1 ends that',
+        "Multiplies the timeouts of the group, or all timeouts; factor 1 ends that",
     ),
     "apply": Operation(
         COMMAND,
         CONFIGURE,
         {"source": TEXT, "files": TEXTS, **_APPLYING, "rollback": Word("flag", False)},
-        (
-            '`"text": TEXT, "version": N, "failed": {GROUP: TEXT}`. Refused unless `base_version` is in force. `stop`: '
-            "restart the groups that need it; `check`: ask every host first. With `leaving` in the answer, a "
-            "node is not "
-            "empty yet: ask again. `layout_failures` is as in the status. `rollback`: [undo a failed change]"
-            "(../changes.md#automatic-rollback)"
-        ),
+        "Applies a configuration; refused unless `base_version` is active. `stop`: restart the groups that need it; "
+        "`check`: ask every node first; `rollback`: [undo a failed change](../changes.md#automatic-rollback)",
     ),
     "node-replace": Operation(
         COMMAND,
         CONFIGURE,
         {"node": TEXT, "dry_run": Word("flag", False), "by": ABSENT, "comment": ABSENT},
-        '`"text": TEXT, "version": N`. Revokes the vote of a node that is down, so that a reinstalled host can take '
-        "its place",
+        "Revokes the vote of a node that is down, so that a reinstalled host can take its place",
     ),
     "layout": Operation(
         COMMAND,
         CONFIGURE,
         {"version": Word("number")},
-        (
-            '`"causes": {GROUP: TEXT}, "run": TEXT`, when this host has set up the SMF instances of that '
-            "configuration or "
-            "failed to. For the node that applies it"
-        ),
+        "Replies when this node has set up the SMF instances of that configuration, or failed to. For the node that "
+        "applies it",
     ),
     "layout-report": Operation(
         COMMAND,
         ROOT,
         {"node": TEXT, "run": TEXT, "causes": TEXTS},
-        "nothing. Another node reports its `layout_failures`",
+        "Another node reports its `layout_failures`",
     ),
     "health-exchange": Operation(
         COMMAND,
         ROOT,
         {"node": TEXT, "message": TEXT},
-        '`"message": TEXT`. Another node sends its health report, and gets this one\'s',
+        "Another node sends its health report, and gets this one's",
     ),
     "rollback": Operation(
         COMMAND,
         CONFIGURE,
         {"version": Word("number", 0), **_APPLYING},
-        'as `apply`, and `"restored": N`; `version` 0: the previous one',
+        "Restores an earlier configuration, with the options of `apply`. `version` 0: the previous one",
     ),
     "diff": Operation(
         COMMAND,
@@ -467,43 +428,37 @@ OPERATIONS: dict[str, Operation] = {
             "base_version": Word("number", None),
             "check": Word("flag", True),
         },
-        '`"diff": {…}`, as `sundog diff --json`, for the texts or a kept `version`',
+        "Shows the effects of the given configuration, or of a stored `version`",
     ),
     "check": Operation(
         COMMAND,
         CONFIGURE,
         {"source": TEXT, "files": TEXTS},
-        '`"check": {"checked", "errors", "warnings"}`: could this host run what is new in it?',
+        "Checks whether this node could run what is new in a configuration",
     ),
     "check-host": Operation(
         COMMAND,
         CONFIGURE,
         {"node": ABSENT},
-        '`"lacks": [TEXT], "warnings": [TEXT], "text": TEXT`: `sundog check --here` on that node',
+        "Runs `sundog check --here` on that node",
     ),
     "collect": Operation(
         COMMAND,
         CONFIGURE,
         {"node": ABSENT, "anonymous": Word("flag", False), "by": ABSENT},
-        '`"file": NAME, "content": BASE64, "missing": {PART: TEXT}`: `sundog collect` on that node',
+        "Runs `sundog collect` on that node",
     ),
     "export": Operation(
         COMMAND,
         CONFIGURE,
         {"version": Word("number", 0), "here": Word("flag", False)},
-        '`"version": N, "source": TEXT, "files": {NAME: TEXT}`; `version` 0: the one in force',
+        "Exports a configuration. `version` 0: the active one",
     ),
     "versions": Operation(
         COMMAND,
         READ,
         {"here": Word("flag", False), "previous": Word("flag", False)},
-        (
-            '`"version": N, "here": N, "versions": [{"version", "time", "change", "author", "comment", "digest", '
-            '"original", "undoes"}]`; `here` is null until this host has that version. `original`: the entry was '
-            "written "
-            "by the node that applied it. `undoes`: the failed version that it rolled back automatically, or 0. "
-            'With `previous` also `"previous": N`, the version that a rollback restores'
-        ),
+        "Lists the versions of the configuration",
     ),
     "version-summary": Operation(
         COMMAND,
@@ -517,70 +472,63 @@ OPERATIONS: dict[str, Operation] = {
             "digest": TEXT,
             "undoes": Word("number", 0),
         },
-        "nothing. The node that applied a version reports its entry for `versions`",
+        "The node that applied a version reports its entry for `versions`",
     ),
     "preview": Operation(
         COMMAND,
         READ,
         {"group": TEXT, "request": Word(default="move", allowed=("move", "online", "offline")), "node": ABSENT},
-        '`"preview": {…}`: what would stop and start, how long by experience, what could hold it up',
+        "Shows the resources that would stop and start, the expected durations, and possible blocking processes",
         by_group=True,
     ),
-    "preview-drain": Operation(COMMAND, READ, {"node": TEXT}, '`"previews": [{…}]`: of its groups, in order'),
+    "preview-drain": Operation(COMMAND, READ, {"node": TEXT}, "Previews the drain of a node, group by group"),
     "check-strays": Operation(
         COMMAND,
         ROOT,
         {"group": ABSENT},
-        (
-            '`"strays": [GROUP], "complete": bool, "failed": [GROUP.RESOURCE]`: checks now what is active '
-            "on this host without a permit. For the node "
-            "that resumes"
-        ),
+        "Searches now for resources that are active on this node without a permit. For the node that resumes",
     ),
     "probe-facts": Operation(
         COMMAND,
         ROOT,
         {"group": TEXT, "probe": TEXT, "facts": Word("list", ()), "run": Word("flag", False)},
-        '`"facts": [TEXT], "online": bool`: a standby compares a probe command with the owner',
+        "A standby compares a probe command with the owner",
     ),
     "obstacles": Operation(
         COMMAND,
         READ,
         {"group": TEXT, "resources": Word("list", ())},
-        '`"obstacles": [TEXT]`: who would hold up its stop here, or that of these resources',
+        "Lists the processes that would block the stop of the group on this node, or of these resources",
     ),
     "preflight": Operation(
         COMMAND,
         MANAGE,
         {"groups": Word("list", ()), "node": ABSENT, "here": Word("flag", False)},
-        '`"preflight": [{"group", "node", "state", "problems"}]`',
+        "Checks that the standbys could start their groups",
     ),
     "rehearse": Operation(
         COMMAND,
         MANAGE,
         {"faults": Word("number", 200)},
-        '`"rehearsal": {…}`, as `sundog rehearse --json`; it stops after 50 s',
+        "Simulates faults with the active configuration; stops after 50 s",
     ),
     "fence": Operation(
         COMMAND,
         CONFIGURE,
         {"request": Word(allowed=("fence", "fence-forced", "fence-confirm")), "node": TEXT, "by": ABSENT},
-        '`"text": TEXT`; meant is the boot that this node\'s ledger knows',
+        "Fences a node, or confirms that it is off. It applies to the boot of that node that this node's ledger knows",
     ),
     "fence-test": Operation(
         COMMAND,
         CONFIGURE,
         {"node": ABSENT, "by": ABSENT},
-        '`"fence": {NODE: [{"device", "type", "state", "error", "tested"}]}`, when all have answered or timed out',
+        "Tests the fence devices, and replies when all have responded or timed out",
     ),
     "watched": Operation(
         MONITOR,
         ROOT,
         {},
-        (
-            '`"watched": {"node", "groups": {G: {"epoch", "run", "resources": {R: {"type", "params": {NAME: TEXT}, '
-            '"every_s", "within_s", "needs"}}}}}`, now and at every change, of the groups that are online here'
-        ),
+        "Sends the health checks of the groups that are online here, now and at every change",
         follows=True,
     ),
     "found": Operation(
@@ -599,36 +547,32 @@ OPERATIONS: dict[str, Operation] = {
             "unverified": Word("flag", False),
             "failing_s": Word("real", 0),
         },
-        "a verdict, already confirmed, is taken; `resource` may be a monitor. `question`: its key, as `watched` gave "
-        "it; `unverified`: it is new, and has had no good result; `failing_s`: the seconds since its last good one",
+        "Reports a confirmed health state; `resource` may be a monitor. `question`: its key, as `watched` gave it; "
+        "`unverified`: it is new, and has had no good result; `failing_s`: the seconds since its last good one",
     ),
     "verified-monitors": Operation(
         COMMAND,
         ROOT,
         {"keys": Word("list", ())},
-        '`"keys": [TEXT]`. Two nodes exchange which monitors have had a good result',
+        "Two nodes exchange which monitors have had a good result",
     ),
     "monitor-alive": Operation(
         MONITOR,
         ROOT,
         {"checked": Word("list", ())},
-        "a sign of life, with GROUP.NAME of each check that was completed since the last one",
+        "A sign of life, with GROUP.NAME of each check that was completed since the last one",
     ),
     "timings": Operation(
         MONITOR,
         ROOT,
         {"took": TEXTS},
-        "by GROUP.MONITOR, the seconds of its last answer and of the day's slowest are taken",
+        "Reports, by GROUP.MONITOR, the seconds of its last check and of the day's slowest",
     ),
     "monitors": Operation(
         COMMAND,
         READ,
         {"group": ABSENT, "here": Word("flag", False)},
-        (
-            '`"monitors": [{"group", "monitor", "type", "resource", "node", "state", "said", "for_s", "frozen", '
-            '"within_s", "took_s", "slowest_s"}], "unreached": {NODE: TEXT}`; a host\'s own have the group ""; '
-            'a group\'s has `"acts": false` if it is frozen, or a member of `any` or `all`'
-        ),
+        "Lists the monitors of groups and hosts",
         by_group=True,
     ),
     "monitor-answers": Operation(
@@ -641,8 +585,7 @@ OPERATIONS: dict[str, Operation] = {
             "points": Word("number", 360),
             "here": Word("flag", False),
         },
-        '`"within_s", "step_s", "unreached", "points": [{"time", "node", "count", "took_s", "state"}]`: the slowest '
-        "and worst answer of each step",
+        "Returns a monitor's stored results: the slowest and the worst of each time step",
         by_group=True,
     ),
     "monitor-replay": Operation(
@@ -656,16 +599,14 @@ OPERATIONS: dict[str, Operation] = {
             "since_s": Word("number", 28 * 86400),
             "here": Word("flag", False),
         },
-        '`"answers", "first", "slowest_s", "unreached"`; `"present"` and `"proposed"`, each `{"within_s", "tries", '
-        '"failures": [{"time", "node", "why", "action"}]}`',
+        "Replays a monitor's stored results with other settings",
         by_group=True,
     ),
     "monitor-test": Operation(
         COMMAND,
         MANAGE,
         {"group": ABSENT, "monitor": TEXT, "node": ABSENT, "standby": Word("flag", False)},
-        '`"node", "state", "said", "warning", "took_s"`, asked once on the node or the owner; `standby`: from the '
-        "global zone here",
+        "Runs a monitor once, on that node or the owner. `standby`: from the global zone of this node",
         by_group=True,
     ),
     "freeze": Operation(
@@ -679,15 +620,15 @@ OPERATIONS: dict[str, Operation] = {
             "for_s": Word("number", 0),
             "by": ABSENT,
         },
-        '`"text": TEXT`; of one resource or monitor',
+        "Suspends or resumes one resource or monitor",
         by_group=True,
     ),
     "network": Operation(
         MONITOR,
         ROOT,
         {},
-        "an address has gone or a link has changed: which groups could not have "
-        "their addresses here is looked at now, and told to the leader, before it moves one",
+        "Reports that an address has gone or a link has changed. The node checks at once which groups could not have "
+        "their addresses here, and tells the leader before it moves one",
     ),
 }
 

@@ -13,6 +13,7 @@ from typing import Any, Callable, Coroutine, Mapping, NamedTuple, Optional
 
 from sundog.config.model import Cluster, FenceLevel
 from sundog.config.sections.fencing import name_of
+from sundog.control.replies.common import FenceDeviceStatus
 from sundog.core.ledger.effects import Fence
 from sundog.core.ledger.events import Event, FenceDone
 from sundog.daemon.tasks import in_thread
@@ -221,11 +222,11 @@ class Fencer:
     def _heard_at(self, node: str) -> float:
         return max(self.heard(node).values(), default=float("-inf"))
 
-    def told(self) -> Plain:
+    def told(self) -> dict[str, list[FenceDeviceStatus]]:
         """For `sundog status` and `sundog fence list`: node -> its levels, in order."""
         return {node: [self._level(node, level) for level in levels] for node, levels in self.cluster().fence.items()}
 
-    def _level(self, node: str, level: FenceLevel) -> Plain:
+    def _level(self, node: str, level: FenceLevel) -> FenceDeviceStatus:
         seen = self._seen.get((node, level), Seen())
         state = "operator" if FENCES.trait(level.type, "BY_HAND") else seen.state or "untested"
         return {"device": name_of(level), "type": level.type, "state": state, "error": seen.error, "tested": seen.at}

@@ -13,6 +13,9 @@ from typing import Any, Callable, Coroutine, Mapping, Optional
 from sundog import fmris
 from sundog.alertd.report import LatestReport
 from sundog.config.model import Cluster
+from sundog.control.replies.groups import GroupExplanation
+from sundog.control.replies.quorum import LinkMatrix, QuorumStatus
+from sundog.control.replies.status import ClusterStatus
 from sundog.core.ledger import events
 from sundog.core.ledger.requests import ConfirmFence, FenceNode, LeaderRequest, QueryStandbys
 from sundog.core.member import join
@@ -399,18 +402,18 @@ class Daemon:
         """If the instance is a pool with redundancy, update the ledger's record of its current devices."""
         await self.pools.record_now(group, fmri)
 
-    def status(self) -> Answer:
+    def status(self) -> ClusterStatus:
         with self.defects.refused(HEALTH):
             assessment = self.board.assess()
             return {**status(self, assessment, self.strays.probes.untrusted), **self.board.as_status(assessment)}
 
-    async def explain(self, group: str) -> Answer:
+    async def explain(self, group: str) -> GroupExplanation:
         return await explain(self, group)
 
-    async def quorum(self) -> Answer:
+    async def quorum(self) -> QuorumStatus:
         return await quorum(self)
 
-    async def links(self) -> Answer:
+    async def links(self) -> LinkMatrix:
         return await matrix(self)
 
     async def standbys(self) -> Answer:

@@ -2,7 +2,6 @@
 
 import jsonschema
 
-from sundog.console.answer_types import ANSWER_TYPES
 from sundog.console.openapi import description, offered
 from sundog.console.summaries import SUMMARIES
 from unit.console.typed import type_errors
@@ -13,7 +12,10 @@ def test_every_operation_has_a_summary_and_a_typed_answer():
     described = description()
     names = {method["operationId"] for path in described["paths"].values() for method in path.values()}
     assert set(SUMMARIES) == names, "add the operation to console/summaries.py"
-    assert set(ANSWER_TYPES) == set(offered()), "add the operation to console/answer_types.py"
+    for name in offered():
+        reply = described["paths"][f"/api/v1/clusters/{{cluster}}/{name}"]["post"]["responses"]["200"]
+        component = reply["content"]["application/json"]["schema"]["$ref"].rpartition("/")[2]
+        assert set(described["components"]["schemas"][component]["properties"]) > {"ok"}, name
     assert described["servers"]
     for schema in described["components"]["schemas"].values():
         jsonschema.Draft202012Validator.check_schema(schema)

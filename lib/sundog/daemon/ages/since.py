@@ -8,6 +8,7 @@ import os
 import time
 from typing import Any, Mapping, NamedTuple
 
+from sundog.control.replies.groups import GroupTimes
 from sundog.core.ledger.ledger import GroupEntry
 
 
@@ -66,16 +67,16 @@ class Since:
             # It is only lost to the next run of the daemon.
             return
 
-    def told(self, now: float, group: str) -> dict[str, Any]:
+    def told(self, now: float, group: str) -> GroupTimes:
         row = self._rows.get(group)
         if row is None:
             return {"since_s": None, "since": None, "why_since": None}
-        return {
-            "since_s": round(now - row.at, 1),
-            "since": row.since,
-            "why_since": row.why_since,
-            **{key: True for key in ("earlier", "why_earlier") if getattr(row, key)},
-        }
+        times: GroupTimes = {"since_s": round(now - row.at, 1), "since": row.since, "why_since": row.why_since}
+        if row.earlier:
+            times["earlier"] = True
+        if row.why_earlier:
+            times["why_earlier"] = True
+        return times
 
 
 def _read(path: str) -> dict[str, Row]:

@@ -3,17 +3,17 @@
 from typing import Optional
 
 from sundog.config.sections import paths
+from sundog.control.replies.quorum import LinkDirection, LinkMatrix
 from sundog.core.lead import links
 from sundog.core.ledger.requests import QueryLinks
 from sundog.daemon.answers import pulses
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
-from sundog.json_types import Plain
 
 UNKNOWN = "unknown"
 
 
-async def matrix(daemon: Coordinator) -> Plain:
+async def matrix(daemon: Coordinator) -> LinkMatrix:
     """Every pair of nodes, each direction and link: state and, where it is not up, for how many seconds.
 
     The leader has it from every node's heartbeats. Without one this node knows its own side only; the rest is unknown.
@@ -25,7 +25,7 @@ async def matrix(daemon: Coordinator) -> Plain:
             said = (await daemon.request(QueryLinks()))["silent"]
         except NotPermitted:
             leader = None
-    rows: list[Plain] = []
+    rows: list[LinkDirection] = []
     for node in daemon.cluster.nodes:
         for peer in daemon.cluster.nodes:
             if node != peer:
@@ -34,7 +34,7 @@ async def matrix(daemon: Coordinator) -> Plain:
     return {"leader": leader, "node": daemon.name, "links": rows}
 
 
-def _row(daemon: Coordinator, said: dict[str, dict[str, float]], node: str, peer: str, link: str) -> Plain:
+def _row(daemon: Coordinator, said: dict[str, dict[str, float]], node: str, peer: str, link: str) -> LinkDirection:
     silent = daemon.node.links.silent(daemon.loop.time()) if node == daemon.name else said.get(node, {})
     for_s = silent.get(f"{peer}/{link}")
     if node == daemon.name:

@@ -3,6 +3,7 @@
 import time
 from typing import Mapping
 
+from sundog.control.replies.groups import GroupProgress
 from sundog.daemon.groups.execute import Execution
 from sundog.daemon.groups.track import ACTIVATING, DEACTIVATING, RESTARTING, RETURNING
 
@@ -14,7 +15,7 @@ _WORDS: Mapping[str, str] = {
 }
 
 
-def under_way(execution: Execution, group: str) -> dict[str, str]:
+def under_way(execution: Execution, group: str) -> GroupProgress:
     """What is done with it, and what that waits for; nothing where nothing is under way here."""
     track = execution.tracks.get(group)
     if track is None or track.phase not in _WORDS:

@@ -5,17 +5,17 @@ from typing import Optional
 
 from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.witness import DIRECTORY
+from sundog.control.replies.quorum import ForcedQuorumStatus, QuorumStatus, VoterStatus
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.requests import QueryQuorum
 from sundog.core.vote import voters
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
-from sundog.json_types import Plain
 
 _OLDER = "never votes again: what it kept is older than what it acknowledged"
 
 
-async def quorum(daemon: Coordinator) -> Plain:
+async def quorum(daemon: Coordinator) -> QuorumStatus:
     """The vote holders, by the ledger as this node knows it and by the answers that the leader has. Ages in seconds.
 
     Without a leader nobody knows who answers: `answered_s` is null for all.
@@ -50,7 +50,7 @@ async def quorum(daemon: Coordinator) -> Plain:
     }
 
 
-def _forced(ledger: Ledger) -> Optional[Plain]:
+def _forced(ledger: Ledger) -> Optional[ForcedQuorumStatus]:
     """The last forced quorum, and the lost nodes that have not joined since."""
     forced = ledger.forced
     if forced is None:
@@ -100,7 +100,7 @@ def _outvoted(daemon: Coordinator) -> str:
     )
 
 
-def _holder(daemon: Coordinator, name: str, heard: Optional[tuple[float, str]], leader: Optional[str]) -> Plain:
+def _holder(daemon: Coordinator, name: str, heard: Optional[tuple[float, str]], leader: Optional[str]) -> VoterStatus:
     ledger = daemon.node.ledger
     named = ledger.next_voters.get(name, ledger.voters.get(name, ""))
     seen = daemon.node.voting.memories.lives.get(name, "")

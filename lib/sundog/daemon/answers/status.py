@@ -1,16 +1,26 @@
 """What `sundog status` and `sundog explain` are told, as plain values for JSON."""
 
 import time
-from typing import Callable, Mapping
+from typing import Callable, Mapping, Optional, cast
 
 from sundog.config import time_limits
 from sundog.config.model import Group
+from sundog.control.replies.common import LayoutFailure, StateCause
+from sundog.control.replies.groups import (
+    GroupExplanation,
+    GroupExtras,
+    GroupStalePools,
+    GroupStatus,
+    StalePool,
+    StrayStatus,
+)
+from sundog.control.replies.status import ClusterState, NodeLiveness
+from sundog.core.cause.codes import Cause
 from sundog.core.group.load import Load
 from sundog.core.group.objections import misplaced
 from sundog.core.group.placement import Candidate, as_it_is
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.requests import QueryPlacement
-from sundog.core.ledger.upkeep import done, scope, subject
 from sundog.core.ledger.whys import illness
 from sundog.core.vote import voters
 from sundog.daemon.answers import pulses, upkeep
@@ -21,7 +31,6 @@ from sundog.errors import NotPermitted, SundogError
 from sundog.health import groups
 from sundog.health.evidence import Evidence, NodeReport
 from sundog.health.model import Assessment
-from sundog.json_types import Plain
 
 
 class UnknownGroup(SundogError):
@@ -30,7 +39,7 @@ class UnknownGroup(SundogError):
     code = "unknown-group"
 
 
-def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callable[[Group], list[str]]) -> Plain:
+def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callable[[Group], list[str]]) -> ClusterState:
     """The whole cluster as this node knows it. Durations are seconds."""
     node = daemon.node
     now = daemon.loop.time()
@@ -45,20 +54,7 @@ def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callab
         "version": ledger.version,
         "config_version": ledger.config_version,
         "waits": missed(daemon),
-        "maintenance": [
-            {
-                "what": subject(name),
-                "done": done(name),
-                "reason": one.reason,
-                "by": one.by,
-                "since": one.since,
-                "until": one.until or None,
-                "fail_over": one.fails_over,
-                "scope": scope(name),
-            }
-            for name, one in sorted(ledger.upkeep.items())
-        ]
-        + upkeep.stretches(ledger),
+        "maintenance": upkeep.suspensions(ledger) + upkeep.stretches(ledger),
         "timeouts": upkeep.timeouts(ledger, daemon.cluster.timing),
         "lease_s": None
         if lease_until is None or lease_until <= now or daemon.cluster.single
@@ -68,12 +64,7 @@ def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callab
             for name in daemon.cluster.nodes
         },
         "groups": {
-            name: {
-                **_group(daemon, name, load.entries[name], load),
-                "untrusted_probes": untrusted_probes(group),
-                "resources": _resources(daemon, group, load.entries[name], assessment.evidence),
-                "serving": serving[name],
-            }
+            name: _group(daemon, group, load, assessment.evidence, untrusted_probes(group), serving[name])
             for name, group in daemon.settlement.cluster.groups.items()
         },
         "arbiter": daemon.pinger.state() if voters.ARBITER in {*ledger.voters, *voters.wanted(daemon.cluster)} else {},
@@ -85,7 +76,7 @@ def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callab
         },
         "mode": "single" if daemon.cluster.single else "cluster",
         "monitors": daemon.watched.of_host(),
-        "layout_failures": daemon.layouts.failures(),
+        "layout_failures": cast(list[LayoutFailure], daemon.layouts.failures()),
         "fence": daemon.fencer.told(),
         "counters": {
             "frames": daemon.lan.received,
@@ -97,7 +88,7 @@ def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callab
     }
 
 
-def _node(daemon: Coordinator, name: str, now: float) -> Plain:
+def _node(daemon: Coordinator, name: str, now: float) -> NodeLiveness:
     timeout_s = daemon.cluster.timing.timeout_s
     member = daemon.node.ledger.members.get(name)
     boot, hostid = (member.boot_id, member.hostid) if member is not None else ("", "")
@@ -132,8 +123,21 @@ def _node(daemon: Coordinator, name: str, now: float) -> Plain:
     }
 
 
-def _group(daemon: Coordinator, name: str, entry: GroupEntry, load: Load) -> Plain:
-    group = daemon.settlement.cluster.groups[name]
+def _group(
+    daemon: Coordinator,
+    group: Group,
+    load: Load,
+    evidence: Evidence,
+    untrusted_probes: list[str],
+    serving: Optional[bool],
+) -> GroupStatus:
+    name = group.name
+    entry = load.entries[name]
+    extras: GroupExtras = {}
+    if limits_s := time_limits.restart_s(group):
+        extras["limits_s"] = limits_s
+    if start_error := daemon.execution.start_error(name).get("start_error"):
+        extras["start_error"] = start_error
     return {
         "state": entry.state,
         "owner": entry.owner,
@@ -143,20 +147,27 @@ def _group(daemon: Coordinator, name: str, entry: GroupEntry, load: Load) -> Pla
         **daemon.since.told(daemon.loop.time(), name),
         **under_way(daemon.execution, name),
         **_stale_pools(entry),
-        **({"limits_s": limits_s} if (limits_s := time_limits.restart_s(group)) else {}),
-        "cause": entry.cause.as_json(),
+        "cause": _cause(entry.cause),
+        **extras,
         "ill": illness(entry),
         "waits_for_groups": list(entry.waits_for),
         "misplaced": misplaced(group, load),
         "strays": _strays(entry),
-        **daemon.execution.start_error(name),
         "watch": daemon.watched.told(group),
         "monitors": daemon.watched.answers(group),
         "failures": [
-            {"node": failure.node, "count": failure.count, "reason": failure.reason, "cause": failure.finding.as_json()}
+            {"node": failure.node, "count": failure.count, "reason": failure.reason, "cause": _cause(failure.finding)}
             for failure in entry.failures
         ],
+        "untrusted_probes": untrusted_probes,
+        "resources": _resources(daemon, group, entry, evidence),
+        "serving": serving,
     }
+
+
+def _cause(cause: Cause) -> StateCause:
+    """The core cannot import the reply types."""
+    return cast(StateCause, cause.as_json())
 
 
 def _resources(daemon: Coordinator, group: Group, entry: GroupEntry, evidence: Evidence) -> dict[str, str]:
@@ -173,13 +184,13 @@ def _resources(daemon: Coordinator, group: Group, entry: GroupEntry, evidence: E
     return {resource.name: seen.get(resource.name, implied) for resource in group.resources}
 
 
-def _strays(entry: GroupEntry) -> list[Plain]:
+def _strays(entry: GroupEntry) -> list[StrayStatus]:
     return [{"node": stray.node, "adoptable": stray.adoptable, "text": str(stray)} for stray in entry.strays]
 
 
-def _stale_pools(entry: GroupEntry) -> Plain:
+def _stale_pools(entry: GroupEntry) -> GroupStalePools:
     """Nothing unless a pool of the group has a stale device."""
-    pools = [
+    pools: list[StalePool] = [
         {
             "pool": thing.removeprefix("pool "),
             "since": utc(record.stale_since),
@@ -196,7 +207,7 @@ def utc(seconds: int) -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
 
 
-async def explain(daemon: Coordinator, group: str) -> Plain:
+async def explain(daemon: Coordinator, group: str) -> GroupExplanation:
     """Why the group is where it is, node by node, as the leader sees it. Raises UnknownGroup.
 
     Only the leader knows who is heard and fit; while there is none, this node's own copy of the ledger must do.
@@ -218,7 +229,7 @@ async def explain(daemon: Coordinator, group: str) -> Plain:
         "state": entry.state,
         "why": entry.why,
         "seen_by": seen_by,
-        "cause": entry.cause.as_json(),
+        "cause": _cause(entry.cause),
         **daemon.since.told(daemon.loop.time(), group),
         **under_way(daemon.execution, group),
         "waits": missed(daemon),

@@ -9,10 +9,11 @@ import ipaddress
 import os
 import socket
 import struct
-from typing import Any, Callable, Iterable, Mapping, Optional
+from typing import Callable, Iterable, Mapping, Optional
 
 from sundog.config.fields import Cidr
 from sundog.config.model import Cluster
+from sundog.control.replies.status import ArbiterStatus
 from sundog.core.ledger.events import Arbitrated
 
 _ROUNDS = 8  # whose answers still count
@@ -220,7 +221,7 @@ class Pinger:
             for target, state in self.state()["targets"].items()
         )
 
-    def state(self) -> dict[str, Any]:
+    def state(self) -> ArbiterStatus:
         """For status and JSON. Ages are seconds; null: never."""
         now = self.loop.time()
         arbiter = self.cluster.arbiter

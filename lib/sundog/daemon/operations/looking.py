@@ -2,8 +2,9 @@
 
 import json
 from contextlib import nullcontext
-from typing import Any, Optional
+from typing import Any, Mapping, Optional
 
+from sundog.control.replies.status import ClusterStatus
 from sundog.daemon.backlog import Backlog
 from sundog.daemon.operations import Answer, Call
 
@@ -60,7 +61,7 @@ async def log(call: Call, lines: int, follow: bool) -> Answer:
     return {"ok": True}
 
 
-def _essence(status: Answer) -> str:
+def _essence(status: ClusterStatus) -> str:
     """The status without what changes by the mere passing of time."""
     kept = {key: value for key, value in status.items() if key not in ("lease_s", "counters", "reports")}
     kept["problems"] = [_ageless(one) for one in status.get("problems", ())]
@@ -78,7 +79,7 @@ def _ageless(told: Any) -> Any:
     return {key: _ageless(value) for key, value in told.items() if key not in ("since_s", "for_s", "age_s")}
 
 
-def _without(age: str, rows: dict[str, Answer]) -> dict[str, Answer]:
+def _without(age: str, rows: Mapping[str, Mapping[str, Any]]) -> dict[str, Answer]:
     return {name: {key: value for key, value in row.items() if key != age} for name, row in rows.items()}
 
 

@@ -2,7 +2,7 @@
 
 import asyncio
 from dataclasses import replace
-from typing import Optional
+from typing import Any, Mapping, Optional
 
 from sundog.config.fields import quoted
 from sundog.config.model import Group
@@ -30,7 +30,7 @@ async def resources(call: Call, group: str) -> Answer:
     groups = [_group(daemon, group)] if group else list(daemon.settlement.cluster.groups.values())
     local = daemon.status()["groups"]
     owners = {one.name: local[one.name]["owner"] for one in groups if local[one.name]["state"] != OFFLINE}
-    others = set(owners.values()) - {daemon.name, None}
+    others = {owner for owner in owners.values() if owner is not None} - {daemon.name}
     answers = await daemon.peers.ask_all({"op": "status"}, nodes=others.intersection(daemon.peers.up()))
     reported = {node: answer["status"]["groups"] for node, answer in answers.items() if answer.get("ok")}
     unreached = {node: answers.get(node, {}).get("error", "it is down") for node in sorted(others - set(reported))}
@@ -42,7 +42,7 @@ async def resources(call: Call, group: str) -> Answer:
     return {"ok": True, "resources": rows, "unreached": unreached}
 
 
-def _rows(daemon: Daemon, group: Group, owner: Optional[str], seen: Answer) -> list[Answer]:
+def _rows(daemon: Daemon, group: Group, owner: Optional[str], seen: Mapping[str, Any]) -> list[Answer]:
     """`seen` is the group in its owner's status, and empty if the owner did not answer."""
     entries = daemon.node.ledger.upkeep
     rows = []

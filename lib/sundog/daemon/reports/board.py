@@ -7,9 +7,10 @@ runs the same model on the same evidence. Instants are seconds of the loop's clo
 
 import time
 from dataclasses import replace
-from typing import Any, Mapping, NamedTuple, Optional
+from typing import Any, Mapping, NamedTuple, Optional, cast
 
 from sundog.config.model import Cluster
+from sundog.control.replies.status import ClusterHealth, HealthProblem, NodeReportAge
 from sundog.core.group.objections import Nodes
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.answers.quorum import missed
@@ -158,19 +159,20 @@ class Board:
         }
         return self._standbys.find(cluster, replace(nodes, down={**unable, **nodes.down}), ledger)
 
-    def as_status(self, assessment: Assessment) -> Plain:
+    def as_status(self, assessment: Assessment) -> ClusterHealth:
         """Return the fields `health`, `problems` and `reports` of the status."""
         now = self._clock()
         onsets = self._onsets.by_key
         return {
             "health": verdict(assessment.problems),
             "problems": [
-                one.as_json(onsets[one.key].since, max(now - onsets[one.key].at, 0.0)) for one in assessment.problems
+                cast(HealthProblem, one.as_json(onsets[one.key].since, max(now - onsets[one.key].at, 0.0)))
+                for one in assessment.problems
             ],
             "reports": {name: self._ages(name, now) for name in assessment.evidence.cluster.nodes},
         }
 
-    def _ages(self, name: str, now: float) -> Plain:
+    def _ages(self, name: str, now: float) -> NodeReportAge:
         received = self._reports.get(name)
         if received is None:
             return {"age_s": None, "daemons": {}}

@@ -1,0 +1,131 @@
+"""Replies about the configuration and its versions."""
+
+from typing import Annotated, Optional, TypedDict
+
+from sundog.control.replies.common import LayoutFailure, Reply, TextReply
+from sundog.control.replies.optional import NotRequired
+
+
+class AutomaticRollback(TypedDict):
+    """The automatic rollback of a failed change."""
+
+    version: Annotated[int, "The version that failed."]
+    restored: Annotated[int, "The version that was restored."]
+    failed: Annotated[dict[str, str], "The reason for each group that did not recover."]
+
+
+class ApplyReply(TextReply):
+    """The result of applying a configuration."""
+
+    version: Annotated[Optional[int], "The version that is active now."]
+    leaving: NotRequired[
+        Annotated[
+            dict[str, str],
+            "Nodes to be removed that are not empty yet, each with the reason. If present, repeat the request.",
+        ]
+    ]
+    failed: NotRequired[Annotated[dict[str, str], "The reason for each group that failed."]]
+    layout_failures: NotRequired[Annotated[list[LayoutFailure], "Nodes that cannot set up SMF instances."]]
+    rolled_back: NotRequired[Annotated[Optional[AutomaticRollback], "The automatic rollback; null if there was none."]]
+    not_rolled_back: NotRequired[Annotated[str, "The reason why the automatic rollback failed."]]
+
+
+class RollbackReply(ApplyReply):
+    """The result of restoring an earlier configuration."""
+
+    restored: Annotated[int, "The version that was restored."]
+
+
+class NodeReplaceReply(TextReply):
+    """The result of revoking a node's vote."""
+
+    version: Annotated[int, "The configuration version afterwards."]
+
+
+class LayoutReply(Reply):
+    """The result of setting up the SMF instances of a configuration on this node."""
+
+    causes: Annotated[dict[str, str], "The error for each group that could not be set up."]
+    run: Annotated[str, "Identifies the current run of the coordinator."]
+
+
+class ConfigurationCheck(TypedDict):
+    """Whether one node could run what is new in a configuration."""
+
+    checked: Annotated[bool, "False if the node could not be checked."]
+    errors: Annotated[list[str], "Problems that prevent the change."]
+    warnings: Annotated[list[str], "Problems that do not prevent it."]
+    lacks: NotRequired[Annotated[dict[str, list[str]], "The missing prerequisites among the warnings, by group."]]
+    unfit: NotRequired[Annotated[list[str], "The groups that could not start on the node."]]
+
+
+class CheckReply(Reply):
+    """This node's check of a configuration."""
+
+    check: Annotated[ConfigurationCheck, "The result."]
+
+
+class GroupImpact(TypedDict):
+    """The effect of a configuration change on one group."""
+
+    group: Annotated[str, "The group."]
+    action: Annotated[str, "`stop`, `restart`, `move`, `extend`, `start` or `keep`."]
+    node: Annotated[Optional[str], "The present owner."]
+    to: Annotated[Optional[str], "The owner afterwards."]
+    why: Annotated[str, "The reason."]
+    seconds: Annotated[Optional[float], "The expected duration, from earlier ones."]
+    stops: Annotated[list[str], "The resources that a restart stops."]
+    starts: Annotated[list[str], "The resources that a restart starts."]
+    keeps: Annotated[list[str], "The resources that keep running meanwhile."]
+
+
+class ConfigurationDiff(TypedDict):
+    """The effects of a configuration change, as in `sundog diff --json`."""
+
+    version: Annotated[int, "The active version."]
+    same: Annotated[bool, "True if the configuration is already active."]
+    text: Annotated[str, "A summary, for people."]
+    lines: Annotated[list[str], "The differences between the files."]
+    groups: Annotated[list[GroupImpact], "The effect on each group concerned."]
+    settings: Annotated[list[str], "The cluster-wide settings that change."]
+    nodes_added: Annotated[list[str], "The nodes that are added."]
+    nodes_removed: Annotated[list[str], "The nodes that are removed."]
+    interrupts: Annotated[bool, "True if a running group would be interrupted."]
+    refusal: Annotated[Optional[str], "The reason why `apply` would refuse the change; null otherwise."]
+    hosts: Annotated[dict[str, ConfigurationCheck], "The check of each node; empty if none was made."]
+
+
+class DiffReply(Reply):
+    """A preview of a configuration change."""
+
+    diff: Annotated[ConfigurationDiff, "The preview."]
+
+
+class ExportReply(Reply):
+    """One version of the configuration."""
+
+    version: Annotated[int, "The version."]
+    source: Annotated[str, "The text of cluster.yaml."]
+    files: Annotated[dict[str, str], "The text of each file that it names."]
+
+
+class VersionRow(TypedDict):
+    """One version in the configuration history."""
+
+    version: Annotated[int, "The version."]
+    time: Annotated[int, "The time at which it was applied, in seconds since 1970."]
+    change: Annotated[str, "A summary of the change."]
+    author: Annotated[str, "The operator."]
+    comment: Annotated[str, "The operator's comment."]
+    digest: Annotated[str, "The digest; empty if an earlier release recorded the version."]
+    original: Annotated[bool, "True if the node that applied the version wrote this entry."]
+    undoes: Annotated[int, "The failed version that it rolled back automatically, or 0."]
+
+
+class VersionsReply(Reply):
+    """The configuration history."""
+
+    version: Annotated[int, "The active version."]
+    here: Annotated[Optional[int], "The version on this node; null until the node has the active one."]
+    previous: NotRequired[Annotated[int, "The version that a rollback restores, if the request asked for it."]]
+    versions: Annotated[list[VersionRow], "The versions that are kept, the oldest first."]

@@ -1,0 +1,180 @@
+"""Replies about single groups and their resources."""
+
+from typing import Annotated, Optional, TypedDict
+
+from sundog.control.replies.common import CheckStatus, MonitorStatus, Reply, StateCause, TextReply
+from sundog.control.replies.optional import NotRequired
+
+
+class GroupTimes(TypedDict):
+    """The timestamps of a group's state."""
+
+    since_s: Annotated[Optional[float], "Seconds in this state; null if unknown."]
+    since: Annotated[Optional[str], "The time at which this state began, in UTC."]
+    why_since: Annotated[Optional[str], "The time since which `why` has applied, in UTC."]
+    earlier: NotRequired[Annotated[bool, "True if the state may have begun before `since`."]]
+    why_earlier: NotRequired[Annotated[bool, "True if the reason may have applied before `why_since`."]]
+
+
+class GroupProgress(TypedDict):
+    """A start or stop in progress on the replying node."""
+
+    doing: NotRequired[
+        Annotated[str, "`starting`, `stopping`, `restarting` or `starting again`; only on the node that does it."]
+    ]
+    waits_for: NotRequired[Annotated[str, "The step that `doing` waits for."]]
+
+
+class StrayStatus(TypedDict):
+    """Resources of a group that are active without a permit."""
+
+    node: Annotated[str, "The node on which they are active."]
+    adoptable: Annotated[bool, "True if the group can take them over by starting there."]
+    text: Annotated[str, "A description, for people."]
+
+
+class StalePool(TypedDict):
+    """A pool that has a stale device."""
+
+    pool: Annotated[str, "The pool."]
+    since: Annotated[str, "The time since which a device has been stale, in UTC."]
+    since_s: Annotated[int, "Seconds since then."]
+    loss_accepted: Annotated[bool, "True if an operator has accepted the loss of data for the next start."]
+
+
+class GroupStalePools(TypedDict):
+    """The stale pools of a group."""
+
+    stale_pools: NotRequired[Annotated[list[StalePool], "Pools with a stale device; absent if there are none."]]
+
+
+class GroupPlacement(GroupTimes, GroupProgress, GroupStalePools):
+    """The state and owner of a group."""
+
+    state: Annotated[str, "The state in the ledger: `offline`, `starting`, `online`, `stopping` or `stop-failed`."]
+    owner: Annotated[Optional[str], "The node that the ledger assigns the group to, or null."]
+    why: Annotated[str, "The reason for the state, for people."]
+    cause: Annotated[StateCause, "The reason for the state, for programs."]
+    waits_for_groups: Annotated[list[str], "Groups that must start or stop first."]
+    strays: Annotated[list[StrayStatus], "Resources that are active without a permit."]
+
+
+class GroupFailure(TypedDict):
+    """The recorded failures of a group on one node."""
+
+    node: Annotated[str, "The node."]
+    count: Annotated[int, "The fail count."]
+    reason: Annotated[str, "The last failure, for people."]
+    cause: Annotated[StateCause, "The last failure, for programs."]
+
+
+class GroupExtras(TypedDict):
+    """Fields that only some groups have."""
+
+    limits_s: NotRequired[
+        Annotated[float, "The configured timeouts for one stop and one start, added up; absent if zero."]
+    ]
+    start_error: NotRequired[Annotated[str, "The reason why a resource of the running group is in SMF maintenance."]]
+
+
+class GroupStatus(GroupPlacement, GroupExtras):
+    """A group in the status."""
+
+    epoch: Annotated[int, "The number of the group's current assignment to a node."]
+    wanted: Annotated[str, "The target state: `online` or `offline`."]
+    ill: Annotated[str, "The failure of a group that stays online; empty if it is healthy."]
+    misplaced: Annotated[str, "The placement rule that the present owner violates; empty if none."]
+    watch: Annotated[dict[str, CheckStatus], "Health states by resource. Only the owner has results."]
+    monitors: Annotated[dict[str, MonitorStatus], "Health states by monitor. Only the owner has results."]
+    failures: Annotated[list[GroupFailure], "Failures that have not been cleared."]
+    untrusted_probes: Annotated[list[str], "Resources whose probe reports them active where they are stopped."]
+    resources: Annotated[dict[str, str], "The SMF state of each resource, or `unknown`."]
+    serving: Annotated[Optional[bool], "Whether the group serves its users; null if unknown."]
+
+
+class CandidateNode(TypedDict):
+    """A node on which a group may run."""
+
+    node: Annotated[str, "The node."]
+    verdict: Annotated[str, "`chosen`, `fits`, or the reason against the node."]
+
+
+class GroupExplanation(GroupPlacement):
+    """The placement of a group, as the leader sees it."""
+
+    group: Annotated[str, "The group."]
+    seen_by: Annotated[Optional[str], "The leader; null if none replied, so that this is the node's own view."]
+    waits: Annotated[str, "The votes that a cluster without a leader waits for; empty otherwise."]
+    candidates: Annotated[list[CandidateNode], "The group's nodes."]
+
+
+class ExplainReply(Reply):
+    """Explains a group's placement."""
+
+    explain: Annotated[GroupExplanation, "The explanation."]
+
+
+class NodeInstances(TypedDict):
+    """The SMF instances of a group on one node."""
+
+    resources: Annotated[dict[str, str], "The SMF state of each resource."]
+    ill: Annotated[dict[str, str], "The check output of each unhealthy resource."]
+    explanation: Annotated[str, "The output of `svcs -x` for the instances that are not disabled."]
+
+
+class InstancesReply(Reply):
+    """The SMF instances of a group."""
+
+    instances: Annotated[dict[str, NodeInstances], "The instances by node."]
+    missing: Annotated[dict[str, str], "The error for each node that did not reply."]
+
+
+class ResourceRow(TypedDict):
+    """A resource, as the owner of its group sees it."""
+
+    group: Annotated[str, "The group."]
+    resource: Annotated[str, "The resource."]
+    type: Annotated[str, "The resource type."]
+    needs: Annotated[list[str], "The resources that it depends on."]
+    node: Annotated[Optional[str], "The owner; null if the group is offline."]
+    state: Annotated[str, "The SMF state, or `unknown`."]
+    health: Annotated[Optional[str], "The health state; null without a current result."]
+    said: Annotated[str, "The output of the last health check."]
+    suspended: Annotated[bool, "True if the resource or its group is in maintenance."]
+
+
+class ResourcesReply(Reply):
+    """Lists resources."""
+
+    resources: Annotated[list[ResourceRow], "The resources."]
+    unreached: Annotated[dict[str, str], "The error for each owner that did not reply."]
+
+
+class ResourceRestartReply(Reply):
+    """The result of a restart of one resource."""
+
+    node: Annotated[str, "The owner."]
+    resources: Annotated[list[str], "The resource and its dependents."]
+    result: Annotated[str, "`done`, `failed`, or `running` if `wait_s` has passed."]
+    reason: Annotated[str, "The reason for a failure; empty otherwise."]
+
+
+class GroupRequestReply(TextReply):
+    """Confirms that the leader has accepted a request."""
+
+    changed: NotRequired[Annotated[bool, "Only for `accept`: false if there was nothing to accept."]]
+
+
+class StaleDevices(TypedDict):
+    """The stale devices of a pool."""
+
+    pool: Annotated[str, "The pool."]
+    devices: Annotated[list[str], "The stale disks that the node sees."]
+    last_written: Annotated[str, "The time of their last write, in UTC."]
+
+
+class AcceptLossReply(Reply):
+    """The data loss that was accepted, or would be."""
+
+    node: Annotated[Optional[str], "The node on which the group starts; null if there is no loss to accept."]
+    stale: Annotated[list[StaleDevices], "The devices on which it starts. If empty, nothing was changed."]

@@ -1,0 +1,169 @@
+"""Replies from the journal and the cluster history."""
+
+from typing import Annotated, Optional, TypedDict
+
+from sundog.control.replies.common import Reply
+from sundog.control.replies.optional import NotRequired
+from sundog.json_types import Plain
+
+
+class JournalEntry(TypedDict):
+    """One entry of a journal."""
+
+    time: Annotated[str, "The wall clock, in UTC."]
+    code: Annotated[str, "The event code."]
+    severity: Annotated[str, "`notice`, `warning` or `error`."]
+    group: Annotated[str, "The group concerned; may be empty."]
+    node: Annotated[str, "The node concerned; may be empty."]
+    text: Annotated[str, "One line for people."]
+    at: NotRequired[Annotated[float, "The monotonic clock of the host, in seconds."]]
+    seq: NotRequired[Annotated[int, "The number of the entry on its host."]]
+    fields: NotRequired[Annotated[Plain, "Data for programs, such as `cause`, `resource` or `user`."]]
+    steps: NotRequired[
+        Annotated[dict[str, list[float]], "For each step of a start or stop: how many seconds ago it began and ended."]
+    ]
+    host: NotRequired[Annotated[str, "The node that wrote the entry."]]
+    remedy: NotRequired[Annotated[str, "The next step, if the request asked for `advice`."]]
+
+
+class LogLine(TypedDict):
+    """One line before the final reply to `log`. It has no `ok`."""
+
+    entry: Annotated[JournalEntry, "The entry."]
+
+
+class LogReply(Reply):
+    """The end of the reply to `log`."""
+
+    entries: NotRequired[Annotated[list[JournalEntry], "Only in the web API: the entries of the lines before."]]
+
+
+class JournalReply(Reply):
+    """The merged journal of all nodes."""
+
+    entries: Annotated[list[JournalEntry], "The entries by time, 10000 at most."]
+    missing: Annotated[dict[str, str], "The error for each node that did not reply."]
+    cursors: Annotated[dict[str, str], "The end of each node's journal. A follower sends them back."]
+    hosts: NotRequired[Annotated[list[str], "The nodes that were asked. Absent with `here`."]]
+    truncated: NotRequired[Annotated[bool, "True if older entries were left out. Absent with `here`."]]
+    clock: NotRequired[Annotated[float, "Only with `here`: the node's wall clock, in seconds since 1970."]]
+    at: NotRequired[Annotated[float, "Only with `here`: the node's monotonic clock."]]
+
+
+class HistoryRecord(JournalEntry):
+    """A record of the cluster history: a journal entry with further fields for internal use."""
+
+
+class IncidentGroup(TypedDict):
+    """The outcome of an incident for one group."""
+
+    group: Annotated[str, "The group."]
+    state: Annotated[str, "`serves`, `starting`, `stopping`, `down`, `nowhere`, `waits`, `blocked`, `ill` or `off`."]
+    was: Annotated[str, "The node on which it served before; may be empty."]
+    node: Annotated[str, "The node on which it runs, or is about to."]
+    since: Annotated[str, "The time at which this state began, in UTC."]
+    away_s: Annotated[Optional[float], "The downtime so far; null if no node saw all of it."]
+    why: Annotated[str, "The reason for the state."]
+    code: Annotated[str, "The journal code that reported the state."]
+
+
+class IncidentNode(TypedDict):
+    """A node that was lost in an incident."""
+
+    node: Annotated[str, "The node."]
+    since: Annotated[str, "The time of the loss, in UTC."]
+    back: Annotated[Optional[str], "The time at which it joined again or was removed; null until then."]
+    removed: Annotated[bool, "True if it was removed from the cluster."]
+
+
+class IncidentCheck(TypedDict):
+    """A failed host monitor or a warning, which moves no group."""
+
+    node: Annotated[str, "The node."]
+    group: Annotated[str, "The group; empty for a host monitor."]
+    name: Annotated[str, "The monitor or resource."]
+    warning: Annotated[bool, "True for a warning."]
+
+
+class IncidentReport(TypedDict):
+    """One incident."""
+
+    id: Annotated[str, "Its ID."]
+    began: Annotated[str, "Its start, in UTC."]
+    ended: Annotated[Optional[str], "Its end, in UTC; null while it lasts."]
+    changed: Annotated[str, "The time of its last event, in UTC."]
+    asked: Annotated[bool, "True for planned work that succeeded."]
+    late: Annotated[bool, "True if the history has its result but not its duration."]
+    headline: Annotated[str, "A summary in one line."]
+    severity: Annotated[str, "`notice`, `warning` or `error`."]
+    kinds: Annotated[list[str], "The kinds of event, as in the `when` of an alert."]
+    cause: Annotated[str, "The cause, for people."]
+    leaderless: Annotated[str, "The node that has no leader; empty otherwise."]
+    lasted: Annotated[str, "The duration, for people."]
+    lasted_s: Annotated[Optional[float], "The duration in seconds; null if unknown."]
+    text: Annotated[str, "The full report, for people."]
+    todo: Annotated[list[str], "The next steps."]
+    groups: Annotated[list[IncidentGroup], "The groups affected."]
+    nodes: Annotated[list[IncidentNode], "The nodes lost."]
+    finding: Annotated[Optional[IncidentCheck], "The health check that it is about, or null."]
+    entries: Annotated[list[HistoryRecord], "The records that belong to it."]
+
+
+class IncidentsReply(Reply):
+    """Lists incidents."""
+
+    incidents: Annotated[list[IncidentReport], "The incidents, the oldest first."]
+    skipped: Annotated[list[str], "A message for each damaged file."]
+
+
+class MoveStep(TypedDict):
+    """One timed step of a move."""
+
+    text: Annotated[str, "A description."]
+    at_s: Annotated[float, "Its start, in seconds after the start of the move."]
+    took_s: Annotated[float, "Its duration in seconds."]
+
+
+class MovePhase(MoveStep):
+    """One phase of a move."""
+
+    kind: Annotated[str, "`noticed`, `stopped`, `passed on`, `started` or `first answer`."]
+    steps: Annotated[list[MoveStep], "The steps of single resources."]
+
+
+_GroupMoveEnds = TypedDict(
+    "_GroupMoveEnds",
+    {"from": Annotated[Optional[str], "The owner before."], "to": Annotated[Optional[str], "The owner afterwards."]},
+)
+
+
+class GroupMove(_GroupMoveEnds):
+    """A start, stop, switchover or failover of a group."""
+
+    begin: Annotated[float, "Its start, in seconds since 1970."]
+    why: Annotated[str, "The reason."]
+    away_s: Annotated[Optional[float], "The downtime in seconds; null if unknown."]
+    phases: Annotated[list[MovePhase], "The phases, in order."]
+
+
+class TimelineReply(Reply):
+    """The last moves of a group."""
+
+    group: Annotated[str, "The group."]
+    moves: Annotated[list[GroupMove], "The moves, the oldest first."]
+    missing: Annotated[dict[str, str], "The error for each node that did not reply."]
+    skipped: Annotated[list[str], "A message for each damaged file."]
+
+
+class OutageTotals(TypedDict):
+    """The outages of one group in one period."""
+
+    failovers: Annotated[int, "The number of failovers."]
+    planned_s: Annotated[float, "Planned downtime in seconds."]
+    unplanned_s: Annotated[float, "Unplanned downtime in seconds."]
+
+
+class OutagesReply(Reply):
+    """Failovers and downtime."""
+
+    outages: Annotated[dict[str, dict[str, OutageTotals]], "The totals by period (`1d` and `30d`), then by group."]

@@ -1,0 +1,85 @@
+"""Replies to SMF methods and to monitord."""
+
+from typing import Annotated, TypedDict
+
+from sundog.control.replies.common import Reply
+from sundog.control.replies.optional import NotRequired
+
+
+class PermitReply(Reply):
+    """A permit to start a resource or a group."""
+
+    epoch: Annotated[int, "The number of the group's current assignment."]
+    force: Annotated[bool, "True if the last owner cannot write any more, so that a pool may be imported by force."]
+    why: Annotated[str, "The reason for the start."]
+    known: Annotated[
+        dict[str, str], "The recorded identity of each exclusive resource, such as the GUID of `pool tank`."
+    ]
+
+
+class DependentsReply(Reply):
+    """The resources that must stop before some storage does."""
+
+    running: Annotated[list[str], "Those that still run. The coordinator stops them, and the stop method asks again."]
+
+
+class OutcomeReply(Reply):
+    """Confirms the result of a method."""
+
+    again: NotRequired[Annotated[bool, "False if the failed method must not be retried."]]
+
+
+class CheckSpec(TypedDict):
+    """The settings of one health check."""
+
+    type: Annotated[str, "The resource type or monitor type."]
+    params: Annotated[dict[str, str], "The parameters; for a resource, those of its SMF instance."]
+    every_s: Annotated[float, "The interval in seconds."]
+    within_s: Annotated[float, "The timeout in seconds."]
+    needs: Annotated[list[str], "The resources that it depends on."]
+
+
+class ResourceCheckSpec(CheckSpec):
+    """The health check of a resource."""
+
+    separator: Annotated[str, "The separator in the name of its SMF instance."]
+
+
+class MonitorCheckSpec(CheckSpec):
+    """The health check of a monitor."""
+
+    tries: Annotated[int, "The number of failed checks that confirm a failure."]
+    start_wait_s: Annotated[float, "The time that the service has to come up, in seconds."]
+    zone: NotRequired[Annotated[str, "The zone in which the check runs."]]
+    question: NotRequired[Annotated[str, "A key for these settings, which `found` sends back."]]
+
+
+class GroupCheckSpecs(TypedDict):
+    """The health checks of one group."""
+
+    epoch: Annotated[int, "The number of the group's current assignment."]
+    run: Annotated[int, "Grows each time that the group comes online here, and when SMF restarts one of its resources."]
+    first_run: NotRequired[Annotated[int, "After a restart by SMF: the value of `run` before it."]]
+    again: NotRequired[
+        Annotated[dict[str, int], "After a restart by SMF: the `run` of each resource or monitor concerned."]
+    ]
+    resources: Annotated[dict[str, ResourceCheckSpec], "The checks by resource."]
+    monitors: NotRequired[
+        Annotated[dict[str, MonitorCheckSpec], "The checks by monitor; absent if the group has none."]
+    ]
+
+
+class NodeCheckSpecs(TypedDict):
+    """The health checks that monitord must run."""
+
+    node: Annotated[str, "This node."]
+    groups: Annotated[
+        dict[str, GroupCheckSpecs], "The groups that are online here. Host monitors are under the empty name."
+    ]
+    verified: NotRequired[Annotated[list[str], "The keys of the monitors that have had a good result."]]
+
+
+class WatchedReply(Reply):
+    """The health checks of this node."""
+
+    watched: Annotated[NodeCheckSpecs, "The checks."]

@@ -1,0 +1,106 @@
+"""Replies that coordinators send to each other."""
+
+from typing import Annotated, Optional, TypedDict
+
+from sundog.control.replies.common import Reply
+from sundog.control.replies.groups import StaleDevices
+from sundog.control.replies.optional import NotRequired
+from sundog.json_types import Plain
+
+
+class SecretOfferReply(Reply):
+    """The reply to an offer of secrets."""
+
+    wanted: Annotated[list[str], "The secrets that this node needs."]
+    states: Annotated[
+        dict[str, tuple[tuple[int, str, str, str], str]],
+        "For each secret here: its version (timestamp, salt, digest, author) and its state.",
+    ]
+
+
+class SurvivorReply(Reply):
+    """This node's report to the node that forces quorum."""
+
+    survivor: Annotated[str, "The encoded report, in Base64."]
+
+
+class HistoryRecordsReply(Reply):
+    """One page of this node's cluster history."""
+
+    records: Annotated[list[str], "The records, each as a line of JSON."]
+    more: Annotated[bool, "True if another page follows."]
+    digests: NotRequired[Annotated[dict[str, str], "The digest of each bucket, if the two histories differ."]]
+    clock: Annotated[tuple[str, float], "The ID and the reading of the cluster clock."]
+    time_of_day: Annotated[float, "The leader's wall clock, in seconds since 1970."]
+
+
+class AlertdReport(TypedDict):
+    """The state of one node's alertd."""
+
+    state: Annotated[str, "`ok`, `starting`, `failing`, `silent` or `unused`."]
+    age_s: Annotated[Optional[float], "The age of its last report; null without one."]
+    channels: Annotated[dict[str, Plain], "Its queue for each alert, as alertd reported it."]
+    deliveries: Annotated[dict[str, Plain], "Its deliveries by alert and message, as alertd reported them."]
+
+
+class AlertReceiptsReply(Reply):
+    """The alerts that nodes have sent."""
+
+    receipts: Annotated[dict[str, Plain], "By node and incident, the contents of the node's file of receipts."]
+    reports: Annotated[dict[str, AlertdReport], "The state of alertd, by node."]
+
+
+class EventStepReply(Reply):
+    """The result of one step in handling an event of a linked cluster."""
+
+    record: NotRequired[
+        Annotated[
+            Optional[tuple[str, str, str, str, float, str, str]],
+            "For `find`: link, event, ID, group, time, state and text; null if unknown.",
+        ]
+    ]
+    result: NotRequired[
+        Annotated[
+            tuple[str, str, bool], "For `carry-out`: the state, the text, and whether it had been carried out before."
+        ]
+    ]
+
+
+class TaggedStaleDevices(StaleDevices):
+    """The stale devices of a pool, with their identities."""
+
+    tags: Annotated[list[str], "The values that the ledger records when the loss is accepted."]
+
+
+class StaleDevicesReply(Reply):
+    """The stale devices that this node sees, for `accept-loss`."""
+
+    stale: Annotated[list[TaggedStaleDevices], "The devices by pool."]
+    usable: Annotated[bool, "True if this node sees devices of every recorded pool."]
+
+
+class HealthExchangeReply(Reply):
+    """The reply to another node's health report."""
+
+    message: Annotated[str, "This node's report, as JSON."]
+
+
+class CheckStraysReply(Reply):
+    """The result of a search for resources that are active here without a permit."""
+
+    strays: Annotated[list[str], "The groups that have such resources."]
+    complete: Annotated[bool, "False if the search did not finish in time."]
+    failed: Annotated[list[str], "GROUP.RESOURCE for each probe that failed."]
+
+
+class ProbeFactsReply(Reply):
+    """The owner's knowledge of a probe command, for a standby."""
+
+    facts: Annotated[list[str], "What the nodes have learned about the probe."]
+    online: Annotated[bool, "True if the probe was run here, and found the resource online."]
+
+
+class VerifiedMonitorsReply(Reply):
+    """The monitors that have had a good result."""
+
+    keys: Annotated[list[str], "Their keys."]

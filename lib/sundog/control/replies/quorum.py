@@ -1,0 +1,123 @@
+"""Replies about voters, heartbeat links and fencing."""
+
+from typing import Annotated, Optional, TypedDict
+
+from sundog.control.replies.common import ChangedReply, FenceDeviceStatus, Reply
+from sundog.control.replies.optional import NotRequired
+
+
+class VoterStatus(TypedDict):
+    """A node or quorum device that votes, or is configured to."""
+
+    kind: Annotated[str, "`node`, `ping`, `disk`, `witness`, `zookeeper` or `unknown`."]
+    life: Annotated[str, "The store ID in the ledger."]
+    seen_life: Annotated[str, "The store ID that the voter last reported; empty if unknown."]
+    votes: Annotated[bool, "True if the ledger lists it as a voter."]
+    wanted: Annotated[bool, "True if the configuration lists it as a voter."]
+    answered_s: Annotated[Optional[float], "Seconds since it last replied to the leader; null if unknown."]
+    answers: Annotated[bool, "True if its vote counts now."]
+    state: Annotated[str, "Its state, for people."]
+
+
+class ForcedQuorumStatus(TypedDict):
+    """The last forced quorum."""
+
+    time: Annotated[str, "Its time, in UTC."]
+    by: Annotated[str, "The operator."]
+    survivors: Annotated[list[str], "The nodes that took part."]
+    absent: Annotated[list[str], "The lost nodes that have not joined since."]
+
+
+class OwnVote(TypedDict):
+    """The vote of the replying node."""
+
+    life: Annotated[str, "Its store ID."]
+    votes: Annotated[bool, "True if it takes part in votes."]
+    distrust: Annotated[str, "The reason why its store is not trusted; empty otherwise."]
+
+
+class QuorumStatus(TypedDict):
+    """The voters, and which of them reply to the leader."""
+
+    leader: Annotated[Optional[str], "The leader; null if none replied."]
+    version: Annotated[int, "The version of the ledger."]
+    config_digest: Annotated[str, "The digest of the active configuration."]
+    format: Annotated[int, "The format of the ledger."]
+    majority: Annotated[list[int], "The votes needed; two numbers while the voters change."]
+    changing: Annotated[bool, "True while the voters change."]
+    waits: Annotated[str, "The reason why an election or a change of voters waits; empty otherwise."]
+    holders: Annotated[dict[str, VoterStatus], "The voters by name."]
+    forced: Annotated[Optional[ForcedQuorumStatus], "The last forced quorum, or null."]
+    this_node: Annotated[OwnVote, "The vote of the replying node."]
+
+
+class QuorumReply(Reply):
+    """The state of the quorum."""
+
+    quorum: Annotated[QuorumStatus, "The state."]
+
+
+class ForcedGroup(TypedDict):
+    """The effect of a forced quorum on one group."""
+
+    owner: Annotated[Optional[str], "The owner before; null if the group was offline."]
+    outcome: Annotated[str, "`runs`, `starts`, `manual`, `offline`, `suspended` or `no-node`."]
+
+
+class ForcePlan(TypedDict):
+    """The effects of a forced quorum, as in `sundog quorum force --json`."""
+
+    survivors: Annotated[list[str], "The nodes that take part."]
+    lost_nodes: Annotated[list[str], "The nodes that are given up."]
+    lost_holders: Annotated[list[str], "The quorum devices that do not reply."]
+    voters: Annotated[list[str], "The voters afterwards."]
+    ledger: Annotated[int, "The version of the newest ledger among the survivors."]
+    ledger_of: Annotated[str, "The node that has this ledger."]
+    config_version: Annotated[int, "The configuration version afterwards."]
+    config_replaced: Annotated[bool, "True if the configuration differs from the one in that ledger."]
+    detached: Annotated[list[str], "Lost nodes that ran their groups without a coordinator."]
+    redundant_pools: Annotated[list[str], "Pools with redundancy, which may have stale devices."]
+    wait_s: Annotated[float, "Seconds before the groups of lost nodes start."]
+    groups: Annotated[dict[str, ForcedGroup], "The effect on each group."]
+
+
+class QuorumForceReply(ChangedReply):
+    """The result of forcing quorum. It has either `force` or `wait_s`."""
+
+    force: NotRequired[Annotated[ForcePlan, "The effects."]]
+    wait_s: NotRequired[
+        Annotated[float, "The nodes still listen for the lost ones; repeat the request after these seconds."]
+    ]
+
+
+_LinkDirectionEnds = TypedDict(
+    "_LinkDirectionEnds", {"from": Annotated[str, "The sending node."], "to": Annotated[str, "The receiving node."]}
+)
+
+
+class LinkDirection(_LinkDirectionEnds):
+    """One direction of a heartbeat link between two nodes."""
+
+    link: Annotated[str, "The link."]
+    state: Annotated[str, "`up`, `lost`, `down`, `never` or `unknown`."]
+    for_s: Annotated[Optional[float], "Seconds of silence; null if the link is up or this is unknown."]
+
+
+class LinkMatrix(TypedDict):
+    """All heartbeat links."""
+
+    leader: Annotated[Optional[str], "The leader; null if none replied, so that only this node's side is known."]
+    node: Annotated[str, "The replying node."]
+    links: Annotated[list[LinkDirection], "Each link in each direction."]
+
+
+class LinksReply(Reply):
+    """The state of the heartbeat links."""
+
+    links: Annotated[LinkMatrix, "The links."]
+
+
+class FenceTestReply(Reply):
+    """The result of a test of fence devices."""
+
+    fence: Annotated[dict[str, list[FenceDeviceStatus]], "The devices of each node, in order."]

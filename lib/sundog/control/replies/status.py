@@ -1,0 +1,167 @@
+"""The status of the cluster."""
+
+from typing import Annotated, Optional, TypedDict, Union
+
+from sundog.control.replies.common import FenceDeviceStatus, LayoutFailure, MonitorStatus, Reply
+from sundog.control.replies.groups import GroupStatus
+from sundog.control.replies.optional import NotRequired
+
+
+class NodeLiveness(TypedDict):
+    """Whether a node is up."""
+
+    state: Annotated[str, "`up`, `down`, `out` (not a member now) or `unknown`."]
+    boot_id: Annotated[str, "The ID of the node's current boot; empty if unknown."]
+    hostid: Annotated[str, "The host ID; empty if unknown."]
+    links: Annotated[dict[str, str], "The state of each heartbeat link to the node; empty for the replying node."]
+    since_s: Annotated[float, "Seconds in this state."]
+
+
+class NodeSoftware(TypedDict):
+    """The coordinator of a node."""
+
+    version: Annotated[Optional[str], "The version of Sundog; null if unknown."]
+    run: Annotated[Optional[int], "Changes with each start of the coordinator that the leader knows of."]
+    detached: Annotated[bool, "True if the node runs its groups without a coordinator."]
+
+
+class NodeStatus(NodeLiveness, NodeSoftware):
+    """A node in the status."""
+
+
+class MaintenanceScope(TypedDict):
+    """The object of a maintenance entry. All fields are empty for the whole cluster."""
+
+    node: Annotated[str, "The drained node."]
+    group: Annotated[str, "The group."]
+    name: Annotated[str, "The resource or monitor."]
+
+
+class MaintenanceEntry(TypedDict):
+    """A suspension, a drain or a timeout multiplier."""
+
+    what: Annotated[str, "The object, for people."]
+    done: Annotated[str, "`suspended`, `drained` or `stretched N times`."]
+    reason: Annotated[str, "The operator's reason."]
+    by: Annotated[str, "The operator."]
+    since: Annotated[float, "The start, in seconds since 1970."]
+    until: Annotated[Optional[float], "The expiry, in seconds since 1970; null if it lasts until it is resumed."]
+    fail_over: Annotated[bool, "True if groups still fail over when their node is lost."]
+    scope: Annotated[MaintenanceScope, "The object, for programs."]
+    factor: NotRequired[Annotated[float, "Only for a timeout multiplier: its value."]]
+    group: NotRequired[Annotated[str, "Only for a timeout multiplier: its group; empty for the cluster."]]
+
+
+class ActiveTimeouts(TypedDict):
+    """The timeouts that apply now, in seconds."""
+
+    timeout_s: Annotated[float, "The configured `timing.timeout`."]
+    lease_s: Annotated[float, "The length of a lease."]
+    wait_s: Annotated[float, "The wait before the groups of a silent node start elsewhere."]
+
+
+class ArbiterTarget(TypedDict):
+    """One ping target of the tie-breaker."""
+
+    answers: Annotated[bool, "True if it has replied within `timing.timeout`."]
+    answered_s: Annotated[Optional[float], "Seconds since its last reply; null if it has never replied."]
+
+
+class ArbiterStatus(TypedDict):
+    """The tie-breaker, as this node sees it. Empty if the cluster has none."""
+
+    threshold: NotRequired[Annotated[int, "The number of targets that must reply."]]
+    reached: NotRequired[Annotated[bool, "True if enough targets reply."]]
+    targets: NotRequired[Annotated[dict[str, ArbiterTarget], "The targets by address."]]
+
+
+class FrameCounters(TypedDict):
+    """Counts of network frames since the coordinator started."""
+
+    frames: Annotated[int, "Frames received."]
+    sent: Annotated[int, "Frames sent."]
+    dropped: Annotated[dict[str, int], "Frames dropped, by reason."]
+    damaged: Annotated[int, "Frames that arrived damaged."]
+    unsent: Annotated[dict[str, int], "Frames that could not be sent, by error."]
+
+
+class ProblemSubject(TypedDict):
+    """The object of a problem."""
+
+    kind: Annotated[str, "The kind of object, such as `cluster`, `node` or `group`."]
+    name: Annotated[str, "Its name. A health check is named GROUP.NAME, or NAME for a host monitor."]
+
+
+class HealthProblem(TypedDict):
+    """One problem of the cluster."""
+
+    code: Annotated[str, "The problem code. With `subject` and `node` it identifies the problem."]
+    severity: Annotated[str, "`critical`, `warning` or `unknown`."]
+    subject: Annotated[ProblemSubject, "The object."]
+    node: Annotated[Optional[str], "The node concerned."]
+    group: Annotated[Optional[str], "The group concerned."]
+    since: Annotated[float, "The time at which the cluster first saw it, in seconds since 1970."]
+    since_s: Annotated[float, "Its age in seconds, by a monotonic clock."]
+    message: Annotated[str, "The problem, for people."]
+    remedy: Annotated[str, "The next step, for people."]
+    planned: Annotated[bool, "True if it follows from an operator's request."]
+    incident: Annotated[bool, "True if the incident history reports the same event."]
+    alert_after_s: Annotated[float, "Seconds that it must last before an alert is sent."]
+
+
+class DaemonReportAge(TypedDict):
+    """The age of a daemon's last sign of life."""
+
+    age_s: Annotated[Optional[float], "The age in seconds; null if there was none."]
+
+
+class NodeReportAge(TypedDict):
+    """The age of a node's health report."""
+
+    age_s: Annotated[Optional[float], "The age in seconds; null without a report."]
+    daemons: Annotated[dict[str, DaemonReportAge], "The node's other daemons, by name."]
+
+
+class ClusterState(TypedDict):
+    """The nodes and groups of the cluster."""
+
+    cluster: Annotated[str, "The cluster's name."]
+    node: Annotated[str, "The replying node."]
+    mode: Annotated[str, "`cluster` or `single`."]
+    leader: Annotated[Optional[str], "The leader; null if this node knows none."]
+    version: Annotated[int, "The version of the ledger."]
+    config_version: Annotated[int, "The version of the active configuration."]
+    waits: Annotated[str, "The votes that a cluster without a leader waits for; empty otherwise."]
+    maintenance: Annotated[list[MaintenanceEntry], "Suspensions, drains and timeout multipliers."]
+    timeouts: Annotated[ActiveTimeouts, "The timeouts that apply now."]
+    lease_s: Annotated[Optional[float], "Seconds left of this node's lease; null without one."]
+    nodes: Annotated[dict[str, NodeStatus], "The nodes by name."]
+    groups: Annotated[dict[str, GroupStatus], "The groups by name."]
+    arbiter: Annotated[ArbiterStatus, "The tie-breaker."]
+    host: Annotated[
+        dict[str, Union[str, dict[str, str]]],
+        "Self-checks of this host, each `well` or the problem. `failfast` is an object with `pid`, `expiry` and "
+        "`watchdog`, once failfast has replied.",
+    ]
+    monitors: Annotated[dict[str, MonitorStatus], "The host monitors of this node, by name."]
+    layout_failures: Annotated[list[LayoutFailure], "Nodes that cannot set up SMF instances."]
+    fence: Annotated[dict[str, list[FenceDeviceStatus]], "The fence devices of each node, in order."]
+    counters: Annotated[FrameCounters, "Network counters of this node."]
+
+
+class ClusterHealth(TypedDict):
+    """The health of the cluster."""
+
+    health: Annotated[str, "`ok`, `degraded`, `critical` or `stopped`."]
+    problems: Annotated[list[HealthProblem], "The problems, the worst first."]
+    reports: Annotated[dict[str, NodeReportAge], "The age of the evidence, by node."]
+
+
+class ClusterStatus(ClusterState, ClusterHealth):
+    """The cluster as one node knows it; also the output of `sundog status --json`."""
+
+
+class StatusReply(Reply):
+    """The status."""
+
+    status: Annotated[ClusterStatus, "The status."]
