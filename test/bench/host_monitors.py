@@ -72,7 +72,7 @@ def ping(folder):
 
         site.until("it answers", lambda: router(here).get("state") == "good", 60)
         site.sh("client", f"ip address del {target}/24 dev net0")
-        site.until("it warns", lambda: "fares better" in router(here).get("warning", ""), 60)
+        site.until("it warns", lambda: "has a better result" in router(here).get("warning", ""), 60)
         print("down for both:", site.sh(other, "sundog monitor list"), sep="\n")
         site.sh("client", f"ip address add {target}/24 dev net0")
         site.until("it answers again, and nothing has moved", lambda: router(here).get("state") == "good", 60)

@@ -1,6 +1,7 @@
-"""Addresses and links that change: route(8) prints each message of the routing socket at once.
+"""Detects changes of addresses and datalinks, from the routing socket messages that route(8) prints.
 
-Where it is absent, or ends, the rounds of looks go on without it. Blocks: it has a thread of its own.
+If route(8) is missing or exits, the periodic checks continue without it. These functions block, and run in their own
+thread.
 """
 
 import os
@@ -19,28 +20,28 @@ _LASTED_S = 60.0
 
 
 def listen(changed: Callable[[], None], command: str = ROUTE) -> None:
-    """For ever: `changed` whenever an address goes or a link changes."""
+    """Call `changed` whenever an address is removed or a datalink changes. Never returns."""
     while True:
         began_at = time.monotonic()
         try:
             hear(command, changed)
         except (OSError, SundogError):
-            pass  # the host has no such command, or no process for it
+            pass  # the host has no such command, or cannot create a process
         time.sleep(AGAIN_S if time.monotonic() - began_at > _LASTED_S else AGAIN_LATER_S)
 
 
 def hear(command: str, changed: Callable[[], None]) -> None:
-    """Until the command ends. Raises OSError when it cannot be started."""
-    ours, its = os.pipe()
+    """Run the command, and read its messages until it exits. Raises OSError if it cannot be started."""
+    read_end, write_end = os.pipe()
     try:
-        pid = spawn([command, "-n", "monitor"], None, its, its)
+        pid = spawn([command, "-n", "monitor"], None, write_end, write_end)
     except OSError:
-        os.close(ours)
+        os.close(read_end)
         raise
     finally:
-        os.close(its)
-    with os.fdopen(ours, encoding="utf-8", errors="replace") as told:
-        for line in told:
+        os.close(write_end)
+    with os.fdopen(read_end, encoding="utf-8", errors="replace") as output:
+        for line in output:
             if line.startswith(CHANGES):
                 changed()
     process.wait(pid)

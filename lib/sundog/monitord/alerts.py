@@ -1,4 +1,4 @@
-"""Keeps the process that sends alerts (sundog/alertd) running while alerts are configured."""
+"""Keeps alertd, the process that sends alerts, running while alerts are configured."""
 
 import contextlib
 import os
@@ -11,11 +11,11 @@ from sundog.solaris import process
 from sundog.solaris.log import log
 from sundog.solaris.run import spawn
 
-#: Times are counted in looks, one a second. A process that has ended is started again after the first of these, and
-#: after twice as many each time, until one has run for a while.
+#: Times are counted in ticks, one a second. The delay before alertd is restarted doubles from the first value up to the
+#: second, until alertd has run for a while.
 AGAIN_AFTER = 3
 AGAIN_AT_MOST = 60
-#: A process that has given no sign for so long is killed. Other nodes send its alerts long before that.
+#: An alertd that has sent no keepalive for this long is killed. Other nodes send its alerts long before that.
 HANGS_AFTER = 180
 CONFIG = "/etc/sundog/cluster.yaml"
 LAUNCH = os.path.join(os.path.dirname(version.__file__), "launch.py")
@@ -23,7 +23,7 @@ TELLER = (sys.executable, "-I", LAUNCH, "-m", "sundog.alertd.main", "--signs")
 
 
 class Alerts:
-    """`look` is called each second, and holds up nothing."""
+    """Starts, watches and restarts alertd."""
 
     def __init__(
         self,
@@ -38,9 +38,11 @@ class Alerts:
         self._signs = -1  # the pipe from the process's standard output
         self._age = self._silence = self._pause = 0
         self._next_pause = AGAIN_AFTER
-        self._started_with: Optional[tuple[int, int]] = None  # the configuration; None: start whatever it is
+        # identifies the configuration file; None: start with any file
+        self._started_with: Optional[tuple[int, int]] = None
 
     def look(self) -> None:
+        """Start or check alertd. Called once a second, and never blocks."""
         if self._pid is not None:
             self._watch(self._pid)
         elif self._pause > 0:
@@ -53,22 +55,22 @@ class Alerts:
         file = os.stat(self._config)
         config = file.st_ino, file.st_mtime_ns
         if config != self._started_with and self._is_wanted():
-            signs, output = os.pipe()
+            keepalive_fd, output = os.pipe()
             try:
                 self._pid = self._start(self._argv, None, output, 2)
             except OSError:
-                os.close(signs)
+                os.close(keepalive_fd)
                 raise
             finally:
                 os.close(output)
-            os.set_blocking(signs, False)
-            self._signs = signs
+            os.set_blocking(keepalive_fd, False)
+            self._signs = keepalive_fd
             self._age = 0
             self._silence = 0
         self._started_with = config
 
     def _is_wanted(self) -> bool:
-        """Is there perhaps an alert? The other process reads the file in earnest, and ends with 0 if there is none."""
+        """Return whether an alert may be configured. alertd parses the file, and exits with 0 if there is none."""
         with open(self._config, "rb") as file:
             return b"alerts" in file.read()
 

@@ -1,6 +1,7 @@
-"""What the host's commands have answered lately: who asks the same within a round gets the same answer.
+"""Caches the results of host commands, so that the checks of one round share identical commands.
 
-So 200 resources cost a handful of commands. Threads share it; each waits only for the command that it asks for itself.
+200 resources therefore cost only a handful of commands. The cache is shared by threads, and each thread waits only for
+the command that it has requested.
 """
 
 import threading
@@ -17,7 +18,7 @@ Key = tuple[tuple[str, ...], Optional[str], float]
 
 
 class Answer:
-    """Of one command, which may still run."""
+    """The result of one command, which may still be running."""
 
     def __init__(self, began_at: float) -> None:
         self.began_at = began_at
@@ -27,7 +28,7 @@ class Answer:
 
 
 class Answers:
-    """`run` is solaris.run.run, or a test's stand-in for the world."""
+    """`run` is the `run` of solaris/run.py, or a test's replacement."""
 
     def __init__(self, run: Run = run, clock: Callable[[], float] = time.monotonic) -> None:
         self._run = run
@@ -36,29 +37,29 @@ class Answers:
         self._last: dict[Key, Answer] = {}
 
     def ask(self, argv: Sequence[str], after: float, timeout_s: float, input: Optional[str]) -> tuple[Done, float]:
-        """The answer, and when its command was begun: later than `after`. Raises what `run` raises."""
+        """Return the command's result and its start time, which is later than `after`. Raises the errors of `run`."""
         key = (tuple(argv), input, timeout_s)
         with self._lock:
-            answer = self._last.get(key)
-            mine = answer is None or answer.began_at <= after
-            if mine:
-                answer = self._last[key] = Answer(self._clock())
-                self._forget_old(answer.began_at)
-        assert answer is not None
-        if mine:
-            self._find(answer, argv, timeout_s, input)
-        answer.over.wait()
-        if answer.done is None:
-            raise answer.error or SundogError(f"'{named(argv)}' could not be asked")
-        return answer.done, answer.began_at
+            entry = self._last.get(key)
+            must_run = entry is None or entry.began_at <= after
+            if must_run:
+                entry = self._last[key] = Answer(self._clock())
+                self._forget_old(entry.began_at)
+        assert entry is not None
+        if must_run:
+            self._find(entry, argv, timeout_s, input)
+        entry.over.wait()
+        if entry.done is None:
+            raise entry.error or SundogError(f"'{named(argv)}' could not be run")
+        return entry.done, entry.began_at
 
-    def _find(self, answer: Answer, argv: Sequence[str], timeout_s: float, input: Optional[str]) -> None:
+    def _find(self, entry: Answer, argv: Sequence[str], timeout_s: float, input: Optional[str]) -> None:
         try:
-            answer.done = self._run(argv, timeout_s=timeout_s, input=input)
+            entry.done = self._run(argv, timeout_s=timeout_s, input=input)
         except SundogError as error:
-            answer.error = error
+            entry.error = error
         finally:
-            answer.over.set()
+            entry.over.set()
 
     def _forget_old(self, now: float) -> None:
         if len(self._last) > _MANY:

@@ -1,6 +1,7 @@
-"""The coordinator's control socket: what is to be watched comes in on one connection, findings go out on another.
+"""Client of the coordinator's control socket: receives the list of checks on one connection, and sends results on
+another.
 
-Each connection has a thread, so that a coordinator that stands still holds up no look. Durations are seconds.
+Each connection has its own thread, so that a stalled coordinator delays no check. Durations are in seconds.
 """
 
 import queue
@@ -11,81 +12,88 @@ from typing import Any, Callable, Optional
 from sundog.control.connection import Connection, HungUp
 
 ANSWER_WITHIN_S = 30.0
-#: A coordinator that was restarted is back within a second; one that is disabled is not worth more looks than that.
+#: Pauses between connection attempts. A restarted coordinator is back within a second, and a disabled one needs no
+#: faster polling.
 PAUSES_S = (0.1, 0.2, 0.5, 1.0)
 TRY_AGAIN_S = 0.5
-#: What ran under a coordinator that stays away so long is looked at no more.
+#: All checks stop when the coordinator has been absent for this long.
 GONE_S = 30.0
 
 
-def listen(path: str, hear: Callable[[bool, dict[str, Any]], None], say: Callable[[str], None]) -> None:
-    """For ever: `hear` each line of `watched`, the first of a connection with True. `say` why nobody answers, once."""
-    said = ""
+def listen(path: str, on_checks: Callable[[bool, dict[str, Any]], None], log: Callable[[str], None]) -> None:
+    """Subscribe to the operation `watched`, and pass each list of checks to `on_checks`. Never returns.
+
+    The first argument of `on_checks` is True for the first list of a connection. `log` is called once for each
+    connection problem.
+    """
+    logged_error = ""
     failures = 0
-    heard_at = time.monotonic()
+    contact_at = time.monotonic()
     while True:
         first = True
         try:
-            line = Connection(path, None)
+            connection = Connection(path, None)
             try:
-                line.say({"op": "watched"})
+                connection.say({"op": "watched"})
                 while True:
-                    told = line.hear(None)
-                    if not isinstance(told.get("watched"), dict):
-                        raise HungUp(str(told.get("error", "it does not tell what to watch")))
-                    hear(first, told["watched"])
+                    message = connection.hear(None)
+                    if not isinstance(message.get("watched"), dict):
+                        raise HungUp(str(message.get("error", "the reply has no list of checks")))
+                    on_checks(first, message["watched"])
                     first = False
-                    said = ""
+                    logged_error = ""
                     failures = 0
             finally:
-                heard_at = heard_at if first else time.monotonic()
-                line.close()
+                contact_at = contact_at if first else time.monotonic()
+                connection.close()
         except OSError as error:
-            if str(error) != said and failures:
-                said = str(error)
-                say(f"no coordinator tells what to watch: {error}")
+            if str(error) != logged_error and failures:
+                logged_error = str(error)
+                log(f"cannot get the list of health checks from the coordinator: {error}")
         time.sleep(PAUSES_S[min(failures, len(PAUSES_S) - 1)])
         failures += 1
-        if time.monotonic() >= heard_at + GONE_S:
-            heard_at = float("inf")
-            hear(True, {"groups": {}})
+        if time.monotonic() >= contact_at + GONE_S:
+            contact_at = float("inf")
+            on_checks(True, {"groups": {}})
 
 
 class Teller:
-    """Tells findings in their order. `tell` does not block; `forget` what another coordinator was to be told."""
+    """Sends requests to the coordinator in order, from its own thread."""
 
     def __init__(self, path: str) -> None:
         self._path = path
         self._waiting: "queue.SimpleQueue[tuple[int, dict[str, Any]]]" = queue.SimpleQueue()
-        self._for = 0  # which coordinator what is told now is meant for
+        self._for = 0  # counts coordinators; identifies the one for which new requests are meant
         self._line: Optional[Connection] = None
         threading.Thread(target=self._work, daemon=True, name="teller").start()
 
-    def tell(self, findings: list[dict[str, Any]]) -> None:
-        for finding in findings:
-            self._waiting.put((self._for, finding))
+    def tell(self, requests: list[dict[str, Any]]) -> None:
+        """Queue these requests. Never blocks."""
+        for request in requests:
+            self._waiting.put((self._for, request))
 
     @property
     def is_idle(self) -> bool:
-        """Is nothing queued? Signs of life must not pile up while no coordinator runs."""
+        """Return whether the queue is empty. Keepalives must not pile up while no coordinator runs."""
         return self._waiting.empty()
 
     def forget(self) -> None:
+        """Discard the requests that were meant for the previous coordinator."""
         self._for += 1
 
     def _work(self) -> None:
         while True:
-            meant_for, finding = self._waiting.get()
-            while meant_for == self._for and not self._told(finding):
+            generation, request = self._waiting.get()
+            while generation == self._for and not self._told(request):
                 time.sleep(TRY_AGAIN_S)
 
-    def _told(self, finding: dict[str, Any]) -> bool:
+    def _told(self, request: dict[str, Any]) -> bool:
         try:
             if self._line is None:
                 self._line = Connection(self._path, ANSWER_WITHIN_S)
-            self._line.say(finding)
+            self._line.say(request)
             self._line.hear(ANSWER_WITHIN_S)
-            return True  # one that it does not take now, it would not take again either
+            return True  # a request that the coordinator rejects now would be rejected again
         except OSError:
             if self._line is not None:
                 self._line.close()

@@ -1,7 +1,8 @@
-"""The stored answers of monitors: FOLDER/DAY/GROUP.MONITOR, six bytes an answer, for four weeks and 300 MiB at most.
+"""Stores monitor results in DIRECTORY/DAY/GROUP.MONITOR: six bytes each, for four weeks, and 300 MiB at most.
 
-DAY counts UTC days since 1970. A record has the tenth of a second of that day, the answer, flags, and the duration as a
-half-precision float. Nothing is synced: history is advice, and must not cost the host its disk's time.
+DAY counts UTC days since 1970. A record holds the time of day in tenths of a second, the result, flags, and the
+duration as a half-precision float. Nothing is synced, because the history is only advisory and must not load the host's
+disk.
 """
 
 import contextlib
@@ -20,23 +21,24 @@ MOST_BYTES = 300 << 20
 DAY_S = 86400
 WRITE_EACH_S = 60.0
 PRUNE_EACH_S = 3600.0
-#: Answers that wait in memory while the disk hangs; the oldest are dropped.
+#: Results that may wait in memory while the disk hangs. Beyond this number the oldest are dropped.
 MOST_WAITING = 50_000
-#: The long last look; the host was starved; the time ran out; the first look after a start; bad answers did not count.
+#: Flags. PATIENT: the final check, with a longer timeout. STARVED: the host was short of CPU. CUT_OFF: the check timed
+#: out. FIRST: the first check after a start. EXCUSED: a bad result did not count.
 PATIENT = 1
 STARVED = 2
 CUT_OFF = 4
 FIRST = 8
 EXCUSED = 16
-_ANSWERS = ("", GOOD, UNSURE, BAD)  # zeros that a crash has left are no answer
+_ANSWERS = ("", GOOD, UNSURE, BAD)  # zeros left by a crash are not a result
 _RECORD = struct.Struct("<Ie")
 _LONGEST_S = 60000.0
-#: The verdict falls within so many answers that are not good; they are written at once.
+#: A health state is decided within this many results that are not good, so those are written at once.
 _DECISIVE = 20
 
 
 class Sample(NamedTuple):
-    """One answer. `at`: when it came."""
+    """One check result. `at` is the time at which it arrived."""
 
     at: float
     answer: str
@@ -45,14 +47,14 @@ class Sample(NamedTuple):
 
 
 class History:
-    """`add` never blocks; `keep` writes, in a thread of its own."""
+    """Queues results and writes them. `add` never blocks, and `keep` runs in its own thread."""
 
-    def __init__(self, say: Callable[[str], None], folder: str = FOLDER) -> None:
-        self._say = say
+    def __init__(self, log: Callable[[str], None], folder: str = FOLDER) -> None:
+        self._say = log
         self._folder = folder
         self._trouble = ""
         self._waiting: deque[tuple[str, Sample]] = deque(maxlen=MOST_WAITING)
-        self._troubled: dict[str, int] = {}  # answers in a row that were not good
+        self._troubled: dict[str, int] = {}  # consecutive results that were not good
         self._urgent = threading.Event()
 
     def add(self, name: str, sample: Sample) -> None:
@@ -60,7 +62,7 @@ class History:
         before = self._troubled.get(name, 0)
         count = self._troubled[name] = 0 if sample.answer == GOOD else before + 1
         if sample.flags & FIRST or (count != before and count <= _DECISIVE):
-            self._urgent.set()  # the host may be reset before the minute is over
+            self._urgent.set()  # the host may be reset before the next periodic write
 
     def keep(self) -> None:
         prune_at = 0.0
@@ -76,12 +78,14 @@ class History:
     def write(self) -> None:
         files: dict[str, list[bytes]] = {}
         for _ in range(len(self._waiting)):
-            name, one = self._waiting.popleft()
-            day, tenths = divmod(int(one.at * 10), DAY_S * 10)
+            name, sample = self._waiting.popleft()
+            day, tenths = divmod(int(sample.at * 10), DAY_S * 10)
             files.setdefault(os.path.join(self._folder, str(day), name), []).append(
-                _RECORD.pack(tenths << 12 | one.flags << 2 | _ANSWERS.index(one.answer), min(one.took_s, _LONGEST_S))
+                _RECORD.pack(
+                    tenths << 12 | sample.flags << 2 | _ANSWERS.index(sample.answer), min(sample.took_s, _LONGEST_S)
+                )
             )
-        trouble = ""
+        problem = ""
         for path, records in files.items():
             try:
                 os.makedirs(os.path.dirname(path), 0o700, exist_ok=True)
@@ -90,10 +94,10 @@ class History:
                         file.truncate(file.tell() - file.tell() % _RECORD.size)
                     file.write(b"".join(records))
             except OSError as error:
-                trouble = f"answers cannot be stored in {self._folder}: {error.strerror}"
-        if trouble and trouble != self._trouble:
-            self._say(trouble)
-        self._trouble = trouble
+                problem = f"check results cannot be stored in {self._folder}: {error.strerror}"
+        if problem and problem != self._trouble:
+            self._say(problem)
+        self._trouble = problem
 
 
 def _days(folder: str) -> list[int]:
@@ -104,7 +108,7 @@ def _days(folder: str) -> list[int]:
 
 
 def prune(folder: str, now: float, most_bytes: int = MOST_BYTES) -> None:
-    """Remove whole days: those that are too old, and the oldest of those that do not fit."""
+    """Remove whole days: those that are too old, and the oldest days beyond the size limit."""
     size = 0
     for day in reversed(_days(folder)):
         with contextlib.suppress(OSError):
@@ -117,7 +121,7 @@ def prune(folder: str, now: float, most_bytes: int = MOST_BYTES) -> None:
 
 
 def read(folder: str, name: str, since: float) -> Iterator[Sample]:
-    """A monitor's answers in the order in which they came."""
+    """Yield a monitor's results in the order of their arrival."""
     for day in _days(folder):
         raw = b""
         if day >= since // DAY_S:

@@ -1,8 +1,8 @@
-"""Is a resource well? Pure: what was judged before and what a look has found come in, the new judgement goes out.
+"""Derives a resource's health state from its previous state and a new check result. Pure; durations are in seconds.
 
-A look finds it good, bad, or could not tell. *Bad* counts when a second look at once finds the same. *Could not tell*
-counts when that has been so three times in a row and another way to look finds it bad: load is no failure. Nothing that
-a monitor saw which had no processor itself speaks against a resource. Durations are seconds.
+A check result is good, bad or unknown. A bad result counts when a confirming check is also bad. Unknown results count
+as a failure only after three in a row, and only if the type's secondary check is then bad: high load is not a failure.
+A result obtained while monitord itself was starved of CPU never counts against a resource.
 """
 
 from typing import NamedTuple
@@ -15,7 +15,7 @@ GOOD = check_result.GOOD
 BAD = check_result.BAD
 UNSURE = check_result.UNKNOWN
 UNSEEN = ""
-#: How a look is made: by the type's probe; the same again, to confirm it; by the type's second_look.
+#: The kinds of check: the type's `probe`, a repeat of it to confirm a failure, and the type's `second_look`.
 PROBE = "probe"
 CONFIRM = "confirm"
 SECOND = "second"
@@ -23,18 +23,19 @@ WAIT = ""
 
 UNSURE_TIMES = 3
 DAY_S = 86400.0
-#: A look that takes more than this part of its time tells that one day it will take too long.
+#: A check that takes more than this fraction of its timeout causes a warning, because it may soon time out.
 NEAR = 0.7
-#: Characters of a result's text, and of its warning.
+#: The maximum length of a result's text, and of its warning, in characters.
 LONGEST_TEXT = 500
-#: So much of a text is searched for the remedy at its end.
+#: This many characters of a text are searched for the remedy at its end.
 _LONGEST_READ = 20_000
 
 
 class Look(NamedTuple):
-    """What one look has found. `starved`: the monitor, or its host, stood still meanwhile.
+    """The result of one check.
 
-    `settles_s`: so long after its start it may yet be about to come up.
+    `starved` is true if monitord or its host stalled during the check. `settles_s` is the time after its start during
+    which the resource may still be coming up.
     """
 
     answer: str
@@ -46,9 +47,10 @@ class Look(NamedTuple):
 
 
 class Judgement(NamedTuple):
-    """`then`: the look that has to follow at once, or WAIT. `unsure`: so many looks in a row could not tell.
+    """The health state of a resource.
 
-    `bad`: so many have found it bad, and more are to confirm that.
+    `then` is the kind of check that must follow at once, or WAIT. `unsure` counts consecutive unknown results. `bad`
+    counts the bad results that still await confirmation.
     """
 
     state: str = UNSEEN
@@ -65,38 +67,44 @@ def cleaned(text: str) -> str:
     return shorten_message(clean(text, _LONGEST_READ), LONGEST_TEXT)
 
 
-def judged(before: Judgement, how: str, look: Look, tries: int = 2) -> Judgement:
-    """What is to be thought of a resource after one more look. `tries`: so many in a row make it ill."""
-    if look.answer == GOOD and how != SECOND:
-        return Judgement(GOOD, look.said, warning=look.warning)
-    if look.starved:
+def judged(before: Judgement, kind: str, result: Look, tries: int = 2) -> Judgement:
+    """Return the health state after one more check. `tries` consecutive bad results make the resource unhealthy."""
+    if result.answer == GOOD and kind != SECOND:
+        return Judgement(GOOD, result.said, warning=result.warning)
+    if result.starved:
         return before._replace(then=WAIT)
-    if look.answer == BAD:
-        bad = max(before.bad, 1) + 1 if how == CONFIRM else 1
-        if how != SECOND and before.state != BAD and bad < tries:
+    if result.answer == BAD:
+        bad = max(before.bad, 1) + 1 if kind == CONFIRM else 1
+        if kind != SECOND and before.state != BAD and bad < tries:
             return before._replace(then=CONFIRM, bad=bad)
-        return Judgement(BAD, look.said, look.cure, look.warning)
-    if how == SECOND:
+        return Judgement(BAD, result.said, result.cure, result.warning)
+    if kind == SECOND:
         return before._replace(then=WAIT)
     unsure = before.unsure + 1
     then = SECOND if unsure >= UNSURE_TIMES and before.state != BAD else WAIT
     if before.state == BAD:
         return before._replace(unsure=unsure, then=then)
-    return Judgement(UNSURE, look.said, warning=look.warning, unsure=unsure, then=then)
+    return Judgement(UNSURE, result.said, warning=result.warning, unsure=unsure, then=then)
 
 
-#: Commands of earlier versions know such a monitor by this beginning of its warning; this version sends `unverified`.
+#: Commands of earlier versions recognise an unverified monitor by this prefix of its warning, so it must not change.
+#: This version also sends `unverified`.
 NEVER_GOOD = "it has found nothing good since it was configured"
 
 
-def on_trial(look: Look, of_group: bool) -> Look:
-    """What counts of a look that is not good, by a new monitor that may itself be wrong."""
-    until = "moves nothing until the group next starts" if of_group else "does nothing until sundog-monitord restarts"
-    return look._replace(answer=UNSURE, warning=f"{NEVER_GOOD}, and {until}: {look.said}")
+def on_trial(result: Look, of_group: bool) -> Look:
+    """Turn a result that is not good into an unknown one with a warning, because the new monitor may itself
+    be wrong.
+    """
+    if of_group:
+        until = "causes no recovery until the group next starts"
+    else:
+        until = "causes no recovery until sundog-monitord restarts"
+    return result._replace(answer=UNSURE, warning=f"{NEVER_GOOD}, and {until}: {result.said}")
 
 
 class Slowest(NamedTuple):
-    """The slowest answer, and when it came. It counts for a day."""
+    """The duration and time of the slowest check. It is remembered for a day."""
 
     since: float = 0.0
     took_s: float = 0.0
@@ -106,11 +114,11 @@ def slowest(before: Slowest, now: float, took_s: float) -> Slowest:
     return before if before.took_s >= took_s and now < before.since + DAY_S else Slowest(now, took_s)
 
 
-def nearly_late(of_the_day: Slowest, within_s: float, key: str = "watch.within") -> str:
-    """What an operator should know before looks begin to fail; "" is nothing."""
-    if of_the_day.took_s < NEAR * within_s:
+def nearly_late(slowest_today: Slowest, within_s: float, key: str = "watch.within") -> str:
+    """Return a warning if checks come close to their timeout, otherwise ""."""
+    if slowest_today.took_s < NEAR * within_s:
         return ""
     return (
-        f"a look at it has taken {of_the_day.took_s:.1f} s today, and may take {within_s:g} s: see what keeps it, "
-        f"or raise its {key}"
+        f"a health check took {slowest_today.took_s:.1f} s today, and its timeout is {within_s:g} s: find the cause "
+        f"of the delay, or raise its {key}"
     )

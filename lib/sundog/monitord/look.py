@@ -1,4 +1,7 @@
-"""One look at one resource, by the module of its type. Blocks as long as the type does: it has a thread of its own."""
+"""Runs one health check through the module of its type.
+
+A check blocks as long as the type does, so it has its own thread.
+"""
 
 import contextlib
 import threading
@@ -22,9 +25,10 @@ MEANS = {Condition.ONLINE: GOOD, Condition.OFFLINE: BAD, Condition.FAILED: BAD, 
 
 
 class Looked(NamedTuple):
-    """`newest`: when the newest command was begun of those that were asked. `known` None: nobody asked.
+    """The result of a check, and its by-products.
 
-    `keep`: what its type does after a good look.
+    `newest` is the start time of the newest command that the check used. `known` is the resource identity, or None if
+    it was not read. `keep` is the work that the type does after a good result.
     """
 
     look: Look
@@ -34,32 +38,34 @@ class Looked(NamedTuple):
 
 
 class Keeping:
-    """Runs `keep` when its look is over, one at a time for each resource: it writes to storage, which may hang."""
+    """Runs a type's `keep` hook after a check, one at a time for each resource: the hook writes to storage, which may
+    hang.
+    """
 
     def __init__(self, run: Run = run) -> None:
-        # No time limit: a shell that is killed leaves its hanging child behind, and the next one would add another.
+        # No timeout: a killed shell leaves its hung child behind, and each later run would add another.
         self._host = Host(lambda argv, *, timeout_s, **more: run(argv, timeout_s=float("inf"), **more))
         self._turns: dict[tuple[str, str], threading.Lock] = {}
 
-    def after(self, order: Order, looked: Looked) -> None:
-        if looked.keep is None:
+    def after(self, order: Order, outcome: Looked) -> None:
+        if outcome.keep is None:
             return
-        turn = self._turns.setdefault((order.group, order.resource), threading.Lock())
-        if turn.acquire(blocking=False):
+        lock = self._turns.setdefault((order.group, order.resource), threading.Lock())
+        if lock.acquire(blocking=False):
             try:
-                with contextlib.suppress(SundogError, OSError):  # it is well all the same
-                    looked.keep(self._host)
+                with contextlib.suppress(SundogError, OSError):  # the resource is healthy even if the hook fails
+                    outcome.keep(self._host)
             finally:
-                turn.release()
+                lock.release()
 
 
 class Beheld(Host):
-    """The host, as one look may ask it: nothing takes longer than the look may, and answers are shared."""
+    """The host as one check sees it: no command may exceed the check's timeout, and command results are shared."""
 
-    def __init__(self, answers: Answers, order: Order) -> None:
+    def __init__(self, cache: Answers, order: Order) -> None:
         super().__init__(self._ask)
         self.fmri = fmris.of_resource(order.spec.type, order.group, order.resource, order.spec.separator)
-        self._answers = answers
+        self._answers = cache
         self._after = order.after
         self._within_s = order.spec.within_s
         self.newest = order.after
@@ -77,63 +83,64 @@ class Beheld(Host):
 
 
 def look(answers: Answers, order: Order, reserve: Optional[Reserve] = None) -> Looked:
-    """What the type finds. Whatever goes wrong on the way says nothing of the resource."""
+    """Run a check and return its outcome. An error in the check itself makes the result unknown."""
     if order.spec.is_monitor:
         return Looked(_answer(order, reserve), order.at, None)
     host = Beheld(answers, order)
-    known: Optional[Mapping[str, str]] = None
+    resource_identity: Optional[Mapping[str, str]] = None
     try:
         kind = module(order.spec.type)
         params = made(kind.Params, pairs([f"{name}={text}" for name, text in order.spec.params.items()]))
-        ask = getattr(kind, "second_look", None) if order.how == SECOND else kind.probe
-        if ask is None:
-            return Looked(Look(UNSURE, "there is no other way to look"), host.newest, None)
-        state = ask(host, params)
-        # A second look finds what no waiting cures, such as stopped processes: the time to come up is no excuse.
+        check = getattr(kind, "second_look", None) if order.how == SECOND else kind.probe
+        if check is None:
+            return Looked(Look(UNSURE, "the type has no secondary check"), host.newest, None)
+        state = check(host, params)
+        # The secondary check finds problems that waiting does not fix, such as stopped processes, so it allows no
+        # startup time.
         settles_s = kind.settles_s(params) if hasattr(kind, "settles_s") and order.how != SECOND else 0.0
-        found = Look(
+        result = Look(
             MEANS[state.condition],
             state.detail or state.condition.value,
             state.cure,
             state.warning,
             settles_s=settles_s,
         )
-        if found.answer == BAD and host.timed_out and order.how != SECOND:
-            found = found._replace(answer=UNSURE)
+        if result.answer == BAD and host.timed_out and order.how != SECOND:
+            result = result._replace(answer=UNSURE)
         is_other = getattr(kind, "is_other", None)
-        if found.answer == GOOD and (order.identify or is_other is not None and is_other(host, params, order.known)):
-            known = identity(kind, host, params)
-        if found.answer == GOOD and hasattr(kind, "keep"):
-            return Looked(found, host.newest, known, lambda patient: kind.keep(patient, params))
+        if result.answer == GOOD and (order.identify or is_other is not None and is_other(host, params, order.known)):
+            resource_identity = identity(kind, host, params)
+        if result.answer == GOOD and hasattr(kind, "keep"):
+            return Looked(result, host.newest, resource_identity, lambda patient: kind.keep(patient, params))
     except SundogError as error:
-        found = Look(UNSURE, f"{error.what} (output: {error.said})" if error.said else error.what)
+        result = Look(UNSURE, f"{error.what} (output: {error.said})" if error.said else error.what)
     except OSError as error:
-        found = Look(UNSURE, f"{error.filename or 'it cannot be looked at'}: {error.strerror}")
-    except Exception as error:  # noqa: BLE001 (a defect in one type must not end the looks at all others)
-        found = Look(UNSURE, f"the probe of type {order.spec.type} is defective: {error!r}")
-    return Looked(found, host.newest, known)
+        result = Look(UNSURE, f"{error.filename or 'the resource cannot be checked'}: {error.strerror}")
+    except Exception as error:  # noqa: BLE001  # a defect in one type must not stop the checks of all others
+        result = Look(UNSURE, f"the probe of type {order.spec.type} is defective: {error!r}")
+    return Looked(result, host.newest, resource_identity)
 
 
 def _answer(order: Order, reserve: Optional[Reserve]) -> Look:
-    """What a monitor's question is answered."""
+    """Run a monitor's check, and return its result."""
     spec = order.spec
     try:
         given = pairs([f"{name}={text}" for name, text in spec.params.items()])
         params = made(MONITORS.module(spec.type).Params, given)
-        found = ask(
+        result = ask(
             spec.type, params, spec.within_s, order.how == SECOND, spec.zone, reserve, order.overdue, order.verified
         )
     except SundogError as error:
         return Look(UNSURE, str(error))
-    except Exception as error:  # noqa: BLE001 (as above)
+    except Exception as error:  # noqa: BLE001  # a defect in one type must not stop the checks of all others
         return Look(UNSURE, f"the monitor type {spec.type} is defective: {error!r}")
-    return Look(MEANS[found.condition], found.detail, found.cure, found.warning)
+    return Look(MEANS[result.condition], result.detail, result.cure, result.warning)
 
 
 def identity(kind: Any, host: Host, params: Any) -> Optional[dict[str, str]]:
-    """What the resource is told by from others of its name; None: it could not be found out now."""
-    ask = getattr(kind, "known", None)
+    """Return the resource identity, or None if it cannot be read now."""
+    hook = getattr(kind, "known", None)
     try:
-        return dict(ask(host, params)) if ask is not None else {}
+        return dict(hook(host, params)) if hook is not None else {}
     except SundogError:
         return None

@@ -1,7 +1,9 @@
-"""sundog-monitord: looks at every resource that is online on this host, and tells the coordinator how they are.
+"""sundog-monitord: runs the health checks of every resource that is online on this host, and reports to the
+coordinator.
 
-Two processes. One makes the looks, each in a thread; what a look does itself on a file system that hangs may keep that
-process from ever ending. The other, which SMF watches, is not concerned: it puts a new one in its place when it must.
+There are two processes. The worker runs each check in a thread. A check that accesses a hung file system may keep the
+worker from ever exiting. The supervisor, which SMF watches, is not affected by that, and replaces the worker when
+necessary.
 """
 
 import os
@@ -20,31 +22,31 @@ USED = "usage: sundog-monitord [-h]\n"
 HELP = (
     USED
     + """
-Looks at every resource of the groups that are online on this host, and tells the coordinator which are ill.
-SMF runs it, without arguments and once on a host; the coordinator has enabled it at its first start.
+Runs the health checks of the groups that are online on this host, and reports the results to the coordinator.
+SMF runs one instance on each host, without arguments. The coordinator enables it at its first start.
 
 options:
-  -h, --help  show this and end
+  -h, --help  show this help and exit
 
 examples:
   svcs -p svc:/system/sundog/monitor:default
-  sundog status --json | jq '.groups[].watch'           # what it has found
+  sundog status --json | jq '.groups[].watch'           # the check results
 
 exit status:
-  0  this text was shown; else it does not end by itself
-  2  called with arguments: nothing was touched
+  0  this help was shown; otherwise the daemon does not exit by itself
+  2  called with arguments: nothing was done
 """
 )
-#: The process that looks gives a sign each second. One that has given none for so many times that long is replaced.
+#: The worker sends a keepalive every second. It is replaced after SILENT_TIMES waits of SILENT_S without one.
 SILENT_S = 20.0
 SILENT_TIMES = 3
-#: So many may hang in the kernel, killed and not ended, before no more are begun.
+#: No new worker is started while this many killed workers hang in the kernel.
 MOST_LOST = 4
 AGAIN_S = 3.0
 
 
 def say(text: str) -> None:
-    """A line for the SMF log."""
+    """Write a line to the SMF log."""
     log(f"sundog-monitord: {text}")
 
 
@@ -60,54 +62,54 @@ def main(arguments: Optional[list[str]] = None) -> int:
 
 
 def keep() -> int:
-    """For ever: see to it that one process looks."""
-    lost: list[int] = []
+    """Keep one worker running. Never returns."""
+    hung: list[int] = []
     while True:
-        heard, sign = os.pipe()
+        read_end, keepalive_fd = os.pipe()
         pid = os.fork()
         if pid == 0:
-            os.close(heard)
-            look(sign)
-        os.close(sign)
-        while gives_signs(heard):
+            os.close(read_end)
+            look(keepalive_fd)
+        os.close(keepalive_fd)
+        while gives_signs(read_end):
             pass
-        os.close(heard)
+        os.close(read_end)
         os.kill(pid, signal.SIGKILL)
-        lost.append(pid)
+        hung.append(pid)
         time.sleep(AGAIN_S)
-        lost = hanging(lost)
-        if lost:
-            say(f"processes {', '.join(map(str, lost))} hang in the kernel; pstack tells where")
-        while len(lost) >= MOST_LOST:
+        hung = hanging(hung)
+        if hung:
+            say(f"processes {', '.join(map(str, hung))} hang in the kernel; run pstack to see where")
+        while len(hung) >= MOST_LOST:
             time.sleep(SILENT_S)
-            lost = hanging(lost)
+            hung = hanging(hung)
 
 
-def gives_signs(heard: int) -> bool:
-    """Wait for one. A host that was paused makes one wait too long, not several."""
+def gives_signs(read_end: int) -> bool:
+    """Return whether the worker sends a keepalive in time. A pause of the host expires only one of the waits."""
     for _ in range(SILENT_TIMES):
-        if select.select([heard], [], [], SILENT_S)[0]:
-            return bool(os.read(heard, 4096))
-    say("the process that looks stands still, and is replaced")
+        if select.select([read_end], [], [], SILENT_S)[0]:
+            return bool(os.read(read_end, 4096))
+    say("the worker process is not responding, and is replaced")
     return False
 
 
 def hanging(pids: list[int]) -> list[int]:
-    """Those that have not ended, though they were killed."""
+    """Reap the killed workers that have exited, and return the others."""
     return [pid for pid in pids if not os.waitpid(pid, os.WNOHANG)[0]]
 
 
-def look(sign: int) -> None:
-    """The other process: never returns."""
+def look(keepalive_fd: int) -> None:
+    """Run the worker process. Never returns."""
     status = AGAIN
     try:
         from sundog.monitord.rounds import Rounds
 
-        Rounds(sign).go_on()
+        Rounds(keepalive_fd).go_on()
         status = OK
     except BrokenPipeError:
-        status = OK  # the first process is gone, and SMF starts another
-    except Exception as error:  # noqa: BLE001 (whatever it is, SMF's log is to have it)
+        status = OK  # the supervisor is gone, and SMF starts another
+    except Exception as error:  # noqa: BLE001  # every error belongs in the SMF log
         import traceback
 
         say("".join(traceback.format_exception(type(error), error, error.__traceback__)))

@@ -1,6 +1,7 @@
-"""Work that the coordinator hands to a process: reading stored answers, and trying a monitor once.
+"""Work that the coordinator runs in a child process: reading stored results, and testing a monitor once.
 
-Weeks of answers take seconds to read, and the coordinator has heartbeats to send.
+Weeks of results take seconds to read, and the coordinator must keep sending heartbeats. The coordinator calls these
+functions by name, with keyword arguments, so their names and parameters must not change.
 """
 
 import time
@@ -9,15 +10,17 @@ from typing import Any, Mapping
 from sundog.json_types import Plain
 from sundog.monitord import history, replay
 
-#: A host reports its latest failures only.
+#: A host reports only its latest failures.
 MOST_FAILURES = 1000
 
 
 def answers(folder: str, name: str, since_s: float, step_s: int) -> Plain:
+    """Return a monitor's results of the last `since_s` seconds as points for a plot."""
     return {"points": replay.points(history.read(folder, name, time.time() - since_s), step_s)}
 
 
 def replayed(folder: str, name: str, since_s: float, settings: list[tuple[float, int]]) -> Plain:
+    """Replay a monitor's stored results for each pair of timeout and tries, and return the failures for each pair."""
     replays = [replay.Replay(*one) for one in settings]
     count = 0
     first = None
@@ -38,7 +41,7 @@ def replayed(folder: str, name: str, since_s: float, settings: list[tuple[float,
 
 
 def tried(spec: Mapping[str, Any], verified: bool = False) -> Plain:
-    """`spec`: a monitor as the operation `watched` has it."""
+    """Test a monitor once. `spec` is its definition as in the control operation `watched`."""
     from sundog.kinds import MONITORS
     from sundog.monitord.trial import ask_once
     from sundog.words import made, pairs

@@ -1,7 +1,7 @@
-"""Identifies the question that a monitor asks, and reads which questions are verified on this host.
+"""Computes the key that identifies a monitor's check, and reads which keys are verified on this host.
 
-A question is verified once it has had a good result. From then on a server that lacks the page, share or table has
-lost it. Before that the name may be mistyped. daemon/monitors/verified.py keeps the record.
+A check is verified once it has had a good result. From then on, a server that lacks the page, share or table has lost
+it. Before that, the name may be mistyped. daemon/monitors/verified.py keeps the record.
 """
 
 import contextlib
@@ -32,7 +32,10 @@ def question_key(group: str, monitor: Monitor) -> str:
 
 
 def is_per_host(group: str, monitor: Monitor) -> bool:
-    """Does a good result say nothing of other hosts? Their links and devices may have other names."""
+    """Return whether a good result is valid only for this host.
+
+    Datalinks and devices may have other names elsewhere.
+    """
     hook = MONITORS.hook(monitor.type, "is_per_host")
     return not group or (hook is not None and bool(hook(monitor.params)))
 

@@ -1,7 +1,7 @@
-"""What would a monitor's stored answers have led to with other settings? Pure; it uses the live rules (judge.py).
+"""Replays a monitor's stored results with other settings, using the live rules of monitord/judge.py. Pure.
 
-The record shows only what happened. Where a real restart ended a run of bad answers before the other settings would
-have acted, the outcome is UNDECIDED. An answer slower than the other limit is taken for silence.
+The history shows only what happened. If a real restart ended a series of bad results before the other settings would
+have acted, the outcome is UNDECIDED. A check slower than the other timeout counts as timed out.
 """
 
 from collections import defaultdict
@@ -27,7 +27,7 @@ class Failure(NamedTuple):
 
 
 class Replay:
-    """One host's answers under one setting; `take` them in order."""
+    """The replay of one host's results with one timeout and one number of tries."""
 
     def __init__(self, within_s: float, tries: int) -> None:
         self._within_s = within_s
@@ -41,79 +41,82 @@ class Replay:
         return self._failures + ([self._open] if self._open else [])
 
     def take(self, sample: Sample) -> None:
+        """Replay the next result. Results must be added in order."""
         if sample.flags & history.FIRST:
             self._failures = self.failures
             self._open = None
             self._judgement = Judgement()
         before = self._judgement
         hung = sample.answer == BAD and bool(sample.flags & history.PATIENT)
-        how = SECOND if hung else before.then or PROBE
+        kind = SECOND if hung else before.then or PROBE
         if sample.answer == GOOD and sample.took_s <= self._within_s:
-            how = PROBE
-        look = self._look(sample, how)
-        after = self._judgement = judged(before, how, look, self._tries)
+            kind = PROBE
+        result = self._look(sample, kind)
+        after = self._judgement = judged(before, kind, result, self._tries)
         if after.state == BAD and before.state != BAD:
-            self._failures.append(Failure(sample.at, look.said or _bad_answers(1 if how == SECOND else self._tries)))
+            self._failures.append(Failure(sample.at, result.said or _bad_answers(1 if kind == SECOND else self._tries)))
         if after.state == BAD or sample.answer == GOOD:
             self._open = None
         elif sample.answer == BAD and not sample.flags & (history.EXCUSED | history.STARVED):
             seen = f"{sample.took_s:.0f} s of silence" if hung else _bad_answers(max(after.bad, 1))
             self._open = Failure(sample.at, f"the record ends after {seen}", False)
 
-    def _look(self, sample: Sample, how: str) -> Look:
-        limit_s = self._within_s * (PATIENT if how == SECOND else 1)
+    def _look(self, sample: Sample, kind: str) -> Look:
+        limit_s = self._within_s * (PATIENT if kind == SECOND else 1)
         cut_off = bool(sample.flags & history.CUT_OFF)
-        answer = UNSURE if cut_off else sample.answer
-        said = ""
+        state = UNSURE if cut_off else sample.answer
+        text = ""
         # Durations are stored with three digits.
         if sample.took_s > limit_s * (0.99 if cut_off else 1):
             only_slow = sample.answer == UNSURE and (sample.flags & history.PATIENT or not cut_off)
-            answer = BAD if how == SECOND and not only_slow else UNSURE
-            said = f"no answer within {limit_s:g} s"
-        if answer == BAD and sample.flags & history.EXCUSED:
-            answer = UNSURE
-        return Look(answer, said, starved=bool(sample.flags & history.STARVED))
+            state = BAD if kind == SECOND and not only_slow else UNSURE
+            text = f"no answer within {limit_s:g} s"
+        if state == BAD and sample.flags & history.EXCUSED:
+            state = UNSURE
+        return Look(state, text, starved=bool(sample.flags & history.STARVED))
 
 
 def _bad_answers(count: int) -> str:
-    return "a bad answer" if count == 1 else f"{count} bad answers in a row"
+    return "a bad result" if count == 1 else f"{count} bad results in a row"
 
 
-def acting(monitor: Monitor, beside: Iterable[Monitor]) -> tuple[Monitor, bool]:
-    """Whose recovery follows its failure, its own or a combination's; and whether that failure alone is enough."""
+def acting(monitor: Monitor, monitors: Iterable[Monitor]) -> tuple[Monitor, bool]:
+    """Return the monitor or combination whose recovery applies if `monitor` fails, and whether that failure alone is
+    enough.
+    """
     combinations = [
         (one, MONITORS.module(one.type).needed(one.params) >= len(one.members))
-        for one in beside
+        for one in monitors
         if monitor.name in one.members
     ]
     return max(combinations, key=lambda pair: pair[1], default=(monitor, True))
 
 
 def actions(failures: Iterable[Failure], steps: Steps, window_s: float, member_of: str = "") -> list[dict[str, Any]]:
-    """Each failure of all hosts with the recovery step that it would have had, if a standby was ready.
+    """Return each failure of all hosts with the recovery action that it would have caused, if a standby had been ready.
 
-    `member_of`: the combination that acts only when other members fail too.
+    `member_of` names the combination that acts only when other members fail too.
     """
     unless = f"; {member_of} acts only if other members are bad too" if member_of else ""
     budgets: defaultdict[str, RestartBudget] = defaultdict(RestartBudget)  # by node
     moves: list[Failure] = []
-    told = []
-    for one in sorted(failures):
-        moves = [old for old in moves if one.time < old.time + window_s]
+    rows = []
+    for failure in sorted(failures):
+        moves = [old for old in moves if failure.time < old.time + window_s]
         action = steps.final
-        if member_of or not one.decided:
+        if member_of or not failure.decided:
             action = UNDECIDED
-        elif budgets[one.node].take_restart(one.time, steps):
+        elif budgets[failure.node].take_restart(failure.time, steps):
             action = RESTART
         elif len(moves) < steps.moves:
             action = MOVE
-            moves.append(one)
-        told.append({"time": one.time, "node": one.node, "why": one.why + unless, "action": action})
-    return told
+            moves.append(failure)
+        rows.append({"time": failure.time, "node": failure.node, "why": failure.why + unless, "action": action})
+    return rows
 
 
 def points(samples: Iterable[Sample], step_s: int) -> list[dict[str, Any]]:
-    """For a plot: the slowest and the worst answer of each step, so that no peak is averaged away."""
+    """Return the longest duration and the worst result of each interval, so that a plot averages no peak away."""
     steps: dict[int, tuple[float, int, int]] = {}
     for one in samples:
         at = int(one.at // step_s * step_s)

@@ -1,4 +1,7 @@
-"""The process that looks: one thread keeps the time and judges, each look has its own, so has each conversation."""
+"""The main loop of monitord's worker process.
+
+One thread schedules the checks and evaluates their results. Each check and each connection has its own thread.
+"""
 
 import os
 import queue
@@ -21,21 +24,21 @@ from sundog.solaris.log import log
 
 TICK_S = 1.0
 TIMINGS_EACH_S = 5.0
-#: The coordinator counts all results as unknown when these signs of life stop.
+#: The coordinator counts all results as unknown when these keepalives stop.
 ALIVE_EACH_S = 2.0
-#: Messages of the routing socket come in bursts.
+#: Messages of the routing socket come in bursts, so the checks that they trigger are delayed and rate-limited.
 SETTLES_S = 0.05
 AT_MOST_EACH_S = 1.0
 STACK_BYTES = 512 * 1024
 
 
 def say(text: str) -> None:
-    """A line for the SMF log."""
+    """Write a line to the SMF log."""
     log(f"sundog-monitord: {text}")
 
 
 def installed() -> str:
-    """What tells the version on this host's disk; this process may be of an earlier one."""
+    """Return the text of the version file on disk. This process may run an earlier version."""
     try:
         with open(version.__file__, encoding="utf-8") as file:
             return file.read()
@@ -44,14 +47,14 @@ def installed() -> str:
 
 
 class Rounds:
-    """`sign`: where this process tells each second that it lives."""
+    """The worker's main loop. It writes a keepalive to `keepalive_fd` every second."""
 
     def __init__(
-        self, sign: int, control: str = CONTROL, route: str = addresses.ROUTE, folder: str = history.FOLDER
+        self, keepalive_fd: int, control: str = CONTROL, route: str = addresses.ROUTE, folder: str = history.FOLDER
     ) -> None:
         spawner.enable()
         threading.stack_size(STACK_BYTES)
-        self._sign = sign
+        self._sign = keepalive_fd
         self._route = route
         self._control = control
         self._events: "queue.SimpleQueue[Callable[[float], None]]" = queue.SimpleQueue()
@@ -72,7 +75,7 @@ class Rounds:
         self._keeping = Keeping()
 
     def go_on(self) -> None:
-        """Until a coordinator of another version starts. Raises BrokenPipeError when nobody wants to know any more."""
+        """Run until a coordinator of another version starts. Raises BrokenPipeError if the supervisor has exited."""
         for work in (
             self._history.keep,
             lambda: coordinator.listen(self._control, self._hear, say),
@@ -125,7 +128,7 @@ class Rounds:
             self._timings_at = now + TIMINGS_EACH_S
             self._teller.tell([{"op": "timings", "took": self._watch.timings()}])
 
-    # ---- what happens
+    # ---- events
 
     def _hear(self, first: bool, watched: dict[str, Any]) -> None:
         def take(now: float) -> None:
@@ -143,23 +146,25 @@ class Rounds:
         if self._hurry_at == float("inf"):
             self._hurry_at = max(now + SETTLES_S, self._hurried_at + AT_MOST_EACH_S)
 
-    # ---- looks
+    # ---- checks
 
     def _begin(self, order: Order) -> None:
         try:
             threading.Thread(target=self._look, args=(order,), daemon=True).start()
         except RuntimeError:
-            unable = Looked(Look(UNSURE, "this host has no thread for a look at it", starved=True), order.after, None)
+            unable = Looked(
+                Look(UNSURE, "this host cannot create a thread for the health check", starved=True), order.after, None
+            )
             self._events.put(lambda now: self._found(order, unable, now))
 
     def _look(self, order: Order) -> None:
-        looked = look(self._answers, order, self._reserves.of(order.group))
-        self._events.put(lambda now: self._found(order, looked, now))
-        self._keeping.after(order, looked)
+        outcome = look(self._answers, order, self._reserves.of(order.group))
+        self._events.put(lambda now: self._found(order, outcome, now))
+        self._keeping.after(order, outcome)
 
-    def _found(self, order: Order, looked: Looked, now: float) -> None:
-        found = looked.look
+    def _found(self, order: Order, outcome: Looked, now: float) -> None:
+        result = outcome.look
         self._checked.add(f"{order.group}.{order.resource}")
-        if (found.answer != GOOD or now - order.at > TICK_S) and self._lateness.starved(order.at, now):
-            found = found._replace(starved=True)
-        self._watch.found(now, order, found, looked.newest, looked.known)
+        if (result.answer != GOOD or now - order.at > TICK_S) and self._lateness.starved(order.at, now):
+            result = result._replace(starved=True)
+        self._watch.found(now, order, result, outcome.newest, outcome.known)

@@ -1,4 +1,4 @@
-"""One answer of a monitor on request, as `sundog monitor test` shows it. Nothing follows from it."""
+"""Runs a monitor once on request, for `sundog monitor test`. The result causes no recovery."""
 
 import time
 from typing import Any, Mapping
@@ -24,14 +24,14 @@ def ask_once(type_name: str, params: Any, within_s: float, zone: str, verified: 
     }
 
 
-def outcome(monitor: Monitor, answers: Mapping[str, Plain]) -> Plain:
-    """`answers`: its own, or those of its members, by name."""
+def outcome(monitor: Monitor, results: Mapping[str, Plain]) -> Plain:
+    """Return a monitor's result. `results` holds, by name, its own result or those of its members."""
     if not monitor.members:
-        return answers[monitor.name]
-    state, said = combined(monitor, {name: (one["state"], one["said"]) for name, one in answers.items()})
+        return results[monitor.name]
+    state, text = combined(monitor, {name: (result["state"], result["said"]) for name, result in results.items()})
     return {
         "state": state,
-        "said": said,
-        "took_s": max(one["took_s"] for one in answers.values()),
-        "warning": "; ".join(f"{name}: {one['warning']}" for name, one in answers.items() if one["warning"]),
+        "said": text,
+        "took_s": max(result["took_s"] for result in results.values()),
+        "warning": "; ".join(f"{name}: {result['warning']}" for name, result in results.items() if result["warning"]),
     }

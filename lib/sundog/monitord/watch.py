@@ -1,8 +1,10 @@
-"""Which resource is looked at when, and what the coordinator is told of it. No clock, thread or socket: events come in
-with their time, looks to be made and findings to be told go out. Instants and durations are monotonic seconds.
+"""Schedules the health checks, and decides which results are reported to the coordinator.
 
-Looks are spread over time, those of one type made together: they ask the same commands, which then run once for all.
-A look that does not come back is not begun again until it does, so a device that hangs holds up its own resource alone.
+The module uses no clock, thread or socket. Events come in with their time; checks to run and reports to send go out.
+Times and durations are monotonic seconds.
+
+Checks are spread over time, but those of one type run together: they use the same commands, which then run once for
+all. A check that has not returned is not started again, so a hung device delays only its own resource.
 """
 
 import heapq
@@ -33,31 +35,34 @@ from sundog.monitord.judge import (
 )
 from sundog.resource import trait
 
-#: What comes back so long after its time is over has waited for something else than its commands.
+#: A check that is still running this long after its timeout is blocked by something other than its commands.
 GRACE_S = 3.0
-#: What a restart does not help is still so after this long, or passes by itself, as a link does that is set up anew. So
-#: does a server's no: all its connections may be taken for a moment.
+#: Delay before a failed check is confirmed, for failures that a restart would not fix and for a server's refusal. A
+#: datalink that is being reconfigured, or a server that is briefly out of connections, recovers within this time.
 PASSES_S = 5.0
-#: What a resource is known by, and its disks, are asked again after half of this or more, each in its own turn.
+#: A resource's identity and disks are read again after 50 to 100 % of this time, which spreads the reads out.
 KNOWN_S = 1200.0
-#: A server that came up within some time before has twice that when it is started again, and this at least.
+#: A restarted server gets twice its previous startup time to come up, and at least this long.
 COMES_UP_S = 5.0
-#: What does not come up gets its time anew so often: for two starts by SMF, of which beginning and end are told.
+#: How often the startup time is renewed for a resource that does not come up. This covers two starts by SMF, each of
+#: which is reported at its beginning and its end.
 MOST_RENEWALS = 3
-#: After this many long looks in a row have run out of time, a stalled answer is a hang and no longer load.
+#: After this many consecutive secondary checks have timed out, a stalled reply counts as a hang and no longer as load.
 OVERDUE_AFTER = 4
-#: "Could not tell" becomes a warning when it lasts this long.
+#: An unknown result becomes a warning when it lasts this long.
 BLIND_S = 300.0
 #: A good result becomes unknown this long after the next one was due, if the host was too busy to trust any other.
 STALE_S = 60.0
-#: After a start a monitor also asks between its turns, to time the first answer. This is the shortest pause.
+#: After a start, a monitor also runs between its regular checks, to time its first good result. This is the shortest
+#: pause.
 EARLY_S = 0.25
 
 
 class Spec(NamedTuple):
-    """A resource as the coordinator names it; `params` as they stand in its SMF instance.
+    """The definition of a check, as the coordinator sends it.
 
-    Or a monitor, which needs the resource that it is for, and has `tries` and `start_wait_s`.
+    For a resource, `params` are the properties of its SMF instance. A monitor has its resource in `needs`, and also has
+    `tries` and `start_wait_s`.
     """
 
     type: str
@@ -68,12 +73,12 @@ class Spec(NamedTuple):
     tries: int = 2
     start_wait_s: Optional[float] = None
     zone: str = ""
-    separator: str = fmris.COMMA  # in the name of its instance
-    question: str = ""  # of a monitor: its key (questions.py); an earlier coordinator sends none
+    separator: str = fmris.COMMA  # in the name of the resource's instance
+    question: str = ""  # the monitor's key (monitord/questions.py); an earlier coordinator sends none
 
     @property
     def asks(self) -> tuple[str, Mapping[str, str], str]:
-        """What it finds out, however often."""
+        """The part of the definition that determines what is checked, without the timing."""
         return self.type, self.params, self.zone
 
     @property
@@ -82,14 +87,14 @@ class Spec(NamedTuple):
 
     @property
     def asks_alone(self) -> bool:
-        """Its look is its own, and does not share the answers of others'."""
+        """Whether the check does its own work, and shares no command results with other checks."""
         return self.is_monitor or bool(trait(self.type, "ASKS_ALONE"))
 
 
 class Order(NamedTuple):
-    """A look to be made now. What a command answered counts if it was begun later than `after`.
+    """A check to run now. A cached command result may be used if the command began later than `after`.
 
-    `identify`: what the resource is known by is to be asked anew; `known`: what that was.
+    `identify` requests that the resource identity is read again, and `known` is its previous value.
     """
 
     group: str
@@ -105,7 +110,7 @@ class Order(NamedTuple):
 
 
 class Item:
-    """One resource, since its group has come online."""
+    """The state of the check of one resource or monitor, since its group came online."""
 
     def __init__(self, group: str, resource: str, spec: Spec, since: float) -> None:
         self.group = group
@@ -116,21 +121,23 @@ class Item:
         self.slowest = Slowest(since)
         self.known: Optional[Mapping[str, str]] = None
         self.known_until = float("-inf")
-        self.took_s: Optional[float] = None  # its last look
-        self.served = False  # since it was started
-        self.on_trial = False  # a monitor that came in this run: it may itself be wrong until it finds good
-        self.again = self.renewals = 0  # the number of its last start by SMF; items before it that never served
-        self.timeouts = 0  # long looks in a row that ran out of time
-        self.blind = ""  # the warning of a lasting "could not tell"
+        self.took_s: Optional[float] = None  # duration of the last check
+        self.served = False  # has had a good result since it was started
+        self.on_trial = False  # a monitor added during this run, which may itself be wrong until its first good result
+        self.again = 0  # the run number of its last restart by SMF
+        self.renewals = 0  # preceding restarts after which it was never good
+        self.timeouts = 0  # consecutive secondary checks that timed out
+        self.blind = ""  # the warning about a lasting unknown result
         self.told: Optional[CheckResult] = None  # the result that the coordinator has
         self.wake_at = 0.0
-        self.early_at = float("inf")  # of a look between its turns, which counts only if it finds good
-        self.urgent_at = since  # an answer from before that is old
-        self.trouble_at = since  # when the first look began that found it other than good
-        self.bad_at = float("inf")  # since when no look has found it good, and one bad
-        self.good_at = float("-inf")  # when a look found it good last
-        self.confirm_at = float("inf")  # when it is to be looked at whether that has passed
-        self.looked_at = self.sure_at = float("-inf")  # when the last look began; the last that settled it
+        self.early_at = float("inf")  # time of an extra check, whose result counts only if it is good
+        self.urgent_at = since  # command results from before this time are stale
+        self.trouble_at = since  # start of the first check that was not good
+        self.bad_at = float("inf")  # time of the first bad result since the last good one
+        self.good_at = float("-inf")  # time of the last good result
+        self.confirm_at = float("inf")  # when the failure is to be confirmed
+        self.looked_at = float("-inf")  # start of the last check
+        self.sure_at = float("-inf")  # start of the last conclusive check
 
     def know(self, now: float, known: Mapping[str, str]) -> None:
         self.known, self.known_until = known, now + KNOWN_S * (1 + _phase(f"{self.group}/{self.resource}")) / 2
@@ -140,7 +147,8 @@ class Item:
             _phase(f"{self.group}/{self.resource}" if self.spec.asks_alone else self.spec.type) * self.spec.every_s
         )
         gap_s = (phase_s - now) % self.spec.every_s
-        return now + gap_s + (self.spec.every_s if gap_s < 0.01 * self.spec.every_s else 0.0)  # not the same again
+        # do not repeat the slot that has just run
+        return now + gap_s + (self.spec.every_s if gap_s < 0.01 * self.spec.every_s else 0.0)
 
 
 def _phase(mark: str) -> float:
@@ -148,7 +156,7 @@ def _phase(mark: str) -> float:
 
 
 class Watched(NamedTuple):
-    """A group that is online here. `run` tells one time that it is from the next with the same epoch."""
+    """A group that is online here. `run` distinguishes successive online periods within one epoch."""
 
     epoch: int
     run: int
@@ -156,30 +164,36 @@ class Watched(NamedTuple):
 
 
 class Watch:
-    """`orders`, `says` and `samples` are taken by who makes the looks and speaks with the coordinator."""
+    """The schedule of all checks.
+
+    The caller runs the checks in `orders`, sends `says`, stores `samples`, and clears all three.
+    """
 
     def __init__(self) -> None:
         self.groups: dict[str, Watched] = {}
-        self.verified: set[str] = set()  # the questions that have been good in the cluster
+        self.verified: set[str] = set()  # keys of the monitors that have had a good result in the cluster
         self.orders: list[Order] = []
         self.says: list[dict[str, Any]] = []
-        self.samples: list[tuple[str, history.Sample]] = []  # answers of monitors, by GROUP.MONITOR
+        self.samples: list[tuple[str, history.Sample]] = []  # results of monitors, by GROUP.MONITOR
         self._out: dict[tuple[str, str, bool], tuple[Item, Order]] = {}
-        self._late: set[tuple[str, str, bool]] = set()  # of these: whose time is over
+        self._late: set[tuple[str, str, bool]] = set()  # the running checks that have timed out
         self._timers: list[tuple[float, int, Item]] = []
         self._count = 0
-        self._came_up: dict[tuple[str, str], float] = {}  # resource -> how long that took last, at most
+        self._came_up: dict[tuple[str, str], float] = {}  # by resource: an upper bound of its last startup time
 
     # ---- the coordinator
 
     def follow(self, now: float, groups: Mapping[str, Any], first: bool = False) -> None:
-        """What is online here, and to be looked at, from now on. `first`: who says so has been told nothing yet."""
+        """Replace the groups to check.
+
+        `first` is true for the first list from a coordinator, which has no results yet.
+        """
         before = self.groups
         self.groups = {}
-        for name, told in groups.items():
+        for name, definition in groups.items():
             old = before.get(name)
-            epoch = int(told["epoch"])
-            run = int(told.get("first_run", told.get("run", 0)))
+            epoch = int(definition["epoch"])
+            run = int(definition.get("first_run", definition.get("run", 0)))
             same = old is not None and old.epoch == epoch and (first or old.run == run)
             items = old.items if old is not None and same else {}
             self.groups[name] = Watched(
@@ -194,9 +208,9 @@ class Watch:
                         items.get(resource),
                         same,
                         first,
-                        int(told.get("again", {}).get(resource, 0)),
+                        int(definition.get("again", {}).get(resource, 0)),
                     )
-                    for resource, one in {**told["resources"], **told.get("monitors", {})}.items()
+                    for resource, one in {**definition["resources"], **definition.get("monitors", {})}.items()
                 },
             )
         if first:
@@ -208,24 +222,28 @@ class Watch:
         group: str,
         resource: str,
         wanted: Spec,
-        known: Optional[Item],
-        runs: bool,
+        existing: Optional[Item],
+        is_same_run: bool,
         first: bool,
         again: int,
     ) -> Item:
-        anew = known is not None and known.again != again and not first
-        renewals = known.renewals + 1 if anew and known is not None and not known.served else 0
-        if known is not None and known.spec.asks == wanted.asks and (not anew or renewals > MOST_RENEWALS):
-            known.spec = wanted
-            known.again = again
-            if anew:
-                known.told = None
-            return known
+        was_restarted = existing is not None and existing.again != again and not first
+        renewals = existing.renewals + 1 if was_restarted and existing is not None and not existing.served else 0
+        if (
+            existing is not None
+            and existing.spec.asks == wanted.asks
+            and (not was_restarted or renewals > MOST_RENEWALS)
+        ):
+            existing.spec = wanted
+            existing.again = again
+            if was_restarted:
+                existing.told = None
+            return existing
         item = Item(group, resource, wanted, now)
         item.again = again
         item.renewals = renewals
-        item.on_trial = runs and wanted.is_monitor and not anew
-        # The command that has added a monitor may wait for its first answer.
+        item.on_trial = is_same_run and wanted.is_monitor and not was_restarted
+        # The command that added the monitor may be waiting for its first result.
         self._wake(item, now if item.on_trial and group and not first else item.next_at(now))
         if group and not first:
             self._ask_early(item, now)
@@ -237,7 +255,10 @@ class Watch:
             self._wake(item, at)
 
     def _tell_anew(self, now: float) -> None:
-        """What was well, at once. What was not may have been restarted meanwhile: it is looked at first."""
+        """Report good results again at once.
+
+        Other resources may have been restarted since, so they are checked first.
+        """
         self.says.clear()
         for group in self.groups.values():
             for item in group.items.values():
@@ -253,7 +274,7 @@ class Watch:
     # ---- time
 
     def next_at(self) -> float:
-        """When `pass_time` has something to do."""
+        """Return the time at which `pass_time` next has work to do."""
         return self._timers[0][0] if self._timers else float("inf")
 
     def pass_time(self, now: float) -> None:
@@ -263,7 +284,7 @@ class Watch:
                 self._due(item, now, at)
 
     def network_changed(self, now: float) -> None:
-        """The system says that an address or a link has changed: what may feel that is looked at now."""
+        """Check all resources that depend on the network now, because an address or a datalink has changed."""
         for group in self.groups.values():
             for item in group.items.values():
                 if not item.spec.is_monitor and trait(item.spec.type, "ON_NETWORK"):
@@ -283,20 +304,20 @@ class Watch:
         order = self._out[key][1]
         if now >= order.at + order.spec.within_s + GRACE_S:
             self._late.add(key)
-            self._judge(item, order, now, Look(UNSURE, "a look at it does not come back"), now)
+            self._judge(item, order, now, Look(UNSURE, "the health check does not return"), now)
 
-    def _begin(self, item: Item, how: str, now: float, after: float) -> None:
-        key = (item.group, item.resource, how == SECOND)
+    def _begin(self, item: Item, kind: str, now: float, after: float) -> None:
+        key = (item.group, item.resource, kind == SECOND)
         if key in self._out:
             return
         item.looked_at = now
-        # A monitor that was never good on this host may ask something that has no end.
+        # A monitor that was never good on this host may be running a query that never finishes.
         overdue = item.timeouts >= OVERDUE_AFTER and (item.group, item.resource) in self._came_up
         order = Order(
             item.group,
             item.resource,
             item.spec,
-            how,
+            kind,
             after,
             now,
             now >= item.known_until,
@@ -316,54 +337,61 @@ class Watch:
         group = self.groups.get(item.group)
         return group is not None and group.items.get(item.resource) is item
 
-    # ---- what looks have found
+    # ---- check results
 
-    def found(self, now: float, order: Order, look: Look, newest: float, known: Optional[Mapping[str, str]]) -> None:
-        """A look has come back. `newest`: when the last command was begun of those whose answers it used."""
+    def found(
+        self, now: float, order: Order, probe_result: Look, newest: float, known: Optional[Mapping[str, str]]
+    ) -> None:
+        """Record the result of a check.
+
+        `newest` is the start time of the newest command whose output the check used.
+        """
         key = (order.group, order.resource, order.how == SECOND)
         item, _ = self._out.pop(key)
         late = key in self._late
         self._late.discard(key)
         early = order.at == item.early_at
-        if look.answer == BAD and order.how == PROBE:
+        if probe_result.answer == BAD and order.how == PROBE:
             self._ask_early(item, now + max(EARLY_S, (now - item.since) / 2))
-        if early and look.answer != GOOD:
+        if early and probe_result.answer != GOOD:
             return
         if item.spec.is_monitor and self._lives(item):
-            self._record(item, order, now, look)
+            self._record(item, order, now, probe_result)
         if late or not self._lives(item) or order.how == SECOND and item.good_at > order.at:
-            return  # its time was over, or what it looked at is, or another look knows better
+            return  # the check timed out, its item is obsolete, or a newer check was good
         if known is not None:
             item.know(now, known)
-        # A monitor's long last look shows best how slow its server can be.
-        if look.answer == GOOD and not look.starved and (order.how != SECOND or item.spec.is_monitor):
+        # A monitor's secondary check, with its longer timeout, shows best how slow the server can be.
+        if probe_result.answer == GOOD and not probe_result.starved and (order.how != SECOND or item.spec.is_monitor):
             item.slowest = slowest(item.slowest, now, now - order.at)
-        self._judge(item, order, now, look, newest)
+        self._judge(item, order, now, probe_result, newest)
 
-    def _record(self, item: Item, order: Order, now: float, look: Look) -> None:
+    def _record(self, item: Item, order: Order, now: float, probe_result: Look) -> None:
         took_s = now - order.at
         patient = order.how == SECOND
         limit_s = order.spec.within_s * (PATIENT if patient else 1)
-        excused = not item.served and (item.on_trial or now < item.since + self._settles_s(item, look))
+        excused = not item.served and (item.on_trial or now < item.since + self._settles_s(item, probe_result))
         flags = {
             history.PATIENT: patient,
-            history.STARVED: look.starved,
+            history.STARVED: probe_result.starved,
             history.FIRST: item.took_s is None,
-            history.CUT_OFF: look.answer != GOOD and took_s >= limit_s,
+            history.CUT_OFF: probe_result.answer != GOOD and took_s >= limit_s,
             history.EXCUSED: excused,
         }
         item.took_s = took_s
-        if look.answer == GOOD or patient and not look.starved:
+        if probe_result.answer == GOOD or patient and not probe_result.starved:
             item.timeouts = item.timeouts + 1 if flags[history.CUT_OFF] and not excused else 0
         self.samples.append(
             (
                 f"{item.group}.{item.resource}",
-                history.Sample(now, look.answer, took_s, sum(flag for flag, holds in flags.items() if holds)),
+                history.Sample(now, probe_result.answer, took_s, sum(flag for flag, holds in flags.items() if holds)),
             )
         )
 
     def timings(self) -> dict[str, str]:
-        """As the operation of that name takes them."""
+        """Return the last and the slowest duration of each monitor, in the format of the control operation
+        `timings`.
+        """
         return {
             f"{item.group}.{item.resource}": f"{item.took_s:.4f} {item.slowest.took_s:.4f}"
             for group in self.groups.values()
@@ -371,42 +399,46 @@ class Watch:
             if item.took_s is not None
         }
 
-    def _judge(self, item: Item, order: Order, now: float, look: Look, newest: float) -> None:
+    def _judge(self, item: Item, order: Order, now: float, probe_result: Look, newest: float) -> None:
         before = item.judgement
-        look = look._replace(said=cleaned(look.said), warning=cleaned(look.warning))
-        if look.answer == BAD:
+        probe_result = probe_result._replace(said=cleaned(probe_result.said), warning=cleaned(probe_result.warning))
+        if probe_result.answer == BAD:
             item.bad_at = min(item.bad_at, now)
-        elif look.answer == GOOD and order.how != SECOND:
+        elif probe_result.answer == GOOD and order.how != SECOND:
             item.bad_at = float("inf")
             item.good_at = now
             if not item.served:
                 item.served, self._came_up[item.group, item.resource] = True, now - item.since
-        if look.answer != GOOD and item.on_trial and not item.served:
-            look = on_trial(look, bool(item.group))
-        elif look.answer == BAD and not item.served and now < item.since + self._settles_s(item, look):
-            look = look._replace(answer=UNSURE, said=f"it has yet to come up: {look.said}")
-        item.judgement = judged(before, order.how, look, item.spec.tries)
-        if look.starved and item.judgement.state == GOOD and now > item.good_at + item.spec.every_s + STALE_S:
-            said = f"this host is too busy to check it reliably: {look.said}"
-            item.judgement = item.judgement._replace(state=UNSURE, said=said)
-        if look.answer != GOOD and before.state in (GOOD, UNSEEN) and not before.then:
+        if probe_result.answer != GOOD and item.on_trial and not item.served:
+            probe_result = on_trial(probe_result, bool(item.group))
+        elif probe_result.answer == BAD and not item.served and now < item.since + self._settles_s(item, probe_result):
+            probe_result = probe_result._replace(answer=UNSURE, said=f"it is still starting: {probe_result.said}")
+        item.judgement = judged(before, order.how, probe_result, item.spec.tries)
+        if probe_result.starved and item.judgement.state == GOOD and now > item.good_at + item.spec.every_s + STALE_S:
+            text = f"this host is too busy to check it reliably: {probe_result.said}"
+            item.judgement = item.judgement._replace(state=UNSURE, said=text)
+        if probe_result.answer != GOOD and before.state in (GOOD, UNSEEN) and not before.then:
             item.trouble_at = order.at
-        passes_at = (
-            now + PASSES_S
-            if look.cure != RESTART
-            else (now if item.spec.is_monitor else item.bad_at) + min(PASSES_S, item.spec.every_s)
-            if item.spec.asks_alone
-            else now
-        )
+        if probe_result.cure != RESTART:
+            confirm_at = now + PASSES_S
+        elif item.spec.asks_alone:
+            delay_from = now if item.spec.is_monitor else item.bad_at
+            confirm_at = delay_from + min(PASSES_S, item.spec.every_s)
+        else:
+            confirm_at = now
         if order.how == CONFIRM:
             item.confirm_at = float("inf")
-        waits = item.judgement.then == CONFIRM and passes_at > now
-        item.confirm_at = min(item.confirm_at, passes_at) if waits else float("inf")
+        waits = item.judgement.then == CONFIRM and confirm_at > now
+        item.confirm_at = min(item.confirm_at, confirm_at) if waits else float("inf")
         if waits:
             self._wake(item, min(item.wake_at, item.confirm_at))
         elif item.judgement.then:
             self._begin(item, item.judgement.then, now, newest)
-        elif look.answer == GOOD or not look.starved and (item.judgement.state == BAD or order.how == SECOND):
+        elif (
+            probe_result.answer == GOOD
+            or not probe_result.starved
+            and (item.judgement.state == BAD or order.how == SECOND)
+        ):
             item.sure_at = order.at
         if order.after < item.urgent_at:
             self._begin(item, PROBE, now, item.urgent_at)
@@ -414,40 +446,45 @@ class Watch:
             if one is item or one.judgement.state == BAD:
                 self._tell(one, now)
 
-    def _settles_s(self, item: Item, look: Look) -> float:
-        """How long it may take to come up: as its operator says, else as it took before."""
+    def _settles_s(self, item: Item, probe_result: Look) -> float:
+        """Return how long the resource may take to come up: the configured time, or else one based on its
+        last startup.
+        """
         if item.spec.start_wait_s is not None:
             return item.spec.start_wait_s
         before_s = self._came_up.get((item.group, item.resource))
         if before_s is None or "timeout" in item.spec.params:
-            return look.settles_s
-        return min(look.settles_s, max(COMES_UP_S, 2 * before_s))
+            return probe_result.settles_s
+        return min(probe_result.settles_s, max(COMES_UP_S, 2 * before_s))
 
-    # ---- what is told
+    # ---- reports to the coordinator
 
     def _tell(self, item: Item, now: float) -> None:
-        judgement = item.judgement
-        if judgement.state == UNSEEN:
+        health = item.judgement
+        if health.state == UNSEEN:
             return
-        state = judgement.state
-        said = judgement.said
+        state = health.state
+        description = health.said
         if state == BAD:
             needed = list(self._needed(item))
-            ill = next((one.resource for one in needed if one.judgement.state == BAD), "")
-            unsure = "" if ill else self._ask_first(item, needed, now)
-            if ill or unsure:
+            unhealthy = next((one.resource for one in needed if one.judgement.state == BAD), "")
+            unchecked = "" if unhealthy else self._ask_first(item, needed, now)
+            if unhealthy or unchecked:
                 state = UNSURE
-                said += f"; {ill}, which it needs, is ill" if ill else f"; is {unsure} well, which it needs?"
+                if unhealthy:
+                    description += f"; {unhealthy}, which it needs, is unhealthy"
+                else:
+                    description += f"; waiting for a check of {unchecked}, which it needs"
         late = nearly_late(item.slowest, item.spec.within_s, "within" if item.spec.is_monitor else "watch.within")
-        if judgement.state != UNSURE:
+        if health.state != UNSURE:
             item.blind = ""
         elif not item.blind and now >= max(item.trouble_at + BLIND_S, item.since + (item.spec.start_wait_s or 0.0)):
-            item.blind = f"no look could tell for over {BLIND_S / 60:g} minutes whether it serves: {said}"
-        warnings = [text for text in (judgement.warning or item.blind, late) if text]
+            item.blind = f"health checks have been inconclusive for over {BLIND_S / 60:g} minutes: {description}"
+        warnings = [text for text in (health.warning or item.blind, late) if text]
         result = CheckResult(
             state,
-            cleaned(said),
-            judgement.cure,
+            cleaned(description),
+            health.cure,
             cleaned("; ".join(warnings)),
             dict(item.known or {}),
             item.spec.question,
@@ -459,15 +496,18 @@ class Watch:
             self.says.append(to_request(result, item.group, self.groups[item.group].epoch, item.resource, failing_s))
 
     def _ask_first(self, item: Item, needed: Iterable[Item], now: float) -> str:
-        """What it needs and is to be looked at before it is called ill itself: the end of a pool ends all on it."""
-        unsure = [one for one in needed if one.sure_at < item.trouble_at]
-        for one in unsure:
+        """Return a dependency that must be checked before this item counts as unhealthy, or "", and begin those checks.
+
+        The failure of a pool also fails every resource on it.
+        """
+        unchecked = [one for one in needed if one.sure_at < item.trouble_at]
+        for one in unchecked:
             if one.looked_at < item.trouble_at:
                 self._begin(one, PROBE, now, now)
-        return unsure[0].resource if unsure else ""
+        return unchecked[0].resource if unchecked else ""
 
     def _needed(self, item: Item) -> Iterable[Item]:
-        """What it needs of what is watched, also by way of others."""
+        """Yield the item's direct and indirect dependencies that have a check."""
         items = self.groups[item.group].items
         names = list(item.spec.needs)
         seen = set()
@@ -479,19 +519,19 @@ class Watch:
                 yield items[name]
 
 
-def spec(told: Mapping[str, Any]) -> Spec:
-    """A resource or a monitor of a line of `watched`."""
-    wait_s = told.get("start_wait_s")
-    separator = str(told.get("separator", fmris.DOT))  # a coordinator of 0.1 sends none, and uses the dot
+def spec(definition: Mapping[str, Any]) -> Spec:
+    """Parse the definition of a resource or monitor from the control operation `watched`."""
+    wait_s = definition.get("start_wait_s")
+    separator = str(definition.get("separator", fmris.DOT))  # a coordinator of 0.1 sends none, and uses the dot
     return Spec(
-        str(told["type"]),
-        dict(told["params"]),
-        float(told["every_s"]),
-        float(told["within_s"]),
-        tuple(told["needs"]),
-        int(told.get("tries", 2)),
+        str(definition["type"]),
+        dict(definition["params"]),
+        float(definition["every_s"]),
+        float(definition["within_s"]),
+        tuple(definition["needs"]),
+        int(definition.get("tries", 2)),
         None if wait_s is None else float(wait_s),
-        str(told.get("zone", "")),
+        str(definition.get("zone", "")),
         separator,
-        str(told.get("question", "")),
+        str(definition.get("question", "")),
     )

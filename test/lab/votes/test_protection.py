@@ -135,7 +135,7 @@ def test_memory_that_cannot_be_had_is_reported(quick: Sick) -> None:
     status = Path(f"/proc/{pid}/status").read_text()
     size = next(int(line.split()[1]) for line in status.splitlines() if line.startswith("VmSize")) << 10
     quick.sh("n1", f"prlimit --pid {quick.pid('n1')} --as={size + (4 << 20)}:")
-    quick.until("it is told", lambda: "16 MiB of memory cannot be had" in quick.host("n1").get("memory", ""))
+    quick.until("it is told", lambda: "16 MiB of memory cannot be allocated" in quick.host("n1").get("memory", ""))
     assert quick.said("HOST-SICK", "n1")
     quick.sh("n1", f"prlimit --pid {quick.pid('n1')} --as=unlimited:")
     quick.until("it is well again", lambda: quick.host("n1").get("memory") == "well")

@@ -232,6 +232,6 @@ def test_a_node_is_not_fit_for_a_pool_on_a_disk_that_its_fence_does_not_name(sit
     site.until("the pool is free", lambda: site.status("n2")["groups"]["tcp"]["state"] == "offline", PATIENCE_S)
     site.configure(fence=each(disks=DISKS[1:]))
     site.sh("n3", f"svcadm restart {COORDINATOR}")  # it looks at its start, and then only now and then
-    said = f"pool tank is on {POOL}, which the fence of n3 by scsi does not name"
+    said = f"pool tank is on {POOL}, which the scsi fence of n3 does not list"
     site.until("it is known", lambda: said in site.explained("n2"), PATIENCE_S)
     assert said in site.sh("n2", "sundog explain tcp", check=False)

@@ -96,14 +96,14 @@ def test_a_replay_of_the_present_settings_finds_what_really_happened(tries):
 def test_stricter_settings_would_have_acted_where_nothing_happened():
     watch, failed = live([WELL, REFUSED, WELL, *[(GOOD, 15)] * 4, WELL], within_s=20)
     assert failed == replayed(watch, 5) == []
-    assert [one.why for one in replayed(watch, 2, 1)] == ["a bad answer", "no answer within 12 s"]
-    assert "has taken 15.0 s today, and may take 20 s" in watch.says[-1]["warning"]
+    assert [one.why for one in replayed(watch, 2, 1)] == ["a bad result", "no answer within 12 s"]
+    assert "took 15.0 s today, and its timeout is 20 s" in watch.says[-1]["warning"]
 
 
 def test_laxer_settings_are_undecided_where_a_restart_came_first():
     watch, _ = live([WELL, REFUSED, REFUSED, WELL, *[HUNG] * 4, WELL])
     assert [(one.decided, one.why) for one in replayed(watch, 20, 3)] == [
-        (False, "the record ends after 2 bad answers in a row"),
+        (False, "the record ends after 2 bad results in a row"),
         (False, "the record ends after 30 s of silence"),
     ]
 

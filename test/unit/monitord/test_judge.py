@@ -90,7 +90,7 @@ def test_the_slowest_look_of_a_day_warns_before_looks_take_too_long() -> None:
     day = Slowest(0.0)
     for now, took_s in ((10.0, 1.0), (20.0, 24.0), (30.0, 2.0)):
         day = slowest(day, now, took_s)
-    assert "has taken 24.0 s today, and may take 30 s" in nearly_late(day, 30.0)
+    assert "took 24.0 s today, and its timeout is 30 s" in nearly_late(day, 30.0)
     assert nearly_late(day, 60.0) == ""
     assert nearly_late(slowest(day, 90_000.0, 1.0), 30.0) == ""
 

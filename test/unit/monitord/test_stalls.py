@@ -81,7 +81,7 @@ def test_a_lasting_could_not_tell_is_a_warning_until_it_ends() -> None:
     world.pass_s(290)
     assert not item.told.warning
     world.pass_s(40)
-    assert item.told.warning.endswith("5 minutes whether it serves: it is shutting down")
+    assert item.told.warning.endswith("5 minutes: it is shutting down")
     world.answers["sql"] = WELL
     world.pass_s(10)
     assert not item.told.warning

@@ -123,7 +123,7 @@ def test_a_look_that_never_comes_back_is_not_begun_again_and_holds_up_no_other()
     world.pass_s(300)
     assert [how for _, name, how in world.looks if name == "data"] == [PROBE, SECOND]
     assert sum(name == "other" for _, name, _ in world.looks) == 30
-    assert world.last("data") == (UNSURE, "a look at it does not come back")
+    assert world.last("data") == (UNSURE, "the health check does not return")
 
 
 def test_a_look_that_comes_back_after_all_is_followed_by_others() -> None:
@@ -157,7 +157,7 @@ def test_a_server_has_the_time_of_its_start_to_come_up_and_none_once_it_has_serv
     world.answers["db"] = Look(BAD, "refused", settles_s=60.0)
     world.seconds["db"] = Look(GOOD, "its processes run", settles_s=60.0)
     world.pass_s(59)
-    assert {state for _, state, _ in world.told} == {UNSURE} and "yet to come up: refused" in world.last("db")[1]
+    assert {state for _, state, _ in world.told} == {UNSURE} and "still starting: refused" in world.last("db")[1]
     world.pass_s(12)
     assert world.last("db") == (BAD, "refused")
     world.run = 2  # it was restarted
@@ -189,7 +189,7 @@ def test_the_end_of_a_pool_is_no_illness_of_what_lies_on_it() -> None:
     world.answers.update(data=Look(BAD, "SUSPENDED", "reset"), zone=Look(BAD, "down"), db=Look(BAD, "refused"))
     world.pass_s(15)
     assert [row for row in world.told if row[1] == BAD] == [("data", BAD, "SUSPENDED")]
-    assert world.last("db")[0] == UNSURE and "which it needs, is ill" in world.last("db")[1]
+    assert world.last("db")[0] == UNSURE and "which it needs, is unhealthy" in world.last("db")[1]
     world.answers["data"] = WELL
     world.pass_s(10)
     assert world.last("zone") == (BAD, "down")
@@ -201,7 +201,7 @@ def test_what_it_needs_is_looked_at_before_a_resource_is_called_ill() -> None:
     world.answers["db"] = Look(BAD, "refused")
     world.answers["data"] = None  # nobody can tell yet
     world.pass_s(20)
-    assert world.last("db") == (UNSURE, "refused; is data well, which it needs?")
+    assert world.last("db") == (UNSURE, "refused; waiting for a check of data, which it needs")
     world.pass_s(100)
     assert ("db", BAD, "refused") not in world.told
     world = World(data=resource("zpool"), db=resource("exec", "data"))
@@ -257,14 +257,14 @@ def test_a_resource_that_answers_late_is_warned_of_before_it_answers_too_late() 
     world.pass_s(10)
     ((_, order),) = world.watch._out.values()
     world.watch.found(order.at + 25, order, WELL, order.at, {})
-    assert "has taken 25.0 s today, and may take 30 s" in world.watch.says[0]["warning"]
+    assert "took 25.0 s today, and its timeout is 30 s" in world.watch.says[0]["warning"]
 
 
 def test_a_monitor_counts_its_tries_after_its_time_to_start_and_not_while_its_resource_is_ill() -> None:
     world = World(db=resource("exec"), page=resource("http", "db", tries=3, start_wait_s=30.0, within_s=5.0))
     world.answers["page"] = Look(BAD, "nobody listens")
     world.pass_s(29)
-    assert world.last("page") == (UNSURE, "it has yet to come up: nobody listens")
+    assert world.last("page") == (UNSURE, "it is still starting: nobody listens")
     world.looks.clear()
     world.pass_s(25)
     assert world.last("page") == (BAD, "nobody listens")
@@ -272,7 +272,7 @@ def test_a_monitor_counts_its_tries_after_its_time_to_start_and_not_while_its_re
     assert [round(later - at) for at, later in zip(tries, tries[1:])] == [5, 5]
     world.answers["db"] = Look(BAD, "no process")
     world.pass_s(20)
-    assert world.last("page") == (UNSURE, "nobody listens; db, which it needs, is ill")
+    assert world.last("page") == (UNSURE, "nobody listens; db, which it needs, is unhealthy")
 
 
 def test_who_answers_again_while_a_long_look_waits_is_well() -> None:
@@ -330,7 +330,7 @@ def test_a_new_monitor_that_is_never_good_says_that_it_counts_from_the_next_star
     world.line()
     world.pass_s(100)
     told = world.watch.groups["web"].items["page"].told
-    assert told.state == UNSURE and "moves nothing until the group next starts" in told.warning
+    assert told.state == UNSURE and "causes no recovery until the group next starts" in told.warning
     world.run += 1
     world.line()
     world.pass_s(100)
@@ -371,7 +371,7 @@ def test_what_smf_starts_again_has_its_time_to_come_up_if_it_serves_in_between()
         restarted_by_smf(world, "page", 1)
         world.answers["page"] = Look(BAD, "refused")
         world.pass_s(50)
-        assert world.last("page") == (UNSURE, "it has yet to come up: refused")
+        assert world.last("page") == (UNSURE, "it is still starting: refused")
 
 
 def test_what_never_comes_up_between_starts_is_not_excused_for_ever() -> None:

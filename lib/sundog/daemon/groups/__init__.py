@@ -1,1 +1,1 @@
-"""The groups of this host, carried through SMF."""
+"""Starts, stops and tracks the groups of this node through SMF."""

@@ -1,6 +1,6 @@
-"""Restarts of single resources that an operator, or an event of another cluster, asks for.
+"""Restarts of single resources that an operator or an event from a remote cluster requests.
 
-They go past the core, so they count as no failure. Each start method still needs the core's permit.
+These restarts bypass the core, so they do not count as failures. Each start method still needs a permit from the core.
 """
 
 import asyncio
@@ -11,34 +11,35 @@ from sundog.daemon.groups.execute import Execution
 
 
 class AskedRestarts:
-    """`happen` takes events for the core."""
+    """The requested restarts in progress. `submit` passes an event to the core."""
 
-    def __init__(self, execution: Execution, happen: Callable[[events.Event], None]) -> None:
+    def __init__(self, execution: Execution, submit: Callable[[events.Event], None]) -> None:
         self._execution = execution
-        self._happen = happen
-        self._running: "dict[str, tuple[str, asyncio.Future[str]]]" = {}  # by group: resource, what went wrong
+        self._happen = submit
+        # by group: the resource, and the future for its error
+        self._running: "dict[str, tuple[str, asyncio.Future[str]]]" = {}
 
-    def begin(self, group: str, epoch: int, resource: str, why: str) -> "asyncio.Future[str]":
-        """The result is what went wrong, or empty."""
+    def begin(self, group: str, epoch: int, resource: str, reason: str) -> "asyncio.Future[str]":
+        """Begin a restart. Return a future whose result is the error text, or "" on success."""
         ended: "asyncio.Future[str]" = self._execution.loop.create_future()
         self._running[group] = resource, ended
-        self._execution.restart(effects.Restart(group, epoch, resource, why))
+        self._execution.restart(effects.Restart(group, epoch, resource, reason))
         return ended
 
     def is_restarting(self, group: str) -> bool:
         return group in self._running
 
     def follow(self, event: events.Event) -> None:
-        """Called after each step of the core."""
+        """Complete the restart that this event ends, if any. Called after each step of the core."""
         if not isinstance(event, (events.Restarted, events.Deactivated)) or event.group not in self._running:
             return
         resource, ended = self._running[event.group]
         if isinstance(event, events.Deactivated):
-            ended.set_result("the group was stopped meanwhile")
+            ended.set_result("the group was stopped during the restart")
         elif event.resource != resource:
             return
         else:
-            ended.set_result("" if event.ok else event.reason or "it did not come up")
+            ended.set_result("" if event.ok else event.reason or "the resource did not start")
             track = self._execution.tracks.get(event.group)
             if not event.ok and not (track is not None and track.is_being_added(resource)):
                 # The core knows nothing of this restart, and has to recover the group.

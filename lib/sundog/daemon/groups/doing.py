@@ -1,14 +1,14 @@
-"""What becomes of a resource while it starts or stops, in an operator's words, and how long a stop may take. Pure."""
+"""Progress text for resources that start or stop, and the time limits of a stop. Pure."""
 
 from sundog.config.model import Resource
 from sundog.resource import hook, trait
 
-_GOOD_STOP_S = 600.0  # all that one takes, whatever more SMF gives it
+_GOOD_STOP_S = 600.0  # the longest normal stop, even if SMF allows more
 _MARGIN_S = 30.0
 
 
 def label(resource: Resource) -> str:
-    """ "pool tank", "zone web1"; what has no thing of its own goes by its name."""
+    """Return a label such as "pool tank" or "zone web1", or the resource's name if it holds no exclusive resource."""
     return ", ".join(resource.holds) or resource.name
 
 
@@ -21,11 +21,11 @@ def starting(resource: Resource) -> str:
 
 
 def killed_after_s(resource: Resource) -> float:
-    """So long after the beginning of its stop method SMF ends that, and what is left running."""
-    own = hook(resource.type, "stopped_within_s")
-    return _GOOD_STOP_S if own is None else float(own(resource.params))
+    """Return the seconds from the start of the stop method until SMF kills the method and any remaining processes."""
+    type_timeout = hook(resource.type, "stopped_within_s")
+    return _GOOD_STOP_S if type_timeout is None else float(type_timeout(resource.params))
 
 
 def stop_within_s(resource: Resource) -> float:
-    """After this long a stop counts as one that has no end, whatever SMF still waits for."""
+    """Return the seconds after which a stop counts as hung, even if SMF is still waiting for it."""
     return killed_after_s(resource) + _MARGIN_S

@@ -1,4 +1,4 @@
-"""How long each resource of a group took to start or to stop, for the journal's line about the group."""
+"""Measures how long each resource takes to start or stop, for the group's journal entry."""
 
 from typing import Any, Callable
 
@@ -9,7 +9,11 @@ _END = ("GROUP-ONLINE", "GROUP-STOPPED")
 
 
 class Durations:
-    """A start begins with its permit. A stop asks for nothing: it begins where the one before it has ended."""
+    """The start and end times of the methods of each group.
+
+    A start begins when its permit is granted. A stop needs no permit, so it is timed from the end of the previous
+    method.
+    """
 
     def __init__(self, clock: Callable[[], float]) -> None:
         self._clock = clock
@@ -21,7 +25,7 @@ class Durations:
         self._begun[group, resource] = self._clock()
 
     def ends(self, group: str, fmri: str) -> None:
-        """A method has come to its end."""
+        """Record that a method has finished."""
         kind, _, name = fmris.parts(fmri)
         if name and group in self._ended:
             now = self._clock()
@@ -29,7 +33,10 @@ class Durations:
             self._last[group] = now
 
     def beside(self, code: str, group: str) -> dict[str, Any]:
-        """What the line with this code has besides: "zpool data" -> how many seconds ago that began, and ended."""
+        """Return the extra fields for a journal entry with this code.
+
+        `steps` maps a resource, such as "zpool data", to the seconds since its method began and since it ended.
+        """
         now = self._clock()
         if code in _BEGIN:
             self._ended[group] = {}

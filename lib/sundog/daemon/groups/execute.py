@@ -1,9 +1,10 @@
-"""Carries groups through SMF: svcadm for orders, outcomes from the methods, looks at svcs for the rest.
+"""Carries out the core's group orders through SMF, and reports the results as events.
 
-A start is one svcadm for the whole group, a stop one for each layer (stopping.py).
+Orders go out through svcadm. A start is one svcadm call for the whole group, and a stop is one call for each layer
+(daemon/groups/stopping.py). The methods report their own outcomes, and polling reveals everything else.
 
-A look is one svcs call over all our instances. It is made each second, and sooner when something is known to have
-changed: after an outcome, and in short bounded steps while a group stops.
+A poll is one svcs call for all of Sundog's instances. It runs every second, and sooner when a change is expected: after
+a method's outcome, and at short, bounded intervals while a group stops.
 """
 
 import asyncio
@@ -31,7 +32,8 @@ from sundog.solaris.smf import Restarter
 LOOK_EACH_S = 1.0
 _STOPPING_STEPS_S = (0.02, 0.03, 0.05, 0.05, 0.1, 0.15, 0.25)
 _AFTER_OUTCOME_S = 0.01
-#: How long after a group's stop that nobody asked for it is looked at closely: did an operator disable it?
+#: After a group instance stops without an order, SMF is polled quickly for this long, to see if an operator disabled
+#: it.
 _WONDER_S = 0.5
 _WONDER_EACH_S = 0.05
 
@@ -39,24 +41,27 @@ Tell = Callable[..., None]
 
 
 def _finds_nothing(order: Sweep, resource: str, error: SundogError) -> bool:
-    """Has a stop command failed because there is nothing that it could stop? One that was not run says nothing."""
+    """Return whether a stop command failed because there was nothing to stop.
+
+    A command that never ran proves nothing.
+    """
     return (isinstance(error, CommandRefused) and resource in order.unheard) or (
         isinstance(error, CommandAbsent) and resource in order.stranded
     )
 
 
 class Smf(Questions):
-    """What carrying out orders needs of SMF. Each call blocks and may raise SundogError."""
+    """The SMF operations that are needed to carry out orders. Each call blocks and may raise SundogError."""
 
     def states(self) -> Mapping[str, Seen]:
         raise NotImplementedError
 
     def explanation(self, fmris: list[str]) -> str:
-        """What `svcs -x` says of these instances."""
+        """Return the output of `svcs -x` for these instances."""
         return ""
 
     def restarter(self, fmris: Sequence[str]) -> Mapping[str, Restarter]:
-        """What svc.startd has noted of these instances, which may also be services of the host."""
+        """Return svc.startd's restarter properties of these instances, which may also be services of the host."""
         return {}
 
     def refresh(self, fmri: str) -> None:
@@ -71,23 +76,29 @@ class Smf(Questions):
     def dry_start(
         self, cluster: Cluster, node: str, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]]
     ) -> dict[str, list[str]]:
-        """By group, all that this host lacks to start and to monitor it. Nothing is changed."""
+        """Return, by group, the prerequisites that this host lacks to start and monitor it. Changes nothing."""
         return {}
 
     def precheck(self, plans: Sequence[prechecks.Planned], files: Mapping[str, str]) -> list[prechecks.Finding]:
-        """What the starts of these resources would refuse, beyond `dry_start`. Nothing is changed."""
+        """Return the problems, beyond those of `dry_start`, that would fail the starts of these resources.
+
+        Changes nothing.
+        """
         return []
 
     def coordinator_disabled(self) -> bool:
-        """Is this daemon to end and not to come back: by an operator, a milestone or a shutdown?
+        """Return whether this daemon is being stopped for good: by an operator, a milestone change or a host shutdown.
 
-        A host that goes down disables it last, after all that depends on it.
+        A host shutdown disables the daemon last, after all services that depend on it.
         """
         raise NotImplementedError
 
 
 class Execution:
-    """All groups of this node. `happen` takes events for the core; `sweep` stops one resource directly (blocking)."""
+    """Starts, stops and tracks all groups of this node.
+
+    `submit` passes an event to the core. `sweep` stops one resource directly, without SMF, and blocks.
+    """
 
     def __init__(
         self,
@@ -95,53 +106,58 @@ class Execution:
         pool: Executor,
         smf: Smf,
         cluster: Cluster,
-        happen: Callable[[Event], None],
-        tell: Tell,
+        submit: Callable[[Event], None],
+        log: Tell,
         sweep: Callable[[str, str], None],
     ) -> None:
         self.loop = loop
         self.pool = pool
         self.smf = smf
-        self.happen = happen
-        self.tell = tell
+        self.happen = submit
+        self.tell = log
         self.sweep = sweep
         self.tracks = {name: Track(group) for name, group in cluster.groups.items()}
-        self._ready_at: dict[str, float] = {}  # looks begun before this instant say nothing about the group
-        self._pending: dict[str, int] = {}  # orders to svcadm that are not through
+        self._ready_at: dict[str, float] = {}  # polls that began before this time are stale for the group
+        self._pending: dict[str, int] = {}  # number of unfinished svcadm calls
         self._locks: dict[str, asyncio.Lock] = {}
-        self._sweeps: dict[str, asyncio.Lock] = {}  # a stop that overtakes another waits for its direct stops
+        self._sweeps: dict[str, asyncio.Lock] = {}  # a stop that supersedes another waits for that one's direct stops
         self._look: Optional[asyncio.TimerHandle] = None
         self._looking = False
-        self._rested_at = 0.0  # a pause as long as a look leaves the processor to methods
+        self._rested_at = 0.0  # a pause as long as the last poll leaves CPU time for the methods
         self._again = False
         self._step = 0
-        self._looked_at = float("-inf")  # when the last look began that has ended
+        self._looked_at = float("-inf")  # start time of the last finished poll
         self._after_look: Optional[Callable[[], None]] = None
         self._wonder_until = 0.0
-        self.goes_down = asyncio.Event()  # the host does, or this daemon is disabled
+        self.goes_down = asyncio.Event()  # set when the host shuts down or this daemon is disabled
         self._tasks = Tasks(loop, "carrying out an order")
         self._trouble = ""
         self._attendant = Attendant(loop, smf)
-        self._attends: "dict[str, asyncio.Task[None]]" = {}  # by group: what is found out about its stop
-        self._preparations: "dict[str, asyncio.Task[None]]" = {}  # those of them that come before a stop
-        self._held: dict[str, Optional[Activate]] = {}  # groups whose instances are being changed: the order that waits
+        self._attends: "dict[str, asyncio.Task[None]]" = {}  # by group: the checks of its stop
+        self._preparations: "dict[str, asyncio.Task[None]]" = {}  # those checks that precede a stop
+        # groups whose instances are being changed, with any waiting start
+        self._held: dict[str, Optional[Activate]] = {}
         self._making_way: set[str] = set()  # instances whose waiting stop method has caused a restart
         self._further: "Optional[asyncio.Future[None]]" = None
-        #: Given a group that SMF has stopped and whether that was gentle: see daemon/strays/confirm.py.
+        #: Confirms a stop that SMF has finished. Takes the group and whether the stop was graceful
+        #: (daemon/strays/confirm.py).
         self.confirmation: Callable[[Group, bool], Optional[Coroutine[Any, Any, str]]] = lambda group, gentle: None
         self._confirming: "dict[str, asyncio.Future[str]]" = {}
 
     # ---- orders
 
     async def adopt(self, assigned: Mapping[str, str]) -> dict[str, str]:
-        """What runs here already, by group; from now on the looks go on. `assigned`: as Node.assigned."""
+        """Begin polling, and return the state of each group that already runs here.
+
+        `assigned` is as in `Node.assigned`.
+        """
         states = await self.loop.run_in_executor(self.pool, self.smf.states)
-        found = {name: track.adopt(states, assigned.get(name)) for name, track in self.tracks.items()}
+        adopted = {name: track.adopt(states, assigned.get(name)) for name, track in self.tracks.items()}
         self._look_in(LOOK_EACH_S)
-        return {name: what for name, what in found.items() if what is not None}
+        return {name: state for name, state in adopted.items() if state is not None}
 
     def learned(self, assigned: Mapping[str, str]) -> None:
-        """What may be here besides, said by the first ledger that was heard after `adopt`."""
+        """Adopt the idle groups that may be active here according to the first ledger received after `adopt`."""
         for name, track in self.tracks.items():
             if name in assigned and track.phase == IDLE:
                 track.adopt(track.states, assigned[name])
@@ -158,12 +174,15 @@ class Execution:
         self._found(track, track.activate(order.permit.epoch))
 
     def restart(self, order: Restart) -> None:
-        """Not SMF's own restart: that stops a pool while its zone still runs."""
+        """Restart a resource and its dependents in order.
+
+        SMF's own restart would stop a pool while its zone still runs.
+        """
         self._tasks.begin(self._restart(order))
 
     async def _restart(self, order: Restart) -> None:
         group = self.tracks.get(order.group)
-        refused = "it is not in this node's configuration"
+        refused = "the resource is not in this node's configuration"
         if group is not None and group.knows(order.resource):
             await steps.before(self.loop, self.tell, steps.restart(group.group, order))
             await self.until(lambda: not self._is_again(order.group))
@@ -171,13 +190,13 @@ class Execution:
             if track is not None and track.phase == ACTIVE and track.knows(order.resource):
                 self._begin_restart(track, order.epoch, order.resource)
                 return
-            refused = "its group is not online here any more"
+            refused = "its group is no longer online on this node"
         self.happen(Restarted(order.group, order.epoch, order.resource, False, refused))
 
     def _begin_restart(self, track: Track, epoch: int, resource: str) -> None:
         self._svcadm(track.group.name, self._disable, track.restart(epoch, resource))
         preparation = self._preparations.get(track.group.name)
-        if preparation is None or preparation.done():  # else that stop of the group would be lost
+        if preparation is None or preparation.done():  # otherwise the pending stop of the group would be lost
             self._attend(track)
 
     def pause(self, group: str, resources: Sequence[str]) -> None:
@@ -190,28 +209,28 @@ class Execution:
         self._found(self.tracks[group], self.tracks[group].resume())
 
     def is_settled(self, group: str) -> bool:
-        """Is no start or stop of the group under way, or being prepared?"""
+        """Return whether no start or stop of the group is in progress or being prepared."""
         track = self.tracks[group]
         preparation = self._preparations.get(group)
         return not (track.stops or track.rises) and (preparation is None or preparation.done())
 
     def _is_again(self, group: str) -> bool:
-        """Is something of it restarted, or started again, already?"""
+        """Return whether part of the group is already restarting, paused or starting again."""
         return group in self.tracks and self.tracks[group].phase in (RESTARTING, PAUSED, RETURNING)
 
     def deactivate(self, order: Deactivate) -> None:
         if order.group not in self.tracks:
-            # A group leaves the configuration only when it is offline: it has no instance that could run.
+            # A group is removed from the configuration only while offline, so none of its instances can be running.
             self.happen(Deactivated(order.group, order.epoch, True))
             return
         track = self.tracks[order.group]
         if order.group in self._held:
             self._held[order.group] = None
-            if track.phase == IDLE:  # a group that runs is held too when svccfg has failed
+            if track.phase == IDLE:  # a running group is also held if svccfg has failed
                 self.happen(Deactivated(order.group, order.epoch, True))
                 return
         if track.phase == PAUSED and order.gentle:
-            # A stop that is given up would start instances which are being rewritten.
+            # An aborted stop would start instances that are being rewritten.
             self.happen(Deactivated(order.group, order.epoch, False, "its resources are being changed", kept=True))
             return
         step = steps.stop(track.group, order.cause)
@@ -228,18 +247,23 @@ class Execution:
         self._attend(track)
 
     async def _prepare(self, track: Track, order: Deactivate, step: Optional[steps.Step]) -> None:
-        """Let a script hear of the stop first; and stop nothing gently if it is known that this would fail."""
+        """Run the recovery script, then stop the group.
+
+        A graceful stop does not begin if it is known that it would fail.
+        """
         await steps.before(self.loop, self.tell, step)
-        found = await self._attendant.before(track.group) if order.gentle else Obstacles("", [])
-        if found.lost:
-            self._found(track, track.lost(order.epoch, found.lost))
-        elif found.holders:
-            self._found(track, track.kept(order.epoch, ", ".join(found.holders)))
+        obstacles = await self._attendant.before(track.group) if order.gentle else Obstacles("", [])
+        if obstacles.lost:
+            self._found(track, track.lost(order.epoch, obstacles.lost))
+        elif obstacles.holders:
+            self._found(track, track.kept(order.epoch, ", ".join(obstacles.holders)))
         else:
             self._stop(track, order)
 
     def _attend(self, track: Track, before: "Optional[Coroutine[Any, Any, None]]" = None) -> None:
-        """Look after the stop of a group that begins, or is about to; any other one of it is over with that."""
+        """Begin the checks for a stop that is starting or being prepared, and cancel those of any earlier stop of the
+        group.
+        """
         name = track.group.name
         old = self._attends.pop(name, None)
         if old is not None and old is not asyncio.current_task():
@@ -247,17 +271,17 @@ class Execution:
         self._attends[name] = self._tasks.begin(
             before
             or self._attendant.meanwhile(
-                track.group, lambda: track.stops, lambda why: self._found(track, track.hopeless(why))
+                track.group, lambda: track.stops, lambda reason: self._found(track, track.hopeless(reason))
             )
         )
 
     def permitted(self, group: str, resource: str) -> None:
-        """A start method is given its permit now."""
+        """Record that a start method has been granted its permit."""
         if group in self.tracks:
             self.tracks[group].permitted(resource)
 
     async def stop_waits_for(self, fmri: str, group: str) -> tuple[str, ...]:
-        """The resources that a stop method has to wait for (unordered.py). Raises SundogError."""
+        """Return the resources that a stop method must wait for (daemon/groups/unordered.py). Raises SundogError."""
         track = self.tracks.get(group)
         above: tuple[str, ...] = ()
         if track is not None and fmri in track.names and not track.has_disabled(fmri):
@@ -276,16 +300,16 @@ class Execution:
         return above
 
     def outcome(self, fmri: str, group: str, method: str, ok: bool, error: str, refused: bool = False) -> bool:
-        """A method of one of our instances has come to its end; `refused`: a start, for want of a permit.
+        """Record the outcome of a method. `refused` means that a start had no permit.
 
-        False: one that has failed is not to be tried again, since the stop is given up with it.
+        Return False if a failed method must not be retried, because its failure aborts a graceful stop.
         """
         track = self.tracks.get(group)
         if track is None:
             return True
-        asked = track.stops
+        was_ordered = track.stops
         self._found(track, track.outcome(fmri, method, ok, error, refused))
-        if not ok or (method == "stop" and asked):
+        if not ok or (method == "stop" and was_ordered):
             self._step = 0
             self._look_in(_AFTER_OUTCOME_S)
         elif method == "stop" and fmri == track.group.instance and track.phase == ACTIVE:
@@ -294,7 +318,7 @@ class Execution:
         return not (track.gentle and method == "stop")
 
     def hold(self, groups: Iterable[str] = ()) -> None:
-        """Starts of these groups wait until the next call; those that have waited are begun.
+        """Delay the starts of these groups until the next call, and begin the starts that were delayed before.
 
         A group that is active here is not affected until it has stopped.
         """
@@ -305,14 +329,14 @@ class Execution:
                 self.activate(order)
 
     def refuse_held(self, reason: str) -> None:
-        """Those that wait to be begun are not: another node may do it."""
+        """Fail the delayed starts, so that another node can start those groups."""
         for group, order in list(self._held.items()):
             if order is not None:
                 self._held[group] = None
                 self.happen(Activated(group, order.permit.epoch, False, reason))
 
     def reconfigure(self, cluster: Cluster) -> None:
-        """Follow another configuration: active and unchanged groups keep what is known of them."""
+        """Switch to a new configuration. Active groups and unchanged groups keep their tracked state."""
         old = self.tracks
         self.tracks = {}
         for name, group in cluster.groups.items():
@@ -321,32 +345,32 @@ class Execution:
             self._found(track, track.follow(group))
 
     def states(self, group: str) -> dict[str, str]:
-        """Resource -> state as svcs showed it last."""
+        """Return the state of each resource at the last poll."""
         return self.tracks[group].resource_states() if group in self.tracks else {}
 
     def start_error(self, group: str) -> dict[str, str]:
-        """For the status: why a resource of the running group is in maintenance, if one is."""
+        """Return the status field that explains why a resource of the running group is in maintenance, if one is."""
         error = self.tracks[group].start_error() if group in self.tracks else ""
         return {"start_error": error} if error else {}
 
     def lingering(self, group: str) -> Mapping[str, str]:
-        """Resource -> its processes, which a stop that is under way waits for."""
+        """Return, by resource, the processes that the stop in progress is waiting for."""
         return self._attendant.lingering.get(group, {})
 
     def active(self) -> tuple[str, ...]:
-        """The groups of which something runs, or may run, here."""
+        """Return the groups that have, or may have, active resources on this node."""
         return tuple(name for name, track in self.tracks.items() if track.phase != IDLE)
 
     async def stop_all(self) -> None:
-        """Stop every group that is active here, without asking anybody; returns when nothing is left."""
+        """Stop every group that is active here without consulting the leader, and wait until none is active."""
         for name, track in self.tracks.items():
             if track.phase not in (IDLE, DEACTIVATING):
                 self.deactivate(Deactivate(name, track.epoch, "the coordinator is stopped on this node"))
         await self.until(lambda: not self.active())
 
-    async def until(self, claim: Callable[[], bool]) -> None:
-        """Wait until it is so; looked at whenever a group has come further."""
-        while not claim():
+    async def until(self, condition: Callable[[], bool]) -> None:
+        """Wait until `condition` is true. It is tested whenever a group makes progress."""
+        while not condition():
             if self._further is None or self._further.done():
                 self._further = self.loop.create_future()
             await self._further
@@ -363,7 +387,7 @@ class Execution:
         self._tasks.begin(self._in_turn(group, call, fmris))
 
     async def _in_turn(self, group: str, call: Callable[[tuple[str, ...]], None], fmris: tuple[str, ...]) -> None:
-        """One svcadm after another for the same group, in the order of the orders."""
+        """Run one svcadm call. The calls for one group run one at a time, in the order in which they were queued."""
         async with self._locks.setdefault(group, asyncio.Lock()):
             try:
                 await self.loop.run_in_executor(self.pool, call, fmris)
@@ -390,10 +414,10 @@ class Execution:
         if group in self.tracks:
             self._found(self.tracks[group], self.tracks[group].order_failed(self.loop.time(), str(error), enabling))
 
-    # ---- looking
+    # ---- polling
 
     def _look_in(self, delay_s: float) -> None:
-        """See to it that a look begins within `delay_s`."""
+        """Make sure that a poll begins within `delay_s`."""
         if self._looking:
             self._again = self._again or delay_s < LOOK_EACH_S
             return
@@ -405,7 +429,10 @@ class Execution:
         self._look = self.loop.call_at(at, self._start_look)
 
     def look_if_older(self, at: float, then: Callable[[], None]) -> bool:
-        """Are the states from before `at`? Then a look begins at once, and `then` is called when the next has ended."""
+        """Return whether the states are older than `at`.
+
+        If so, poll at once, and call `then` when the next poll has finished.
+        """
         if self._looked_at >= at:
             return False
         self._after_look = then
@@ -480,7 +507,7 @@ class Execution:
             self._further.set_result(None)
 
     def _confirm_stop(self, track: Track, stopped: Deactivated) -> None:
-        """SMF has stopped the group. The core learns of that once the probes agree."""
+        """Report a stop that SMF has finished to the core, once the probes confirm it."""
         confirmation = self.confirmation(track.group, track.was_gentle)
         if confirmation is None:
             self.happen(stopped)
@@ -497,12 +524,14 @@ class Execution:
             else:
                 self.happen(stopped)
 
-    def _asked(self, wish: Event, request: str, group: str) -> None:
-        self.tell("ASKED", "notice", f"a user of svcadm asks: {request} {group}", group=group)
-        self.happen(wish)
+    def _asked(self, event: Event, request: str, group: str) -> None:
+        self.tell("ASKED", "notice", f"requested with svcadm: {request} {group}", group=group)
+        self.happen(event)
 
     async def _pass_on(self, track: Track, finding: OperatorDisabled) -> None:
-        """An operator who disables it means the whole cluster; a host that goes down disables all it has."""
+        """Take a disabled group offline in the whole cluster, unless the host is shutting down, which disables every
+        service.
+        """
         try:
             if not await self.loop.run_in_executor(self.pool, self.smf.coordinator_disabled):
                 self._asked(finding, "offline", finding.group)
@@ -513,7 +542,11 @@ class Execution:
         track.not_passed_on()
 
     async def _stopped_directly(self, group: str, resource: str) -> None:
-        """Raises SundogError. A host that has no process for a command says nothing of the resource: it tries again."""
+        """Stop a resource without SMF. Raises SundogError.
+
+        The stop is retried while the host cannot create a process, because that failure says nothing about the
+        resource.
+        """
         until = self.loop.time() + REFUSED_S
         while True:
             try:
@@ -532,7 +565,7 @@ class Execution:
         async with self._sweeps.setdefault(order.group, asyncio.Lock()):
             for resource in order.resources:
                 if failed & needing(track.group, resource):
-                    continue  # something that needs it is still there
+                    continue  # a dependent has not stopped
                 try:
                     await self._stopped_directly(order.group, resource)
                 except SundogError as error:

@@ -1,4 +1,4 @@
-"""What a group's track (track.py) is shown of its instances, and what it asks for. Pure."""
+"""The input and output types of the group state machine (daemon/groups/track.py), and dependency helpers. Pure."""
 
 from dataclasses import dataclass
 from graphlib import TopologicalSorter
@@ -16,14 +16,14 @@ MAINTENANCE = "maintenance"
 
 @dataclass(frozen=True)
 class Seen:
-    """One instance as svcs(1) shows it."""
+    """The state of one instance, as svcs(1) shows it."""
 
     state: str
-    moving: bool  # a method runs: the state has a `*`
+    moving: bool  # a method is running: svcs appends `*` to the state
 
     @property
     def is_enabled(self) -> bool:
-        """Does the state show that somebody has enabled it?"""
+        """Return whether the state shows that the instance has been enabled."""
         return self.state != DISABLED and self.state not in UNFINISHED
 
 
@@ -32,7 +32,7 @@ States = Mapping[str, Seen]
 
 @dataclass(frozen=True)
 class Disable:
-    """Take these instances down; `lasting` removes a persistent enable too. `why` empty: nothing to tell."""
+    """Disable these instances. `lasting` also removes a persistent enable. `why` is logged unless it is empty."""
 
     fmris: tuple[str, ...]
     why: str
@@ -41,20 +41,20 @@ class Disable:
 
 @dataclass(frozen=True)
 class Enable:
-    """Bring these instances up again, after a restart or a stop that was given up."""
+    """Enable these instances, for a start, after a restart, or after an aborted stop."""
 
     fmris: tuple[str, ...]
 
 
 @dataclass(frozen=True)
 class Sweep:
-    """Run the stop of these resources directly: SMF runs no stop method for an instance whose start failed."""
+    """Stop these resources directly, because SMF runs no stop method for an instance whose start failed."""
 
     group: str
     epoch: int
     resources: tuple[str, ...]
-    unheard: tuple[str, ...] = ()  # of these: commands that no start is known of, whose stop may find nothing
-    stranded: tuple[str, ...] = ()  # and those whose start failed: they may have lain on a pool that is gone by now
+    unheard: tuple[str, ...] = ()  # the commands among them with no known start; their stop may find nothing to stop
+    stranded: tuple[str, ...] = ()  # the commands whose start failed; their files may be on a pool that is now exported
 
 
 @dataclass(frozen=True)
@@ -65,7 +65,7 @@ class Added:
     error: str = ""
 
     def line(self, group: str) -> tuple[str, str, str]:
-        """Code, severity and text for the journal."""
+        """Return the code, severity and text for the journal."""
         if self.error:
             return "RESOURCE-NOT-ADDED", "error", f"group {group} runs without its new resource {self.error}"
         return "RESOURCE-ADDED", "notice", f"{self.resource} has started in the running group {group}"
@@ -73,12 +73,12 @@ class Added:
 
 @dataclass(frozen=True)
 class Resumed:
-    """The resources that were stopped for a change of the configuration run again, unless there is an `error`."""
+    """The resources that were stopped for a configuration change are running again, unless there is an `error`."""
 
     error: str = ""
 
     def line(self, group: str) -> tuple[str, str, str]:
-        """Code, severity and text for the journal."""
+        """Return the code, severity and text for the journal."""
         if self.error:
             return "RESOURCE-NOT-CHANGED", "error", f"a change of group {group} has failed: {self.error}"
         return "RESOURCE-CHANGED", "notice", f"all resources of group {group} run after a change"
@@ -88,15 +88,17 @@ Finding = Union[Event, Disable, Enable, Sweep, Added, Resumed]
 
 
 def stop_order(group: Group) -> list[str]:
-    """The names of its resources, each before what it needs. The file may have them in any order."""
+    """Return the resource names with each dependent before its dependencies. cluster.yaml may list them in
+    any order.
+    """
     return list(TopologicalSorter({one.name: one.needs for one in group.resources}).static_order())[::-1]
 
 
 def needing(group: Group, name: str) -> set[str]:
-    """A resource and all that needs it, also by way of others."""
-    found = {name}
+    """Return the names of a resource and all its direct and indirect dependents."""
+    names = {name}
     while True:
-        more = {one.name for one in group.resources if found.intersection(one.needs)} - found
+        more = {resource.name for resource in group.resources if names.intersection(resource.needs)} - names
         if not more:
-            return found
-        found |= more
+            return names
+        names |= more

@@ -1,4 +1,6 @@
-"""What the daemon wants of this host, over the adapters of solaris/ and the modules of resource/. All calls block."""
+"""The coordinator's operations on this host, built on the adapters in solaris/ and the types in resource/. All calls
+block.
+"""
 
 import contextlib
 import threading
@@ -28,81 +30,86 @@ from sundog.solaris.storage import zfs, zpool
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 MONITOR = "svc:/system/sundog/monitor:default"
 _ENDED_WITHIN_S = 0.2
-_GO_ON_AFTER_S = 1.0  # what is to end, and a signal has stopped: most ends at once
+_GO_ON_AFTER_S = 1.0  # delay before stopped processes are continued, so that they can exit; most processes exit at once
 _SHARED_S = 1.0
 _ASKED_AT_ONCE = 16
 
 
 class Surroundings(Smf):
-    """All that the daemon needs of its host. Each call blocks and may raise SundogError."""
+    """The interface through which the coordinator uses its host. Each call blocks and may raise SundogError."""
 
     def pool_commands(self) -> Optional[Run]:
-        """What runs the commands that check the devices of pools; None on a host without ZFS."""
+        """Return the runner for the commands that check pool devices, or None on a host without ZFS."""
         return None
 
     def hostid(self) -> str:
         raise NotImplementedError
 
     def file_system(self, path: str) -> str:
-        """What tells the file system that holds `path` from its clones; empty: nothing is known that does."""
+        """Return a value that distinguishes the file system of `path` from its clones, or "" if none is known."""
         return ""
 
     def apply(self, cluster: Cluster) -> None:
-        """Make the SMF instances those of `cluster`. Raises LayoutFailed if only those of some groups are not."""
+        """Make the SMF instances match `cluster`. Raises LayoutFailed if that fails for only some groups."""
         raise NotImplementedError
 
     def layout_fingerprint(self, cluster: Cluster) -> str:
-        """Changes when a new release writes other instances for the same configuration."""
+        """Return a value that changes when a new release writes different instances for the same configuration."""
         return ""
 
     def stretch(self, cluster: Cluster, factors: Mapping[str, float]) -> None:
-        """Give SMF's time limits of methods these factors, by group."""
+        """Multiply SMF's method timeouts by these factors, which are given by group."""
 
     def came_up(self, cluster: Cluster) -> tuple[str, ...]:
-        """The groups of which the host itself has brought something up at boot."""
+        """Return the groups with a resource that the host itself has activated at boot."""
         return ()
 
     def stop_directly(self, group: Group, name: str) -> None:
-        """Stop a resource without SMF: what a failed start left behind."""
+        """Stop a resource without SMF, to clean up after a failed start."""
         raise NotImplementedError
 
     def unfit(
         self, cluster: Cluster, node: str, active: tuple[str, ...], known: Mapping[str, Mapping[str, str]] = {}
     ) -> dict[str, str]:
-        """Which groups this node could not run now, and why. Groups that are active here are not asked.
+        """Return the groups that this node could not run now, with the reasons. Groups that are active here are
+        skipped.
 
-        `known`: by group, what its things are told by from others of their names.
+        `known` holds the resource identities of each group.
         """
         raise NotImplementedError
 
     def cut_off(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
-        """The same for want of a network alone, and soon: `unfit` may read every disk of the host."""
+        """Like `unfit`, but check only the network. This is fast, whereas `unfit` may read every disk of the host."""
         return {}
 
     def failing(
         self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]], known: Mapping[str, Mapping[str, str]]
     ) -> set[str]:
-        """The groups for which the preflight of one of the asked resources fails, or a link that it is on is down."""
+        """Return the groups in which one of the given resources fails its preflight or is on a datalink
+        that is down.
+        """
         return set()
 
     def check_activity(self, questions: Sequence[activity.Question]) -> dict[int, Optional[Activity]]:
-        """Which of these resources are active here? By position; a check that fails has no answer."""
+        """Return the activity of these resources on this host, by position. A check that fails has no entry."""
         return dict.fromkeys(range(len(questions)))
 
     def run_probe(self, one: Resource) -> Optional[bool]:
-        """Does the operator's probe command say that the resource runs? None: it cannot tell."""
+        """Return whether the operator's probe command reports the resource as running, or None if the result is
+        unknown.
+        """
         return None
 
     def enable_monitor(self) -> None:
-        """Have SMF run the monitor from now on, unless that has been done before: an operator may disable it."""
+        """Enable the monitor service, unless that was done before: an operator may have disabled it since."""
 
     def look_no_more(self) -> None:
-        """End what `unfit` runs in another thread, which nobody waits for any more."""
+        """Cancel the commands that `unfit` runs in another thread, because their results are no longer needed."""
         raise NotImplementedError
 
 
 class ThisHost(Surroundings):
-    """The host that the daemon runs on."""
+    """The operations on the real host."""
 
     def __init__(self) -> None:
         self.host, self._looks = Host(), Host(self._look)
@@ -110,7 +117,7 @@ class ThisHost(Surroundings):
         self._over = threading.Event()
         self._layout = layout.Layout()
         self._explaining = threading.Lock()
-        self._ending: set[str] = set()  # instances that SMF was to kill, and has not started since
+        self._ending: set[str] = set()  # instances that SMF was told to kill, and has not started since
         self._shared = self.host
         self._shared_until = float("-inf")
 
@@ -127,14 +134,14 @@ class ThisHost(Surroundings):
             return ""
 
     def states(self) -> Mapping[str, Seen]:
-        # svc.startd has not taken an unfinished instance up, so nothing of it runs.
+        # svc.startd has not loaded an unfinished instance, so none of its processes run.
         return {
             fmri: Seen(smf.DISABLED if seen.state in smf.UNFINISHED else seen.state, seen.moving)
             for fmri, seen in smf.states(self.host.run, *layout.OURS).items()
         }
 
     def explanation(self, fmris: list[str]) -> str:
-        with self._explaining:  # any reader may ask, and must not fill the host with processes
+        with self._explaining:  # any reader may request this, and must not be able to fill the host with processes
             return smf.explanation(self.host.run, fmris)
 
     def restarter(self, fmris: Sequence[str]) -> Mapping[str, smf.Restarter]:
@@ -164,7 +171,9 @@ class ThisHost(Surroundings):
                 go_on(self._sharing().run, still)
 
     def _sharing(self) -> Host:
-        """Groups that stop at the same time share one ctstat, which lists all contracts of the host."""
+        """Return a host that caches command output, so that groups which stop together share one ctstat of all
+        contracts.
+        """
         if time.monotonic() >= self._shared_until:
             self._shared = Host(once(self.host.run))
             self._shared_until = time.monotonic() + _SHARED_S
@@ -183,33 +192,33 @@ class ThisHost(Surroundings):
         self._layout.stretch(self.host.run, cluster, factors)
 
     def came_up(self, cluster: Cluster) -> tuple[str, ...]:
-        asked = [
+        candidates = [
             (group.name, one)
             for group in cluster.groups.values()
             for one in group.resources
             if resource.hook(one.type, "came_up") is not None
         ]
-        if not asked:
+        if not candidates:
             return ()
-        looks = Host(once(self.host.run, lambda: False))
-        # Beside each other: one that hangs takes its whole time limit, and the coordinator waits for all.
-        with ThreadPoolExecutor(min(len(asked), _ASKED_AT_ONCE)) as several:
-            here = several.map(partial(_came_up, looks), [one for _, one in asked])
-            return tuple(dict.fromkeys(name for (name, _), is_here in zip(asked, here) if is_here))
+        host = Host(once(self.host.run, lambda: False))
+        # Check in parallel: a check that hangs takes its whole timeout, and the coordinator waits for all of them.
+        with ThreadPoolExecutor(min(len(candidates), _ASKED_AT_ONCE)) as executor:
+            results = executor.map(partial(_came_up, host), [one for _, one in candidates])
+            return tuple(dict.fromkeys(name for (name, _), is_active in zip(candidates, results) if is_active))
 
     def stop_directly(self, group: Group, name: str) -> None:
-        found = next(one for one in group.resources if one.name == name)
+        target = next(one for one in group.resources if one.name == name)
         try:
-            _stop(self.host, found, found.instance(group.name))
+            _stop(self.host, target, target.instance(group.name))
         except OSError as error:
             raise SundogError(
                 f"{name} cannot be stopped: {error.strerror}",
-                f"sundog status tells whether this host is well; stop {name} by hand",
+                f"check the host's health with 'sundog status', and stop {name} by hand",
             ) from error
         except SundogError:
             raise
         except Exception as error:
-            raise defect(found.type, error) from error
+            raise defect(target.type, error) from error
 
     def holders(self, group: Group, name: str) -> list[str]:
         return obstacles.holders(self.host, group, name)
@@ -226,14 +235,14 @@ class ThisHost(Surroundings):
         waiting = [group for group in cluster.groups.values() if node in group.nodes and group.name not in active]
         with self._looking:
             tidy(self._looks, waiting)
-        found = self._problems(cluster, node, waiting, known)
-        return {name: "; ".join(problems) for name, problems in found.items() if problems}
+        problems_by_group = self._problems(cluster, node, waiting, known)
+        return {name: "; ".join(problems) for name, problems in problems_by_group.items() if problems}
 
     def dry_start(
         self, cluster: Cluster, node: str, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]]
     ) -> dict[str, list[str]]:
-        found = self._problems(cluster, node, groups, known) if groups else {}
-        return {group.name: list(dict.fromkeys([*found[group.name], *_lacks(cluster, group)])) for group in groups}
+        problems = self._problems(cluster, node, groups, known) if groups else {}
+        return {group.name: list(dict.fromkeys([*problems[group.name], *_lacks(cluster, group)])) for group in groups}
 
     def precheck(self, plans: Sequence[Planned], files: Mapping[str, str]) -> list[Finding]:
         return findings(Host(once(self._looks.run, self._over.is_set)), plans, files)
@@ -241,41 +250,41 @@ class ThisHost(Surroundings):
     def _problems(
         self, cluster: Cluster, node: str, groups: Sequence[Group], known: Mapping[str, Mapping[str, str]]
     ) -> dict[str, list[str]]:
-        looks = Host(once(self._looks.run, self._over.is_set))
+        host = Host(once(self._looks.run, self._over.is_set))
         with self._looking:
-            unguarded = _unguarded(looks, cluster, node, groups)
+            unguarded = _unguarded(host, cluster, node, groups)
             return {
                 group.name: [
                     f"{name}: {text}"
-                    for name, text in (*problems_of(looks, group, known.get(group.name, {})), *unguarded[group.name])
+                    for name, text in (*problems_of(host, group, known.get(group.name, {})), *unguarded[group.name])
                 ]
                 for group in groups
             }
 
     def cut_off(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
-        looks = Host(once(self._looks.run, self._over.is_set))
-        found: dict[str, str] = {}
+        host = Host(once(self._looks.run, self._over.is_set))
+        reasons: dict[str, str] = {}
         for group in cluster.groups.values():
             addresses = tuple(
                 one
                 for one in group.resources
-                if any(isinstance(word, Cidr) or getattr(word, "exclusive", "") == "vnic" for word in one.words)
+                if any(isinstance(value, Cidr) or getattr(value, "exclusive", "") == "vnic" for value in one.words)
             )
             if node in group.nodes and group.name not in active:
-                for name, text in problems_of(looks, group, only=addresses)[:1]:
-                    found[group.name] = f"{name}: {text}"
-        return found
+                for name, text in problems_of(host, group, only=addresses)[:1]:
+                    reasons[group.name] = f"{name}: {text}"
+        return reasons
 
     def failing(
         self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]], known: Mapping[str, Mapping[str, str]]
     ) -> set[str]:
-        looks = Host(once(self._looks.run, self._over.is_set))
+        host = Host(once(self._looks.run, self._over.is_set))
         with self._looking:
             return {
                 name
                 for name, resources in asked.items()
-                if problems_of(looks, cluster.groups[name], known[name], only=resources)
-                or obstacles.has_link_down(looks, resources)
+                if problems_of(host, cluster.groups[name], known[name], only=resources)
+                or obstacles.has_link_down(host, resources)
             }
 
     def check_activity(self, questions: Sequence[activity.Question]) -> dict[int, Optional[Activity]]:
@@ -294,12 +303,14 @@ class ThisHost(Surroundings):
 
     def _look(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
         if self._over.is_set():
-            raise CommandNotRun(f"{argv[0]} is not run: the coordinator ends")
+            raise CommandNotRun(f"{argv[0]} was not run: the coordinator is shutting down")
         return run(argv, timeout_s=timeout_s, input=input, over=self._over.is_set)
 
 
 def _lacks(cluster: Cluster, group: Group) -> list[str]:
-    """Commands, packages and password files that its resources and monitors need."""
+    """Return the commands, packages and password files that the group's resources and monitors need but the
+    host lacks.
+    """
     from sundog import monitor
 
     hooks = ((one, resource.hook(one.type, "lacks")) for one in group.resources)
@@ -313,7 +324,7 @@ def _lacks(cluster: Cluster, group: Group) -> list[str]:
 
 
 def _is_killed(fmri: str) -> bool:
-    """Does SMF itself end its processes, where there is no stop command?"""
+    """Return whether SMF itself kills the processes of this instance if it has no stop command."""
     _, ours, instance = fmri.partition("svc:/system/sundog/resource/")
     return bool(ours) and bool(resource.trait(instance.partition(":")[0], "IN_CONTRACT"))
 
@@ -321,7 +332,7 @@ def _is_killed(fmri: str) -> bool:
 def _came_up(host: Host, one: Resource) -> bool:
     try:
         return bool(resource.module(one.type).came_up(host, one.params))
-    except Exception:  # noqa: BLE001 (a host whose ZFS does not answer, or with a defective type, still has its vote)
+    except Exception:  # noqa: BLE001  # a host must keep its vote even if ZFS hangs or a type is defective
         return False
 
 
@@ -330,39 +341,38 @@ def _stop(host: Host, one: Resource, fmri: str) -> None:
     if end is not None:
         end(host, one.params, fmri)
         return
-    # svc.startd forgets a start method when it is restarted: that one would go on behind this stop.
+    # A restarted svc.startd forgets a running start method, which would then continue after this stop.
     end_all(host.run, fmri)
     resource.module(one.type).stop(host, one.params)
 
 
 def _unguarded(host: Host, cluster: Cluster, node: str, groups: Sequence[Group]) -> dict[str, list[tuple[str, str]]]:
-    """Pools on disks from which a fence of type scsi would not keep this node: its proof would not hold for them.
+    """Return, by group, the pools and disks that SCSI fencing would not protect from this node.
 
-    By group. All pools are listed at once: each listing reads every disk of the host.
+    A successful fence would prove nothing for those disks. All pools are listed in one call, because each listing reads
+    every disk of the host.
     """
     problems: dict[str, list[tuple[str, str]]] = {group.name: [] for group in groups}
     if not scsi.disks_of(cluster, node):
         return problems
     fragile = [
-        (group.name, one, word)
+        (group.name, one, value)
         for group in groups
         for one in group.resources
-        for word in one.words
-        if getattr(word, "fragile", False)
+        for value in one.words
+        if getattr(value, "fragile", False)
     ]
     pools = [held for held in fragile if isinstance(held[2], PoolName)]
     for group, one, disk in fragile:
         if not isinstance(disk, PoolName) and scsi.unnamed(cluster, node, (disk,)):
-            problems[group].append(
-                (one.name, f"the fence of {node} by scsi does not name {disk}; add it to fence.{node}")
-            )
+            problems[group].append((one.name, f"the scsi fence of {node} does not list {disk}; add it to fence.{node}"))
     if not pools:
         return problems
     try:
         listed = zpool.importable(host.run)
     except SundogError as error:
         for group, one, pool in pools:
-            problems[group].append((one.name, f"it is not known on which disks pool {pool} is: {error}"))
+            problems[group].append((one.name, f"cannot determine the disks of pool {pool}: {error}"))
         return problems
     for group, one, pool in pools:
         disks = scsi.unnamed(cluster, node, listed[pool].disks if pool in listed else ())
@@ -370,8 +380,8 @@ def _unguarded(host: Host, cluster: Cluster, node: str, groups: Sequence[Group])
             problems[group].append(
                 (
                     one.name,
-                    f"pool {pool} is on {', '.join(disks)}, which the fence of "
-                    f"{node} by scsi does not name; add it to fence.{node}",
+                    f"pool {pool} is on {', '.join(disks)}, which the scsi fence of {node} does not list; add it to "
+                    f"fence.{node}",
                 )
             )
     return problems

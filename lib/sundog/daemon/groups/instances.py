@@ -1,4 +1,4 @@
-"""The SMF instances of one group on this host as svcs showed them last, and what that alone tells. Pure."""
+"""The last polled states of one group's SMF instances, and the facts that follow from those states alone. Pure."""
 
 from typing import Mapping, Optional
 
@@ -8,12 +8,12 @@ from sundog.daemon.groups.findings import DISABLED, MAINTENANCE, OFFLINE, ONLINE
 
 
 class Instances:
-    """Instants are seconds of the clock that `look` is given."""
+    """The instances of one group. Times are seconds on the clock that `look` is given."""
 
     def __init__(self, group: Group) -> None:
-        self.stretch = 1.0  # of time limits, as the operator wants it now
+        self.stretch = 1.0  # the current timeout multiplier
         self.states: dict[str, Seen] = {}
-        self.enabling: set[str] = set()  # we have enabled them, and svcs has not shown it yet
+        self.enabling: set[str] = set()  # enabled by the coordinator, but svcs does not show that yet
         self._name(group)
         self._measure_anew()
 
@@ -23,8 +23,8 @@ class Instances:
         self._fmris = (*self.names, group.instance)
 
     def _measure_anew(self) -> None:
-        """Something was ordered: how long anything has moved, or stood still, counts from now on."""
-        self._stretched = self.stretch  # a method keeps the limit that it began with
+        """Restart the timers of transitions and of inactivity, because a new order was given."""
+        self._stretched = self.stretch  # a method keeps the timeout that it began with
         self.still_since: Optional[float] = None
         self._moving_since: dict[str, float] = {}
 
@@ -33,9 +33,12 @@ class Instances:
         self.enabling = {fmri for fmri in self.enabling if fmri in self.states and not self.states[fmri].is_enabled}
         self._stretched = max(self._stretched, self.stretch)
         self._moving_since = {
-            fmri: self._moving_since.get(fmri, now) for fmri, seen in self.states.items() if seen.moving
+            fmri: self._moving_since.get(fmri, now) for fmri, status in self.states.items() if status.moving
         }
-        self.still_since = None if self._moving_since else now if self.still_since is None else self.still_since
+        if self._moving_since:
+            self.still_since = None
+        elif self.still_since is None:
+            self.still_since = now
 
     def _mine(self, states: States) -> dict[str, Seen]:
         return {fmri: states.get(fmri, Seen(DISABLED, False)) for fmri in self._fmris}
@@ -44,32 +47,34 @@ class Instances:
         return self.still_since is not None and now - self.still_since >= after_s
 
     def in_maintenance(self) -> list[str]:
-        return [fmri for fmri, seen in self.states.items() if seen == Seen(MAINTENANCE, False)]
+        return [fmri for fmri, status in self.states.items() if status == Seen(MAINTENANCE, False)]
 
     def reason(self, fmri: str, errors: Mapping[str, str]) -> str:
-        said = errors.get(fmri)
+        error = errors.get(fmri)
         name = self.names.get(fmri, "the group instance")
-        return f"{name}: {said}" if said else f"{name} is in maintenance (svcs -x {fmri})"
+        return f"{name}: {error}" if error else f"{name} is in maintenance (svcs -x {fmri})"
 
     def others(self, state: str) -> str:
-        """Those that are not there yet."""
+        """Describe the instances that are not in `state`."""
         return ", ".join(
-            f"{self.names.get(fmri, 'the group')} {seen.state}"
-            for fmri, seen in self.states.items()
-            if seen.state != state
+            f"{self.names.get(fmri, 'the group')} {status.state}"
+            for fmri, status in self.states.items()
+            if status.state != state
         )
 
     def overdue(self, now: float) -> str:
-        """Which stop method runs for longer than any good one; empty: none."""
+        """Describe a stop method that has run longer than any normal stop, or return ""."""
         for one in self.group.resources:
             fmri = one.instance(self.group.name)
             limit_s = doing.stop_within_s(one) * self._stretched
             if self.states[fmri] == Seen(ONLINE, True) and now - self._moving_since[fmri] >= limit_s:
-                return f"{one.name}: {doing.stopping(one)}, and has not done so for {limit_s:g} s"
+                return f"{one.name}: {doing.stopping(one)}, and has not finished after {limit_s:g} s"
         return ""
 
     def killed_at(self, resource: str) -> Optional[float]:
-        """When SMF ends what the stop of a resource has left running; None: it does not stop now."""
+        """Return when SMF will kill the processes that the resource's stop leaves running, or None if it is not
+        stopping.
+        """
         one = next(one for one in self.group.resources if one.name == resource)
         since = self._moving_since.get(one.instance(self.group.name))
         return None if since is None else since + doing.killed_after_s(one) * self._stretched
@@ -78,7 +83,7 @@ class Instances:
         return resource in self.names.values()
 
     def resource_states(self) -> dict[str, str]:
-        """Resource -> state as svcs prints it, `*` included."""
+        """Return the state of each resource as svcs prints it, including any `*`."""
         return {
             name: self.states[fmri].state + ("*" if self.states[fmri].moving else "")
             for fmri, name in self.names.items()
@@ -86,10 +91,10 @@ class Instances:
         }
 
     def waits_for(self) -> str:
-        """What SMF does with it at present, for the operator; empty: nothing."""
+        """Describe the starts and stops that SMF is running for the group, or return ""."""
         resources = {one.instance(self.group.name): one for one in self.group.resources}
         return ", ".join(
-            (doing.starting if seen.state == OFFLINE else doing.stopping)(resources[fmri])
-            for fmri, seen in self.states.items()
-            if seen.moving and fmri in resources
+            (doing.starting if status.state == OFFLINE else doing.stopping)(resources[fmri])
+            for fmri, status in self.states.items()
+            if status.moving and fmri in resources
         )

@@ -1,4 +1,4 @@
-"""What may be here of a group though SMF shows it disabled, and why: that is stopped directly. Pure."""
+"""Resources that may still be active although SMF shows them disabled, and that therefore need a direct stop. Pure."""
 
 from typing import Mapping
 
@@ -7,29 +7,32 @@ from sundog.daemon.groups.findings import DISABLED, OFFLINE, Seen, Sweep, needin
 from sundog.resource import trait
 from sundog.solaris.smf import UNFINISHED
 
-UNHEARD = "no start of it is known of"
-BEGUN = "its start has begun, and nothing more was heard"
-LEFT = "its stop, or its start, has failed"
-KILLED = "it did not end when it was told to"
+UNHEARD = "no start of it is known"
+BEGUN = "its start has begun, but has reported no outcome"
+LEFT = "its start or stop has failed"
+KILLED = "it did not exit on SIGTERM"
 
 
-def known_of(seen: Seen) -> str:
-    """What was not seen online, and nobody has reported of. What is neither off nor waiting has been run."""
-    if seen.state in (DISABLED, OFFLINE, *UNFINISHED):
-        return BEGUN if seen.moving else UNHEARD
+def known_of(status: Seen) -> str:
+    """Return why an instance that is not online, and has reported no outcome, may have left something behind.
+
+    An instance that is neither disabled nor waiting has run a method.
+    """
+    if status.state in (DISABLED, OFFLINE, *UNFINISHED):
+        return BEGUN if status.moving else UNHEARD
     return LEFT
 
 
 def commands_of(group: Group) -> list[Resource]:
-    """Those whose processes SMF itself ends, where there is no stop command."""
+    """Return the resources whose processes SMF itself kills if they have no stop command."""
     return [one for one in group.resources if trait(one.type, "IN_CONTRACT")]
 
 
 def sweep(group: Group, epoch: int, left: Mapping[str, str]) -> Sweep:
-    """The direct stops of these resources, each with its reason; each before what it needs."""
+    """Return the direct stop of the resources in `left`, which gives the reason for each. Dependents come first."""
     commands = [one.name for one in commands_of(group) if one.name in left]
-    moored = {name for one in group.resources if trait(one.type, "CARRIES") for name in needing(group, one.name)}
-    # The stop command of a one-shot may fail because its failed start has done nothing.
+    on_storage = {name for one in group.resources if trait(one.type, "CARRIES") for name in needing(group, one.name)}
+    # The stop command of a one-shot may fail because its failed start did nothing.
     oneshots = {one.name for one in commands_of(group) if getattr(one.params, "oneshot", None) == "true"}
     tried = (UNHEARD, LEFT, KILLED)
     return Sweep(
@@ -39,5 +42,5 @@ def sweep(group: Group, epoch: int, left: Mapping[str, str]) -> Sweep:
         unheard=tuple(
             name for name in commands if left[name] == UNHEARD or name in oneshots and left[name] not in tried
         ),
-        stranded=tuple(name for name in commands if left[name] not in tried and name in moored),
+        stranded=tuple(name for name in commands if left[name] not in tried and name in on_storage),
     )

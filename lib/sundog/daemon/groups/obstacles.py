@@ -1,4 +1,7 @@
-"""What keeps a group from stopping on this host, asked of its types and of SMF's contracts. All calls block."""
+"""Finds the processes and conditions that block the stop of a group, from its types and SMF's contracts.
+
+All calls block.
+"""
 
 from typing import Any, Mapping, Sequence
 
@@ -10,63 +13,75 @@ from sundog.solaris.contract import contracts
 from sundog.solaris.host import Host
 from sundog.solaris.storage import users
 
-ANSWER_S = 10.0  # of a command that tells of a pool: all wait while one of them hangs
+ANSWER_S = 10.0  # timeout of a pool query: while one pool hangs, all queries wait
 _OURS = "svc:/system/sundog/resource/"
-_MOST = 5  # processes that are named; the others are counted
+_MOST = 5  # processes listed by name; the rest are counted
 
 
 def holders(host: Host, group: Group, name: str) -> list[str]:
-    """Who would hold up the stop of a resource, as its type tells. Raises SundogError."""
-    one = next(one for one in group.resources if one.name == name)
-    return list(_asked(host, one, "holders") or ())
+    """Return the processes that would block the stop of a resource, according to its type. Raises SundogError."""
+    resource = next(resource for resource in group.resources if resource.name == name)
+    return list(_asked(host, resource, "holders") or ())
 
 
-def _asked(host: Host, one: Resource, question: str) -> Any:
-    """None of a type without that function. Raises SundogError, also for a defect: the stop must go on."""
-    ask = hook(one.type, question)
+def _asked(host: Host, resource: Resource, hook_name: str) -> Any:
+    """Call a hook of the resource's type, or return None if the type has no such hook.
+
+    Raises SundogError, also for a defect in the type, so that the stop can continue.
+    """
+    function = hook(resource.type, hook_name)
     try:
-        return None if ask is None else ask(host, one.params)
+        return None if function is None else function(host, resource.params)
     except SundogError:
         raise
     except Exception as error:
-        raise defect(one.type, error) from error
+        raise defect(resource.type, error) from error
 
 
 def has_link_down(host: Host, resources: Sequence[Resource]) -> bool:
-    """Is one of them on a link that is down, which its preflight lets pass? Raises SundogError."""
-    return any(_asked(host, one, "links_down") for one in resources)
-
-
-def lost(host: Host, group: Group) -> str:
-    """What of the group only a reset of this host ends, as a pool that is lost: neither it nor what is on it can stop.
+    """Return whether any of the resources is on a datalink that is down, which preflight accepts.
 
     Raises SundogError.
     """
-    hasty = Host(lambda argv, *, timeout_s, **more: host.run(argv, timeout_s=min(timeout_s, ANSWER_S), **more))
-    for one in group.resources:
-        why = _asked(hasty, one, "lost")
-        if why:
-            return f"{one.name}: {why}"
+    return any(_asked(host, resource, "links_down") for resource in resources)
+
+
+def lost(host: Host, group: Group) -> str:
+    """Describe a resource that only a host reset can release, such as a lost pool, or return "".
+
+    Neither that resource nor its dependents can stop. Raises SundogError.
+    """
+    limited_host = Host(lambda argv, *, timeout_s, **more: host.run(argv, timeout_s=min(timeout_s, ANSWER_S), **more))
+    for resource in group.resources:
+        reason = _asked(limited_host, resource, "lost")
+        if reason:
+            return f"{resource.name}: {reason}"
     return ""
 
 
 def lingering(host: Host, group: Group) -> dict[str, str]:
-    """The processes of the group's commands that run yet, without the stop methods themselves. Raises SundogError."""
-    begun = [one for one in contracts(host.run) if not one.zone and one.method != "stop"]
+    """Return, by resource, the processes that still run, excluding the stop methods themselves. Raises SundogError."""
+    running = [resource for resource in contracts(host.run) if not resource.zone and resource.method != "stop"]
     pids = {
-        one.name: [pid for contract in begun if contract.fmri == one.instance(group.name) for pid in contract.members]
-        for one in group.resources
-        if trait(one.type, "IN_CONTRACT")
+        resource.name: [
+            pid for contract in running if contract.fmri == resource.instance(group.name) for pid in contract.members
+        ]
+        for resource in group.resources
+        if trait(resource.type, "IN_CONTRACT")
     }
     if not any(pids.values()):
         return {}
-    # Every group asks ps the same, so those that stop at the same time share its answer.
-    words = users.names(host.run, [pid for one in begun if one.fmri.startswith(_OURS) for pid in one.members[:_MOST]])
-    return {name: named(words, those) for name, those in pids.items() if those}
+    # Every group runs the same ps command, so that groups which stop together share its output.
+    commands = users.names(
+        host.run, [pid for resource in running if resource.fmri.startswith(_OURS) for pid in resource.members[:_MOST]]
+    )
+    return {name: named(commands, members) for name, members in pids.items() if members}
 
 
-def named(words: Mapping[int, str], pids: Sequence[int]) -> str:
-    """ "process 312 (postgres)", "processes 312 (postgres), 313 (postgres)"; by their numbers where ps fails."""
-    names = [f"{pid} ({words[pid]})" if pid in words else str(pid) for pid in pids[:_MOST]]
+def named(commands: Mapping[int, str], pids: Sequence[int]) -> str:
+    """Return text such as "processes 312 (postgres), 313 (postgres)". A process that ps did not name shows
+    only its ID.
+    """
+    names = [f"{pid} ({commands[pid]})" if pid in commands else str(pid) for pid in pids[:_MOST]]
     more = f" and {len(pids) - _MOST} more" if len(pids) > _MOST else ""
     return f"process{'es' if len(pids) > 1 else ''} {', '.join(names)}{more}"

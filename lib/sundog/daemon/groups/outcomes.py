@@ -1,4 +1,4 @@
-"""What the methods of one group have reported on this host, and what they may have left behind. Pure."""
+"""The outcomes that one group's methods have reported on this host, and their possible leftovers. Pure."""
 
 from typing import Iterable, Mapping
 
@@ -6,17 +6,18 @@ from sundog.daemon.groups.leftovers import LEFT
 
 
 class Outcomes:
-    """Everything is by FMRI."""
+    """The permits, refusals and errors of a group's methods, all by FMRI."""
 
     def __init__(self, fmris: Iterable[str]) -> None:
-        # Instances whose start has had a permit, with no good stop since; perhaps from an earlier run of the daemon.
+        # Instances that had a start permit, possibly from an earlier run of the daemon, and have not stopped cleanly
+        # since.
         self.permitted: set[str] = set(fmris)
-        self.refusals: dict[str, str] = {}  # of starts without a permit, which have left nothing
+        self.refusals: dict[str, str] = {}  # starts without a permit, which have left nothing behind
         self.start_errors: dict[str, str] = {}
         self.stop_errors: dict[str, str] = {}
 
     def begin(self, left: Mapping[str, str]) -> None:
-        """A new order forgets all errors except `left`."""
+        """Forget all errors except `left`, because a new order begins."""
         self.start_errors = dict(left)
         self.stop_errors = {}
 
@@ -45,5 +46,8 @@ class Outcomes:
         return {**self.refusals, **self.start_errors}
 
     def left(self) -> dict[str, str]:
-        """What may be here though it is disabled, and why: what a start method said, or a reason of leftovers.py."""
+        """Return the instances that may be active although disabled.
+
+        Each value is the start method's error, or a reason from daemon/groups/leftovers.py.
+        """
         return {**self.start_errors, **dict.fromkeys(self.stop_errors, LEFT)}

@@ -1,6 +1,7 @@
-"""Stops the resources of running groups that a new configuration changes or removes, before this host takes it.
+"""Stops the running resources that a new configuration changes or removes, before this node activates that
+configuration.
 
-They are stopped by their old SMF instances. Execution.reconfigure starts them again by the new ones.
+The resources are stopped through their old SMF instances. `Execution.reconfigure` starts them through the new ones.
 """
 
 import asyncio
@@ -14,7 +15,7 @@ _POLL_S = 0.02
 
 
 class StopFailed(ConfigProblem):
-    """A resource that changes does not stop. Its group runs on by the previous configuration."""
+    """A changed resource did not stop. Its group keeps running with the previous configuration."""
 
     def __init__(self, group: str, reason: str) -> None:
         super().__init__(
@@ -30,9 +31,9 @@ class Pauses:
         self._failure: Optional[tuple[int, StopFailed]] = None  # with the configuration's version
 
     async def stop(self, version: int, resources: Mapping[str, Sequence[str]]) -> None:
-        """Return when each group has these resources stopped, or has left this host. Raises StopFailed.
+        """Wait until each group has stopped these resources or has left this node. Raises StopFailed.
 
-        A stop that has failed is not repeated for the same version: each attempt interrupts the dependents.
+        A failed stop is not repeated for the same version, because each attempt interrupts the dependents.
         """
         if self._failure is not None and self._failure[0] == version and self._failure[1].group in resources:
             raise self._failure[1]
@@ -45,7 +46,7 @@ class Pauses:
                 raise self._failure[1]
 
     async def _stop(self, group: str, names: Sequence[str]) -> str:
-        """Why they do not stop; empty when they have."""
+        """Stop these resources of one group. Return the reason if that fails, otherwise ""."""
         track = self._execution.tracks[group]
         await self._settled(group)
         while track.phase in (ACTIVE, PAUSED) and not track.has_paused(names):
@@ -60,6 +61,9 @@ class Pauses:
             await asyncio.sleep(_POLL_S)
 
     async def stops_ended(self, groups: Collection[str]) -> None:
-        """A paused group that began to stop as a whole finishes that by the configuration that started it."""
+        """Wait for the paused groups that began a full stop.
+
+        They must finish it with the configuration that started them.
+        """
         while any(self._execution.tracks[name].phase not in (PAUSED, IDLE) for name in groups):
             await asyncio.sleep(_POLL_S)

@@ -21,9 +21,9 @@ from sundog.resource.parts.poolsurvey import PoolSurveyor, Survey, survey_pools
 from sundog.solaris.run import Run
 
 CHECK_EACH_S = 1.0
-#: A method waits 15 s for its answer.
+#: A method waits 15 s for its reply.
 RECORDED_WITHIN_S = 10.0
-#: Checks that fail for so long become a warning.
+#: Checks that keep failing for this long cause a warning.
 _BLIND_S = 30.0
 _POLL_S = 0.02
 
@@ -46,7 +46,10 @@ class WatchedPool:
 
 
 class PoolWatch:
-    """`run` is None where there is no ZFS to ask."""
+    """Checks the devices of the imported pools, and submits the results to the core.
+
+    `run` is None on a host without ZFS.
+    """
 
     def __init__(
         self,
@@ -54,15 +57,15 @@ class PoolWatch:
         run: Optional[Run],
         execution: Execution,
         ledger: Callable[[], Ledger],
-        happen: Callable[[Event], None],
-        tell: Callable[..., None],
+        submit: Callable[[Event], None],
+        log: Callable[..., None],
     ) -> None:
         self._loop = loop
         self.run = run
         self._execution = execution
         self._ledger = ledger
-        self._happen = happen
-        self._tell = tell
+        self._happen = submit
+        self._tell = log
         self._pools: dict[str, WatchedPool] = {}  # by FMRI
         self._turn = asyncio.Lock()  # an older result must not overtake a newer one
         self._checked_at = loop.time()
@@ -99,20 +102,23 @@ class PoolWatch:
         )
 
     def _imported(self, forced: Collection[str]) -> Iterator[tuple[str, str, str]]:
-        """FMRI, group and name of each pool whose start has succeeded. One that a start refuses is not recorded."""
+        """Yield the FMRI, group and name of each pool that has started.
+
+        A pool that its start refuses is not recorded.
+        """
         for group in self._execution.active():
             track = self._execution.tracks[group]
             for resource in track.group.resources:
                 fmri = resource.instance(group)
                 if fmri in forced or fmri in track.states and track.states[fmri].state == ONLINE:
                     yield from (
-                        (fmri, group, thing.removeprefix("pool "))
-                        for thing in resource.holds
-                        if thing.startswith("pool ")
+                        (fmri, group, exclusive_name.removeprefix("pool "))
+                        for exclusive_name in resource.holds
+                        if exclusive_name.startswith("pool ")
                     )
 
     async def _check(self, forced: Collection[str] = ()) -> dict[str, WatchedPool]:
-        """Return the pools that were checked, by FMRI."""
+        """Check the pools, and return them by FMRI."""
         async with self._turn:
             if self.run is not None and self._ledger().format >= formats.THIRD:
                 self._follow_imports(self.run, forced)
@@ -144,25 +150,25 @@ class PoolWatch:
             self._pools[fmri] = pool
 
     def _failed(self, error: SundogError, forced: Collection[str]) -> None:
-        is_blind = self._loop.time() >= self._checked_at + _BLIND_S
+        is_overdue = self._loop.time() >= self._checked_at + _BLIND_S
         for pool in self._pools.values():
-            if pool.surveyor.current and (is_blind or pool.name in forced):
+            if pool.surveyor.current and (is_overdue or pool.name in forced):
                 self._warn(pool, error.what)
 
     def _take(self, pool: WatchedPool, survey: Survey) -> None:
         pool.stale, pool.stale_since = survey.stale, (pool.stale_since or int(time.time())) if survey.stale else 0
-        found = PoolDevices(survey.current, pool.stale_since)
+        devices = PoolDevices(survey.current, pool.stale_since)
         if not survey.current:
-            self._warn(pool, "no label of its devices can be read")
-        elif pool.thing in self._entry(pool.group).devices or mirrors.has_room(self._ledger(), found):
-            pool.found = found
+            self._warn(pool, "none of its device labels can be read")
+        elif pool.thing in self._entry(pool.group).devices or mirrors.has_room(self._ledger(), devices):
+            pool.found = devices
             pool.is_warned = False
-            self._happen(DevicesChecked(pool.group, pool.epoch, pool.thing, found))
+            self._happen(DevicesChecked(pool.group, pool.epoch, pool.thing, devices))
         else:
             self._warn(pool, f"the ledger has room for only {mirrors.most_devices(self._ledger())} devices")
 
     def _report(self, pool: WatchedPool) -> None:
-        """Repeat a result until the ledger has it. Only then the journal may say that it is recorded."""
+        """Resubmit a result until the ledger has it. Only then may the journal report it as recorded."""
         if pool.found is None:
             return
         if self._is_pending(pool):

@@ -1,6 +1,7 @@
-"""Checks this host again for each group that has failed here, so that the leader learns the cause and when it is gone.
+"""Rechecks this host for each group that has failed here, so that the leader learns the cause and when it is fixed.
 
-The first check follows the group's stop at once. More follow while they can change anything (core/lead/repairs.py).
+The first check runs as soon as the group has stopped. More follow while their result can change anything
+(core/lead/repairs.py).
 """
 
 import asyncio
@@ -18,14 +19,18 @@ from sundog.errors import SundogError
 
 EACH_S = 10.0
 _LOOK_S = 0.25
-#: A check that reads all disks may take long: the pause after it is at least this many times as long.
+#: A check that reads all disks may be slow, so the pause after a check is at least this multiple of its duration.
 _REST = 3.0
 
 Failing = Callable[[Cluster, Mapping[str, Sequence[Resource]], Mapping[str, Mapping[str, str]]], set[str]]
 
 
 class Rechecks:
-    """`failing` blocks, and gives the groups whose preflight fails. `passes` hears of those that begin to pass."""
+    """Runs the rechecks.
+
+    `failing` blocks, and returns the groups whose preflight fails. `passes` is called with the groups that have begun
+    to pass.
+    """
 
     def __init__(
         self,
@@ -35,7 +40,7 @@ class Rechecks:
         ledger: Callable[[], Ledger],
         failing: Failing,
         bad_monitors: Callable[[], tuple[str, ...]],
-        happen: Callable[[Event], None],
+        submit: Callable[[Event], None],
         passes: Callable[[set[str]], None],
     ) -> None:
         self._loop = loop
@@ -44,13 +49,13 @@ class Rechecks:
         self._ledger = ledger
         self._failing = failing
         self._bad_monitors = bad_monitors
-        self._happen = happen
+        self._happen = submit
         self._passes = passes
         self._results: dict[str, Recheck] = {}
         self._next_at = 0.0
 
     def check_soon(self) -> None:
-        """Something has changed on this host."""
+        """Check at the next opportunity, because something has changed on this host."""
         self._next_at = 0.0
 
     async def run(self) -> None:
@@ -66,7 +71,7 @@ class Rechecks:
             if due and self._loop.time() >= self._next_at:
                 began_at = self._loop.time()
                 self._next_at = float("inf")
-                with contextlib.suppress(SundogError):  # no result is no evidence
+                with contextlib.suppress(SundogError):  # a missing result is not evidence
                     await self._check(due)
                 now = self._loop.time()
                 self._next_at = min(self._next_at, now + max(EACH_S, _REST * (now - began_at)))
@@ -76,14 +81,14 @@ class Rechecks:
         cluster = self._cluster()
         entries = self._ledger().groups
         bad_monitors = self._bad_monitors()
-        asked = {
+        resources = {
             name: rechecks.covered(cluster.groups[name], failure.resource)
             for name, failure in due.items()
             if name in cluster.groups
         }
-        known = {name: mirrors.known(entries[name]) for name in asked}
-        failing = await in_thread(self._loop, partial(self._failing, cluster, asked, known))
+        identities = {name: mirrors.known(entries[name]) for name in resources}
+        failing = await in_thread(self._loop, partial(self._failing, cluster, resources, identities))
         before = self._results
-        self._results = {name: Recheck(due[name].epoch, name not in failing, bad_monitors) for name in asked}
+        self._results = {name: Recheck(due[name].epoch, name not in failing, bad_monitors) for name in resources}
         self._happen(Rechecked(self._results))
         self._passes({name for name, one in self._results.items() if one.passed and one != before.get(name)})

@@ -1,6 +1,6 @@
-"""Which starts of a group's resources SMF makes by itself, and which resources are kept stopped. Pure.
+"""Tracks which resource starts are SMF's own restarts, and which resources are kept stopped. Pure.
 
-Everything is by the name of the resource.
+Resources are identified by name.
 """
 
 from typing import AbstractSet, Iterable
@@ -8,24 +8,25 @@ from typing import AbstractSet, Iterable
 from sundog.config.model import Group
 from sundog.daemon.groups.findings import needing
 
-#: Why a resource is kept stopped, as the journal and the status give it.
+#: The reasons why a resource is kept stopped, as shown in the journal and the status.
 HAS_STOPPED = "it has stopped"
 RESTARTS_USED_UP = "it has stopped again, and its restarts are used up (recovery.restarts)"
 
 
 class Starts:
     def __init__(self) -> None:
-        self.suspended: AbstractSet[str] = frozenset()  # by the ledger, while the group is online on this node
-        self.withheld: dict[str, str] = {}  # SMF was refused its restart: why
-        self._started: set[str] = set()  # since the coordinator last enabled them
-        self._following: set[str] = set()  # SMF restarts these because something that they need restarts
+        # according to the ledger, while the group is online on this node
+        self.suspended: AbstractSet[str] = frozenset()
+        self.withheld: dict[str, str] = {}  # resources that SMF may not restart, with the reason
+        self._started: set[str] = set()  # started since the coordinator last enabled them
+        self._following: set[str] = set()  # SMF restarts these because one of their dependencies restarts
 
     def ordered(self, names: Iterable[str]) -> None:
-        """The coordinator enables these resources, which were disabled."""
+        """Record that the coordinator enables these resources, which were disabled."""
         self._started.difference_update(names)
 
     def begins(self, group: Group, name: str) -> None:
-        """A start method has its permit."""
+        """Record that a start method has been granted its permit."""
         self.withheld.pop(name, None)
         self._following = (self._following | needing(group, name)) & self._started - {name}
 
@@ -33,14 +34,16 @@ class Starts:
         self._started.update(names)
 
     def is_own_restart(self, name: str) -> bool:
-        """Would a start be neither the coordinator's order nor the consequence of another start?"""
+        """Return whether a start would be SMF's own restart: not ordered by the coordinator, and not caused by another
+        start.
+        """
         return name in self._started and name not in self._following
 
-    def withhold(self, name: str, why: str) -> None:
-        self.withheld[name] = why
+    def withhold(self, name: str, reason: str) -> None:
+        self.withheld[name] = reason
         self._following.discard(name)
 
     def release(self, names: Iterable[str]) -> None:
-        """The coordinator restarts these resources. One that is suspended stays stopped."""
+        """Allow these resources to start, because the coordinator restarts them. Suspended resources stay stopped."""
         for name in set(names) - self.suspended:
             self.withheld.pop(name, None)

@@ -1,4 +1,4 @@
-"""Runs the operator's own script before each step that is taken against an ill resource (`recovery: script`)."""
+"""Runs the operator's script (`recovery.script`) before each recovery action."""
 
 import asyncio
 from functools import partial
@@ -25,7 +25,7 @@ Tell = Callable[..., None]
 
 
 class Step(NamedTuple):
-    """A step against an ill resource, for a script that is to hear of it first."""
+    """A recovery action, and the script to run before it."""
 
     name: str
     group: str
@@ -39,7 +39,7 @@ def restart(group: Group, order: Restart) -> Optional[Step]:
 
 
 def stop(group: Group, cause: Cause) -> Optional[Step]:
-    """The step that a stop of the group is, if it is one."""
+    """Return the script call for a stop of the group, or None if the stop is not a recovery action or has no script."""
     if cause.code not in _STOPS:
         return None
     reason = sentence(cause.recoded(codes.RESOURCE_FAILED))
@@ -51,27 +51,27 @@ def _heard(name: str, group: Group, resource: str, monitor: str, reason: str) ->
     return Step(name, group.name, resource, reason, script) if script else None
 
 
-async def before(loop: asyncio.AbstractEventLoop, tell: Tell, step: Optional[Step]) -> None:
-    """Returns when the script has ended, or its time is over. That it has failed is told, and changes nothing."""
+async def before(loop: asyncio.AbstractEventLoop, log: Tell, step: Optional[Step]) -> None:
+    """Run the script until it exits or times out. A failure is logged, and does not affect the recovery action."""
     if step is None:
         return
-    about = {"STEP": step.name, "GROUP": step.group, "RESOURCE": step.resource, "REASON": step.reason}
-    argv = [ENV, *(f"SUNDOG_{name}={value}" for name, value in about.items()), step.script]
+    variables = {"STEP": step.name, "GROUP": step.group, "RESOURCE": step.resource, "REASON": step.reason}
+    argv = [ENV, *(f"SUNDOG_{name}={value}" for name, value in variables.items()), step.script]
     try:
-        wrong = _trouble(await in_thread(loop, partial(run, argv, timeout_s=WITHIN_S)))
+        failure = _trouble(await in_thread(loop, partial(run, argv, timeout_s=WITHIN_S)))
     except SundogError as error:
-        wrong = str(error)
-    if wrong:
-        tell(
+        failure = str(error)
+    if failure:
+        log(
             "SCRIPT-FAILED",
             "warning",
-            f"{step.script}, before the step '{step.name}' of {step.resource}: {wrong}",
+            f"{step.script} failed before the recovery action '{step.name}' of {step.resource}: {failure}",
             group=step.group,
         )
 
 
-def _trouble(done: Done) -> str:
-    if done.ok:
+def _trouble(result: Done) -> str:
+    if result.ok:
         return ""
-    said = f" (output: {done.last_line})" if done.last_line else ""
-    return f"did not end within {WITHIN_S:g} s{said}" if done.timed_out else f"status {done.rc}{said}"
+    output = f" (output: {result.last_line})" if result.last_line else ""
+    return f"timed out after {WITHIN_S:g} s{output}" if result.timed_out else f"status {result.rc}{output}"

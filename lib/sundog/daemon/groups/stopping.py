@@ -1,12 +1,13 @@
-"""One stop of a group's instances: which to disable next, and whether it is done or has failed. Pure.
+"""One stop of a group's instances: decides which to disable next, and whether the stop has finished or failed. Pure.
 
-The stop goes in layers. An instance is disabled only when every resource that needs it is seen disabled, is in no
-transition, and has nothing left of a failed start. svc.startd cannot be left to keep that order: a disable waits only
-for dependents that are online already, so it would export a pool under a start method that still runs, and an enable
-does not call off a disable that waits. With layers, nothing below a resource that does not stop has been touched.
+The stop proceeds in layers. An instance is disabled only when each of its dependents is seen disabled, is not in
+transition, and has no leftovers of a failed start. svc.startd cannot be trusted with that order. A disable waits only
+for dependents that are already online, so it would export a pool under a start method that is still running. Also, an
+enable does not cancel a disable that is waiting. With layers, the dependencies of a resource that fails to stop are
+untouched.
 
-A dependent that is merely offline does not count as down: svc.startd may start it between a look and the next order.
-The group's own instance holds nothing, and goes with the first layer.
+A dependent that is only offline does not count as down, because svc.startd may start it between a poll and the next
+order. The group's own instance holds no resource, and is part of the first layer.
 """
 
 from typing import NamedTuple, Optional, Union
@@ -16,19 +17,19 @@ from sundog.daemon.groups.instances import Instances
 from sundog.daemon.groups.leftovers import BEGUN, KILLED, UNHEARD, commands_of
 from sundog.daemon.groups.outcomes import Outcomes
 
-#: Nothing moves and the group is not where it should be: after this long it is called stuck.
+#: A group counts as stuck if it is not in its target state and no method has run for this long.
 STUCK_S = 5.0
-#: So many times a stop is ordered again before SMF counts as one that does not carry it out.
+#: A stop is ordered again this many times before SMF counts as unable to carry it out.
 MOST_REMINDERS = 12
-#: A maintenance seen while stopping, when no stop method said that it failed, may be older than the disable:
-#: svc.startd gets this long to leave it.
+#: An instance in maintenance whose stop method reported no failure may have entered that state before the disable.
+#: svc.startd gets this long to take it out of maintenance.
 SETTLE_S = 1.0
-#: How long svcadm, or a command, that cannot be run is tried again before the group counts as one that does not stop.
+#: If svcadm or a stop command cannot be run, it is retried for this long before the stop counts as failed.
 REFUSED_S = 30.0
 
 
 class Ended(NamedTuple):
-    """`final`: nothing can be started here again."""
+    """The result of a stop. `final` means that the group cannot be started here again."""
 
     ok: bool
     reason: str = ""
@@ -36,13 +37,13 @@ class Ended(NamedTuple):
 
 
 class Leftovers(NamedTuple):
-    """These instances are disabled, and must be stopped directly before the stop goes on."""
+    """These instances are disabled, but must be stopped directly before the stop continues."""
 
     fmris: tuple[str, ...]
 
 
 class Stopping:
-    """Made anew for each order. `scope`: the instances that are to go down, with all resources that need them."""
+    """The state of one stop order. `scope` lists the instances to stop, including all their dependents."""
 
     def __init__(self, instances: Instances, outcomes: Outcomes, scope: tuple[str, ...]) -> None:
         self._instances = instances
@@ -51,33 +52,36 @@ class Stopping:
         group = instances.group
         self._dependents: dict[str, list[str]] = {fmri: [] for fmri in scope}
         fmri_of = {name: fmri for fmri, name in instances.names.items()}
-        for one in group.resources:
-            for name in one.needs:
+        for resource in group.resources:
+            for name in resource.needs:
                 if fmri_of[name] in self._dependents:
-                    self._dependents[fmri_of[name]].append(fmri_of[one.name])
+                    self._dependents[fmri_of[name]].append(fmri_of[resource.name])
         self._top_down = [
             fmri for fmri in (group.instance, *map(fmri_of.__getitem__, stop_order(group))) if fmri in self._dependents
         ]
-        self.ordered: set[str] = set()  # given to svcadm disable
-        self._cleared: set[str] = set()  # given to it once more, to leave an older maintenance
+        self.ordered: set[str] = set()  # passed to svcadm disable
+        self._cleared: set[str] = set()  # disabled a second time, to leave an older maintenance state
         self._maintenance_since: Optional[float] = None
-        self._refused_since: Optional[float] = None  # when svcadm failed first
+        self._refused_since: Optional[float] = None  # when svcadm first failed
         self._order_again = False
         self._reminders = 0
 
     def first_layer(self) -> tuple[str, ...]:
-        """What no resource needs. The states are not consulted, as they may be a second old."""
+        """Return the instances without dependents. The polled states are not used, because they may be a second old."""
         return self._order([fmri for fmri in self._scope if not self._dependents[fmri]]).fmris
 
     def refused(self, now: float) -> bool:
-        """svcadm has failed. True: it has done so for too long; otherwise the next look orders the stop again."""
-        # The failure says nothing of the group: svc.configd may be away, or the process table full.
+        """Record a failure of svcadm, and return whether it has failed for too long.
+
+        If not, the next poll repeats the order.
+        """
+        # The failure says nothing about the group: svc.configd may be down, or the process table may be full.
         self._refused_since = now if self._refused_since is None else self._refused_since
         self._order_again = True
         return now >= self._refused_since + REFUSED_S
 
     def look(self, now: float) -> Union[Ended, Disable, Leftovers, None]:
-        """None: the stop goes on by itself."""
+        """Return the next step or the result of the stop, or None if there is nothing to do but wait."""
         instances = self._instances
         self._note_starts()
         maintenance = [fmri for fmri in instances.in_maintenance() if fmri in self._scope]
@@ -85,11 +89,11 @@ class Stopping:
         if failing:
             return Ended(False, instances.reason(failing[0], self._outcomes.stop_errors))
         left = self._outcomes.left()
-        exposed = self._exposed(set(left))
-        due = [fmri for fmri in exposed if fmri not in self.ordered and not self._is_down(fmri)]
+        stoppable = self._exposed(set(left))
+        due = [fmri for fmri in stoppable if fmri not in self.ordered and not self._is_down(fmri)]
         if due:
             return self._order(due)
-        if any(fmri in left and fmri in instances.names and self._is_down(fmri) for fmri in exposed):
+        if any(fmri in left and fmri in instances.names and self._is_down(fmri) for fmri in stoppable):
             return Leftovers(
                 tuple(
                     fmri
@@ -99,29 +103,32 @@ class Stopping:
             )
         if all(map(self._is_down, self._scope)):
             return Ended(True)
-        return self._judge_maintenance(now, exposed) or self._remind(now, exposed)
+        return self._judge_maintenance(now, stoppable) or self._remind(now, stoppable)
 
     def _note_starts(self) -> None:
-        """A start method that runs now may be killed at its timeout, and report nothing."""
+        """Mark the start methods that are running, because SMF may kill them at their timeout before they report."""
         start_errors = self._outcomes.start_errors
         for fmri in self._instances.names:
             if self._instances.states[fmri] == Seen(OFFLINE, True) and start_errors.get(fmri) == UNHEARD:
                 start_errors[fmri] = BEGUN
 
     def _is_down(self, fmri: str) -> bool:
-        """svc.startd may not have acted yet on an enable of ours: that needs a disable, whatever svcs shows."""
+        """Return whether the instance is down.
+
+        An enable that svc.startd has not acted on yet still needs a disable, whatever svcs shows.
+        """
         return self._instances.states[fmri] == Seen(DISABLED, False) and fmri not in self._instances.enabling
 
     def _exposed(self, left: set[str]) -> list[str]:
-        """The instances above which everything is down and not among `left`."""
+        """Return the instances whose dependents are all down and not in `left`."""
         gone: set[str] = set()
-        exposed = []
+        stoppable = []
         for fmri in self._top_down:
             if gone.issuperset(self._dependents[fmri]):
-                exposed.append(fmri)
+                stoppable.append(fmri)
                 if self._is_down(fmri) and fmri not in left:
                     gone.add(fmri)
-        return exposed[::-1]
+        return stoppable[::-1]
 
     def _order(self, fmris: list[str]) -> Disable:
         self.ordered.update(fmris)
@@ -129,31 +136,36 @@ class Stopping:
         self._instances.still_since = self._maintenance_since = None
         return Disable(tuple(fmris), "")
 
-    def _judge_maintenance(self, now: float, exposed: list[str]) -> Union[Ended, Disable, None]:
-        """An instance that stays in maintenance after its disable, though no stop method said that it failed."""
+    def _judge_maintenance(self, now: float, stoppable: list[str]) -> Union[Ended, Disable, None]:
+        """Handle the instances that stay in maintenance after their disable, although no stop method reported a
+        failure.
+        """
         instances = self._instances
-        maintenance = [fmri for fmri in instances.in_maintenance() if fmri in exposed]
-        states = [instances.states[fmri] for fmri in exposed]
-        if not maintenance or any(seen.moving or seen.state not in (DISABLED, OFFLINE, MAINTENANCE) for seen in states):
+        maintenance = [fmri for fmri in instances.in_maintenance() if fmri in stoppable]
+        states = [instances.states[fmri] for fmri in stoppable]
+        if not maintenance or any(
+            status.moving or status.state not in (DISABLED, OFFLINE, MAINTENANCE) for status in states
+        ):
             self._maintenance_since = None
             return None
         if self._maintenance_since is None:
             self._maintenance_since = now
         if now - self._maintenance_since < SETTLE_S:
             return None
-        # svc.startd drops the disable of an instance in maintenance if a dependent was running when it came.
+        # svc.startd drops the disable of an instance in maintenance if a dependent was running when the disable
+        # arrived.
         older = [fmri for fmri in maintenance if fmri in self._outcomes.start_errors and fmri not in self._cleared]
         self._cleared.update(maintenance)
         return self._end_killed(maintenance) or (
             self._order(older) if older else Ended(False, instances.reason(maintenance[0], {}))
         )
 
-    def _remind(self, now: float, exposed: list[str]) -> Union[Ended, Disable, None]:
+    def _remind(self, now: float, stoppable: list[str]) -> Union[Ended, Disable, None]:
         instances = self._instances
         if instances.still_since is None:
             self._reminders = 0
         if self._reminders >= MOST_REMINDERS:
-            return Ended(False, f"SMF does not stop it: {instances.others(DISABLED)}", final=True)
+            return Ended(False, f"SMF does not stop the group: {instances.others(DISABLED)}", final=True)
         overdue = instances.overdue(now)
         if overdue:
             return Ended(False, overdue, final=True)
@@ -164,14 +176,14 @@ class Stopping:
         instances.still_since = now
         self._reminders += stuck
         return Disable(
-            tuple(fmri for fmri in exposed if not self._is_down(fmri)), "still enabled while the group is stopping"
+            tuple(fmri for fmri in stoppable if not self._is_down(fmri)), "still enabled while the group is stopping"
         )
 
     def _end_killed(self, maintenance: list[str]) -> Optional[Disable]:
-        """Commands that took no notice of SIGTERM: SMF has killed them, and the direct stop sees to the rest."""
+        """Handle commands that ignored SIGTERM. SMF has killed them, and a direct stop cleans up the rest."""
         group = self._instances.group
         start_errors = self._outcomes.start_errors
-        commands = {one.instance(group.name) for one in commands_of(group)}
+        commands = {resource.instance(group.name) for resource in commands_of(group)}
         if not commands.issuperset(maintenance) or any(start_errors.get(fmri) == KILLED for fmri in maintenance):
             return None
         start_errors.update(dict.fromkeys(maintenance, KILLED))

@@ -1,7 +1,8 @@
-"""Stops of storage that the coordinator has not ordered: `svcadm restart` or `disable`, or SMF's own restart.
+"""Stops of storage that the coordinator has not ordered: `svcadm restart`, `svcadm disable`, or SMF's own restart.
+Pure.
 
-svc.startd runs such a stop method under dependents that are online, or whose start method still runs. So the method
-asks first, and waits while the coordinator takes them down in layers. Pure.
+svc.startd runs such a stop method while dependents are online or still starting. The method therefore asks the
+coordinator first, and waits while the coordinator stops the dependents in layers.
 """
 
 from sundog.daemon.groups.findings import DISABLED, MAINTENANCE, OFFLINE, States, needing
@@ -12,12 +13,12 @@ _NOT_RUNNING = (DISABLED, OFFLINE, MAINTENANCE, *UNFINISHED)
 
 
 def running_above(instances: Instances, fmri: str, states: States) -> tuple[str, ...]:
-    """The resources that need this instance, and that run, start or stop."""
-    above = needing(instances.group, instances.names[fmri])
+    """Return the dependents of this instance that are running, starting or stopping."""
+    dependents = needing(instances.group, instances.names[fmri])
     return tuple(
         name
         for other, name in instances.names.items()
-        if name in above
+        if name in dependents
         and other != fmri
         and other in states
         and (states[other].moving or states[other].state not in _NOT_RUNNING)

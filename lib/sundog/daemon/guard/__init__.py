@@ -1,1 +1,1 @@
-"""What watches over this host: failfast, its deadline, the host's health, its ping targets."""
+"""Self-protection of this host: the link to failfast, host health checks, and the final log lines before a reset."""

@@ -1,4 +1,4 @@
-"""The clock of the daemon's event loop: the one that failfast's deadlines are on (rule 12)."""
+"""The clock of the daemon's event loop, which is also the clock of failfast's deadlines (rule 12)."""
 
 import asyncio
 
@@ -6,7 +6,7 @@ from sundog.failfast.server import now
 
 
 class Loop(asyncio.SelectorEventLoop):
-    """An event loop whose time runs on while the host is suspended, where the host has such a clock."""
+    """An event loop whose time keeps running while the host is suspended, if the host has such a clock."""
 
     def time(self) -> float:
         return now()

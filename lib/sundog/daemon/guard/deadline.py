@@ -1,4 +1,4 @@
-"""The daemon's side of failfast: tells it the deadline, and knows whether it has acknowledged the current one."""
+"""Sends the lease deadline to failfast, and tracks whether failfast has acknowledged the current one."""
 
 import asyncio
 from typing import Callable, Optional
@@ -12,11 +12,13 @@ Tell = Callable[[str, str, str], None]  # code, severity, text
 
 
 class DeadlineKeeper:
-    """Keeps failfast told. `own` names this daemon's socket, `peer` failfast's (see failfast/sockets.py).
+    """The coordinator's link to failfast. `own` names this daemon's socket, and `peer` failfast's
+    (failfast/sockets.py).
 
-    `expire` ends this host itself, when failfast has not; `other` gets the answers that are not about the deadline.
-    The deadline moves with every beat. Its answer wakes the loop only when somebody waits for it: else the next word
-    finds it there.
+    `expire` resets this host if failfast has not done so. `other` receives the replies that are not about the deadline.
+
+    The deadline moves with every heartbeat. A reply wakes the loop only if a caller is waiting for it; otherwise it is
+    read before the next message is sent.
     """
 
     def __init__(
@@ -25,13 +27,13 @@ class DeadlineKeeper:
         own: str,
         peer: str,
         first_id: int,
-        tell: Tell,
+        log: Tell,
         expire: Callable[[], None] = reset,
     ) -> None:
         self.loop = loop
         self.own = own
         self.peer = peer
-        self.tell = tell
+        self.tell = log
         self.expire = expire
         self.at: Optional[float] = None
         self.acknowledged = False
@@ -42,11 +44,14 @@ class DeadlineKeeper:
         self._retry: Optional[asyncio.TimerHandle] = None
         self._waiting: list["asyncio.Future[bool]"] = []
         self._sock, _ = sockets.bind_privately(own)
-        sockets.remove(own)  # where an earlier release has bound it
+        sockets.remove(own)  # an earlier release bound the socket there
         sockets.hide_earlier(peer)
 
     def set(self, at: Optional[float]) -> None:
-        """Move the deadline (seconds of the loop's clock), or disarm with None; not for a host that is condemned."""
+        """Move the deadline (seconds on the loop's clock), or disarm it with None.
+
+        After `condemn` the deadline no longer moves.
+        """
         self._look()
         if not self._waiting:
             self.loop.remove_reader(self._sock.fileno())
@@ -56,13 +61,13 @@ class DeadlineKeeper:
         self._send()
 
     def condemn(self) -> None:
-        """This host is to end now, whatever is said later."""
+        """Have failfast reset this host now. No later call can undo that."""
         if not self._condemned:
             self.set(self.loop.time())
             self._condemned = True
 
     def send(self, datagram: bytes) -> bool:
-        """To failfast; False when there is nobody."""
+        """Send a datagram to failfast. Return False if failfast is not listening."""
         self._listen()
         try:
             self._sock.sendto(datagram, self.peer)
@@ -71,14 +76,17 @@ class DeadlineKeeper:
         return True
 
     def passed(self, now: float) -> bool:
-        """Has the deadline passed while this host still runs? Then do what failfast should have done."""
+        """Return whether the deadline has passed while this host still runs.
+
+        If so, reset the host in failfast's place.
+        """
         if self.at is None or now < self.at:
             return False
         self.expire()
         return True
 
     async def confirmed(self, wait_s: float) -> bool:
-        """Has failfast acknowledged the current deadline, now or within `wait_s`?"""
+        """Return whether failfast acknowledges the current deadline within `wait_s`."""
         self._look()
         if self.acknowledged:
             return True
@@ -99,12 +107,12 @@ class DeadlineKeeper:
         self._sock.close()
 
     def _send(self) -> None:
-        # A lost or late answer is asked for again, so silence is noticed within two rounds.
+        # The message is repeated if its reply is lost or late, so silence is noticed within two rounds.
         if self._retry is None:
             self._retry = self.loop.call_later(_AGAIN_S, self._look_again)
-        words = f"disarm {self._id}" if self.at in (None, float("inf")) else f"arm {self._id} {self.at:.6f}"
+        message = f"disarm {self._id}" if self.at in (None, float("inf")) else f"arm {self._id} {self.at:.6f}"
         try:
-            self._sock.sendto(words.encode(), self.peer)
+            self._sock.sendto(message.encode(), self.peer)
         except OSError as error:
             self._say_silent(error.strerror or "unknown")
 
@@ -115,30 +123,30 @@ class DeadlineKeeper:
             self._say_silent("no answer")
             self._send()
 
-    def _say_silent(self, why: str) -> None:
+    def _say_silent(self, reason: str) -> None:
         if not self._silent:
             self._silent = True
             self.tell(
                 "FAILFAST-SILENT",
                 "error",
-                f"failfast does not answer ({why}): nothing may be started here "
-                "until it does; svcs -x svc:/system/sundog/failfast:default",
+                f"failfast does not answer ({reason}): no resource can start on this node until it does; svcs -x "
+                "svc:/system/sundog/failfast:default",
             )
 
     def _listen(self) -> None:
         self.loop.add_reader(self._sock.fileno(), self._look)
 
     def _look(self) -> None:
-        """Take the answers that are there."""
+        """Read all replies that have arrived."""
         while True:
             try:
-                words = self._sock.recv(256).split()
+                fields = self._sock.recv(256).split()
             except BlockingIOError:
                 return
-            if words == [b"ok", str(self._id).encode()]:
+            if fields == [b"ok", str(self._id).encode()]:
                 self._confirmed()
             else:
-                self.other(words)
+                self.other(fields)
 
     def _confirmed(self) -> None:
         if self._retry is not None:

@@ -1,6 +1,7 @@
-"""Is this host well enough to run groups? What the probes find is told, and acted on as `protection` says.
+"""Decides whether this host is healthy enough to run groups, from the host probes and the `protection` settings.
 
-A host that runs something resets itself once a trouble has lasted its time; one that runs nothing is not placed upon.
+A host with active groups resets itself once a problem has lasted for the configured time. An unhealthy host without
+active groups gets no new ones.
 """
 
 import asyncio
@@ -10,7 +11,7 @@ from sundog.config.model import Probe, Protection
 from sundog.daemon.guard.probes import Check, Incurable, Prober, can_have, can_start, can_write
 from sundog.daemon.tasks import Tasks
 
-#: How often in its `within` a probe looks.
+#: The number of times that a probe runs within its `within` period.
 LOOKS = 6
 ROOT_DISK = "root_disk"
 
@@ -18,19 +19,22 @@ Tell = Callable[[str, str, str], None]  # code, severity, text
 
 
 class Trouble:
-    """What one probe has found. Instants are seconds of the loop's clock."""
+    """The current result of one probe. Times are seconds on the loop's clock."""
 
     def __init__(self, name: str) -> None:
         self.name = name
-        self.text = ""  # "": it is well
+        self.text = ""  # empty while healthy
         self.since = 0.0
 
-    def found(self, began_at: float, said: str) -> bool:
-        """Take what a look found that began then; says whether that is a change from well to ill or back."""
-        changed = bool(said) != bool(self.text)
-        if changed and said:
+    def found(self, began_at: float, error: str) -> bool:
+        """Record the result of a check that began at `began_at`.
+
+        Return whether it changed between healthy and unhealthy.
+        """
+        changed = bool(error) != bool(self.text)
+        if changed and error:
             self.since = began_at
-        self.text = said
+        self.text = error
         return changed
 
     def lasts(self, now: float, within_s: float) -> bool:
@@ -38,28 +42,32 @@ class Trouble:
 
 
 class Health:
-    """`active`: does anything run here? `condemn` ends the host now. `changed`: who is placed here may change."""
+    """Runs the host probes, and acts on their results.
+
+    `active` returns whether any group runs here. `condemn` resets the host at once. `changed` is called when the host
+    may have become eligible or ineligible for groups.
+    """
 
     def __init__(
         self,
         loop: asyncio.AbstractEventLoop,
         protection: Callable[[], Protection],
-        folder: str,
-        tell: Tell,
+        directory: str,
+        log: Tell,
         active: Callable[[], bool],
         condemn: Callable[[], None],
         changed: Callable[[], None],
     ) -> None:
         self.loop = loop
         self.protection = protection
-        self.tell = tell
+        self.tell = log
         self.active = active
         self.condemn = condemn
         self.changed = changed
         checks: dict[str, Check] = {
             "processes": can_start,
             "memory": lambda: can_have(self.protection().reserve_bytes),
-            ROOT_DISK: lambda: can_write(f"{folder}/probe"),
+            ROOT_DISK: lambda: can_write(f"{directory}/probe"),
         }
         self.troubles = {name: Trouble(name) for name in checks}
         self._probers = {name: Prober(loop, name, check) for name, check in checks.items()}
@@ -77,19 +85,20 @@ class Health:
 
     @property
     def unfit(self) -> str:
-        """Why no group should be placed here; "": nothing speaks against it."""
+        """The reason why no group should be placed here, or ""."""
         return "; ".join(self.sick())
 
     def sick(self) -> list[str]:
+        """Return the current problems, except those of probes whose action is `ignore`."""
         return [
-            trouble.text
-            for name, trouble in self.troubles.items()
-            if trouble.text and self._spec(name).action != "ignore"
+            problem.text
+            for name, problem in self.troubles.items()
+            if problem.text and self._spec(name).action != "ignore"
         ]
 
     def said(self) -> dict[str, str]:
-        """Probe -> "well", or what is wrong, for the status."""
-        return {name: trouble.text or "well" for name, trouble in self.troubles.items()}
+        """Return "well" or the problem for each probe, for the status."""
+        return {name: problem.text or "well" for name, problem in self.troubles.items()}
 
     def _spec(self, name: str) -> Probe:
         spec: Probe = getattr(self.protection(), name)
@@ -97,42 +106,42 @@ class Health:
 
     async def _watch(self, name: str) -> None:
         while True:
-            each_s = self._spec(name).within_s / LOOKS
+            interval_s = self._spec(name).within_s / LOOKS
             began_at = self.loop.time()
             if self._spec(name).action != "ignore":
-                said = await self._probers[name].look(each_s)
-                self._found(name, began_at, said)
-            await asyncio.sleep(max(0.0, began_at + each_s - self.loop.time()))
+                error = await self._probers[name].look(interval_s)
+                self._found(name, began_at, error)
+            await asyncio.sleep(max(0.0, began_at + interval_s - self.loop.time()))
 
-    def _found(self, name: str, began_at: float, said: Optional[str]) -> None:
-        trouble = self.troubles[name]
+    def _found(self, name: str, began_at: float, error: Optional[str]) -> None:
+        problem = self.troubles[name]
         spec = self._spec(name)
-        changed = trouble.found(began_at, f"{name}: no answer from the host" if said is None else said)
+        changed = problem.found(began_at, f"{name}: the host does not respond" if error is None else error)
         if (
             spec.action == "reset"
-            and not isinstance(said, Incurable)
-            and trouble.lasts(self.loop.time(), spec.within_s)
+            and not isinstance(error, Incurable)
+            and problem.lasts(self.loop.time(), spec.within_s)
             and self.active()
         ):
-            self._end(trouble)
+            self._end(problem)
         elif changed:
-            self._say(trouble)
+            self._say(problem)
             self.changed()
 
-    def _say(self, trouble: Trouble) -> None:
-        if not trouble.text:
-            lasted_s = self.loop.time() - trouble.since
-            self.tell("HOST-WELL", "notice", f"{trouble.name}: well again, after {lasted_s:.0f} s")
-        elif trouble.name != ROOT_DISK or isinstance(trouble.text, Incurable):
-            # The journal is on the root disk: whoever writes to it would hang as well.
-            self.tell("HOST-SICK", "warning", trouble.text)
+    def _say(self, problem: Trouble) -> None:
+        if not problem.text:
+            lasted_s = self.loop.time() - problem.since
+            self.tell("HOST-WELL", "notice", f"{problem.name}: healthy again after {lasted_s:.0f} s")
+        elif problem.name != ROOT_DISK or isinstance(problem.text, Incurable):
+            # The journal is on the root disk, so writing to it would hang as well.
+            self.tell("HOST-SICK", "warning", problem.text)
 
-    def _end(self, trouble: Trouble) -> None:
+    def _end(self, problem: Trouble) -> None:
         self.condemn()
-        if not self._condemned and trouble.name != ROOT_DISK:
+        if not self._condemned and problem.name != ROOT_DISK:
             self.tell(
                 "HOST-RESET",
                 "error",
-                f"{trouble.text}, for {self.loop.time() - trouble.since:.0f} s: this host resets itself",
+                f"{problem.text}, for {self.loop.time() - problem.since:.0f} s: this host resets itself",
             )
         self._condemned = True

@@ -1,6 +1,7 @@
-"""A host that resets itself sends the reason and its last journal lines to the others, which keep them.
+"""Sends the reason for a self-reset and the final journal lines to the other nodes, which store them.
 
-A reset writes nothing to disk, so the host's own journal loses them. They go out as datagrams: nothing is waited for.
+A reset writes nothing to disk, so the host's own journal loses those lines. They are sent as datagrams, without waiting
+for a reply.
 """
 
 import asyncio
@@ -22,12 +23,15 @@ _KEPT_BYTES = 256 << 10
 _KEPT_LINES = 300
 _RESETS = ("SELF-FENCING", "HOST-RESET")
 _FIELDS = ("time", "code", "severity", "group", "node", "text")
-#: Of the cluster's timeout: how long before the deadline its end is announced.
+#: How long before the deadline its expiry is announced, as a fraction of the cluster's timeout.
 _AHEAD = 0.05
 
 
 class LastWords:
-    """`understood`: do all nodes run a version that knows these datagrams?"""
+    """Sends and receives final log lines.
+
+    `understood` returns whether all nodes run a version that knows these datagrams.
+    """
 
     def __init__(self, lan: Lan, journal: AuditedJournal, understood: Callable[[], bool]) -> None:
         self._lan = lan
@@ -43,12 +47,14 @@ class LastWords:
     def kept(self) -> list[Entry]:
         return [entry for entry in self._kept.last(_KEPT_LINES) if _whole(entry) and "host" in entry]
 
-    def before(self, condemn: Callable[[], None], why: Callable[[], str]) -> Callable[[], None]:
-        """`condemn`, announced first: failfast ends the host before the next line runs."""
+    def before(self, condemn: Callable[[], None], reason: Callable[[], str]) -> Callable[[], None]:
+        """Return a function that announces the reset and then calls `condemn`, after which failfast lets no more code
+        run.
+        """
 
         def announced() -> None:
             try:
-                self._say(f"{self._lan.name} resets itself: {why()}")
+                self._say(f"{self._lan.name} resets itself: {reason()}")
             finally:
                 condemn()
 
@@ -81,8 +87,8 @@ class LastWords:
             return
         self._final = final
         own = [entry for entry in self._journal.last(LINES) if "host" not in entry and _whole(entry)]
-        reason = stamped("LAST-WORDS", "error", why, "", self._lan.name)
-        self._lan.send_last_words("reason", _datagram([reason]))
+        announcement = stamped("LAST-WORDS", "error", why, "", self._lan.name)
+        self._lan.send_last_words("reason", _datagram([announcement]))
         self._lan.send_last_words("lines", _datagram(own))
 
     def _heard(self, node: str, packed: bytes) -> None:
@@ -98,7 +104,7 @@ class LastWords:
 
 
 def _datagram(lines: list[Entry]) -> bytes:
-    """As many of the last lines as fit."""
+    """Return a datagram with as many of the last lines as fit."""
     short = [
         {**{key: shorten_message(one[key], LONGEST_TEXT) for key in _FIELDS}, "at": one.get("at")} for one in lines
     ]

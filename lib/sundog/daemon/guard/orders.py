@@ -1,7 +1,7 @@
-"""What failfast is told besides the lease's deadline, again and again until it has acknowledged it.
+"""Sends failfast its settings other than the lease deadline, and repeats each until it is acknowledged.
 
-How a host ends (reset or panic), the watchdog, and the deadline of the node's orderly end. A failfast of an earlier
-version refuses these words and goes on holding the lease's deadline; that is told once.
+The settings are the expiry action (reset or panic), the watchdog, and the deadline of the node's shutdown. An earlier
+failfast refuses these messages but still holds the lease deadline; that is logged once.
 """
 
 import asyncio
@@ -21,17 +21,17 @@ def watchdog_order(watchdog: Optional[Watchdog], node: str) -> str:
 
 
 class Orders:
-    """`send` puts a datagram on its way to failfast; `take` gets the answers that name one of ours."""
+    """`send` sends a datagram to failfast, and `take` must be called with the replies to these messages."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, node: str, send: Callable[[bytes], bool], tell: Tell) -> None:
+    def __init__(self, loop: asyncio.AbstractEventLoop, node: str, send: Callable[[bytes], bool], log: Tell) -> None:
         self.loop = loop
         self.node = node
         self._send = send
-        self.tell = tell
-        self.state: dict[str, str] = {}  # what failfast said of itself last
-        self.heard_at: Optional[float] = None  # when it last answered
+        self.tell = log
+        self.state: dict[str, str] = {}  # the state that failfast last reported
+        self.heard_at: Optional[float] = None  # when failfast last replied
         self._wanted: dict[str, str] = {"expiry": Protection().expiry, "watchdog": "off", "stop": "none"}
-        self._known: dict[str, str] = {}  # what it has acknowledged
+        self._known: dict[str, str] = {}  # the acknowledged settings
         self._asked: dict[str, tuple[str, str]] = {}  # id -> verb, value
         self._old = False
         self._count = 0
@@ -39,27 +39,27 @@ class Orders:
         self._changed: "list[asyncio.Future[None]]" = []
 
     def follow(self, protection: Protection) -> None:
-        """The configuration says this; the same again changes nothing."""
+        """Send the settings from the configuration that have changed."""
         self._want("expiry", protection.expiry)
         self._want("watchdog", watchdog_order(protection.watchdog, self.node))
 
     def stop_by(self, at: Optional[float]) -> None:
-        """The deadline of this node's orderly end; None: it has come to its end."""
+        """Set the deadline of this node's shutdown. None means that the shutdown has finished."""
         self._want("stop", "none" if at is None else f"{at:.6f}")
 
     async def confirmed(self, wait_s: float) -> bool:
-        """Has failfast acknowledged everything, now or within `wait_s`?"""
+        """Return whether failfast acknowledges all settings within `wait_s`."""
         until = self.loop.time() + wait_s
         while self._known != self._wanted and self.loop.time() < until:
             changed: "asyncio.Future[None]" = self.loop.create_future()
             self._changed.append(changed)
             await asyncio.wait({changed}, timeout=min(0.1, until - self.loop.time()))
             if not changed.done():
-                self._say_again()  # a word may be lost while failfast is restarted
+                self._say_again()  # a message may be lost while failfast restarts
         return self._known == self._wanted
 
     def ask(self) -> None:
-        """How is failfast, and what does it not know yet? Goes on by itself."""
+        """Query failfast's state, resend the unacknowledged settings, and schedule the next poll."""
         if self._timer is not None:
             self._timer.cancel()
         self._timer = self.loop.call_later(ASK_EACH_S, self.ask)
@@ -68,7 +68,7 @@ class Orders:
         self._say_again()
 
     def _say_again(self) -> None:
-        """What failfast has not acknowledged; an answer to what was said before counts still."""
+        """Resend the unacknowledged settings. A reply to an earlier copy still counts."""
         for verb, value in self._wanted.items():
             if self._known.get(verb) != value:
                 self._say(verb, value)
@@ -80,7 +80,7 @@ class Orders:
     def _want(self, verb: str, value: str) -> None:
         if self._wanted[verb] != value:
             self._wanted[verb] = value
-            # What was said before may be carried out, or answered, later: only an answer to this word counts.
+            # An earlier message may still be carried out or answered, so only a reply to this one counts.
             self._known.pop(verb, None)
             self._asked = {name: asked for name, asked in self._asked.items() if asked[0] != verb}
             self._say(verb, value)
@@ -91,20 +91,20 @@ class Orders:
         self._asked[name] = (verb, value)
         self._send(f"{verb} {name} {value}".rstrip().encode())
 
-    # ---- answers
+    # ---- replies
 
     def take(self, words: list[bytes]) -> None:
-        said = [word.decode("ascii", "replace") for word in words]
-        if len(said) < 2:
+        fields = [word.decode("ascii", "replace") for word in words]
+        if len(fields) < 2:
             return
         self.heard_at = self.loop.time()
-        if said[0] == "bad":
-            # It quotes what it was asked: BAD VERB ID.
-            self._refused(said[2] if len(said) > 2 else "")
+        if fields[0] == "bad":
+            # The refusal quotes the request: BAD VERB ID.
+            self._refused(fields[2] if len(fields) > 2 else "")
             return
-        verb, value = self._asked.pop(said[1], ("", ""))
+        verb, value = self._asked.pop(fields[1], ("", ""))
         if verb == "state":
-            self._hear(dict(word.split("=", 1) for word in said[2:] if "=" in word))
+            self._hear(dict(word.split("=", 1) for word in fields[2:] if "=" in word))
         elif verb:
             self._known[verb] = value
             for changed in self._changed:
@@ -118,8 +118,8 @@ class Orders:
             self.tell(
                 "FAILFAST-OLD",
                 "warning",
-                "failfast is of an earlier version: it holds the lease's deadline, "
-                "but knows of no panic, no watchdog and no time for a shutdown; svcadm restart failfast",
+                "failfast is of an earlier version: it holds the lease deadline, but does not support panic, the "
+                "watchdog or a shutdown timeout; run 'svcadm restart failfast'",
             )
 
     def _hear(self, state: dict[str, str]) -> None:
@@ -127,7 +127,7 @@ class Orders:
         self.state = state
         self._old = False
         if state.get("pid") != before.get("pid"):
-            # Another process, which nobody has told anything yet but its deadlines.
+            # This is a new failfast process, which knows only its deadlines.
             known = self._known
             self._known = {}
             for verb, value in self._wanted.items():
@@ -139,9 +139,8 @@ class Orders:
             self.tell(
                 "WATCHDOG-FAILED",
                 "error",
-                "the controller's watchdog does not take its commands: ipmitool "
-                "fails; if it counts already, this host is reset when its time is over; protection.watchdog says "
-                "how it is called",
+                "the controller's watchdog does not accept commands: ipmitool fails; if the watchdog is already "
+                "running, it resets this host when it expires; check protection.watchdog",
             )
         elif was == "failing" and now != "failing":
-            self.tell("WATCHDOG-BACK", "notice", f"the controller's watchdog takes its commands again: it is {now}")
+            self.tell("WATCHDOG-BACK", "notice", f"the controller's watchdog accepts commands again: it is {now}")

@@ -1,7 +1,9 @@
-"""The ping arbiter's eyes (rule 9): ICMP echo to its targets each beat, and to floating addresses while it is needed.
+"""Pings the targets of the ping tie-breaker (rule 9) at each heartbeat, and floating addresses while the peer is
+silent.
 
-One raw socket for each family (icmp(4P), icmp6(4P); RFC 792, RFC 4443), read on the loop; no process. Instants are
-seconds of the loop's clock. What is kept is bounded: a few rounds, and one instant for each address.
+There is one raw socket for each address family (icmp(4P), icmp6(4P); RFC 792, RFC 4443). It is read on the event loop,
+and no process is started. Times are seconds on the loop's clock. Memory use is bounded: a few rounds, and one time for
+each address.
 """
 
 import asyncio
@@ -16,8 +18,8 @@ from sundog.config.model import Cluster
 from sundog.control.replies.status import ArbiterStatus
 from sundog.core.ledger.events import Arbitrated
 
-_ROUNDS = 8  # whose answers still count
-_ANSWERED_BEATS = 5  # an address that answered so lately answers
+_ROUNDS = 8  # rounds whose replies still count
+_ANSWERED_BEATS = 5  # an address counts as responding for this many heartbeat intervals after its last reply
 _MOST_AT_ONCE = 64
 _HEAD = struct.Struct(">BBHHH")  # type, code, checksum, identifier, sequence
 _NONCE = 8
@@ -28,7 +30,7 @@ Tell = Callable[[str, str, str], None]  # code, severity, text
 
 
 def checksum(raw: bytes) -> int:
-    """The Internet checksum (RFC 1071) of what has its own field zero."""
+    """Return the Internet checksum (RFC 1071) of a message whose checksum field is zero."""
     words = struct.unpack(f">{(len(raw) + 1) // 2}H", raw + b"\0" * (len(raw) % 2))
     total = sum(words)
     while total >> 16:
@@ -37,15 +39,15 @@ def checksum(raw: bytes) -> int:
 
 
 def echo(kind: int, identifier: int, sequence: int, nonce: bytes) -> bytes:
-    """An echo message. The kernel replaces the checksum of ICMPv6, which is over more than this."""
+    """Return an echo message. For ICMPv6 the kernel replaces the checksum, which covers more than this message."""
     raw = _HEAD.pack(kind, 0, 0, identifier, sequence) + nonce
     return _HEAD.pack(kind, 0, checksum(raw), identifier, sequence) + nonce
 
 
 def reply_in(family: int, packet: bytes) -> Optional[tuple[int, int, bytes]]:
-    """(identifier, sequence, nonce) of the echo reply that a raw socket has read; None: it is something else.
+    """Return the identifier, sequence and nonce of an echo reply from a raw socket, or None for any other packet.
 
-    IPv4 comes with its header, of a length that it says itself; IPv6 without (RFC 3542).
+    An IPv4 packet arrives with its header, which contains its own length. An IPv6 packet arrives without (RFC 3542).
     """
     if family == socket.AF_INET:
         packet = packet[(packet[0] & 0x0F) * 4 :] if packet else b""
@@ -56,40 +58,40 @@ def reply_in(family: int, packet: bytes) -> Optional[tuple[int, int, bytes]]:
 
 
 def addresses_of(cluster: Cluster) -> dict[str, str]:
-    """Floating address -> its group."""
+    """Return the group of each floating address."""
     return {
-        word.address: group.name
+        value.address: group.name
         for group in cluster.groups.values()
         for resource in group.resources
-        for word in resource.words
-        if isinstance(word, Cidr)
+        for value in resource.words
+        if isinstance(value, Cidr)
     }
 
 
 class Pinger:
-    """`silent` says whether the other node is; `here` which groups are active on this one."""
+    """`silent` returns whether the other node is silent, and `here` returns the groups that are active on this node."""
 
     def __init__(
         self,
         loop: asyncio.AbstractEventLoop,
         cluster: Cluster,
-        happen: Callable[[Arbitrated], None],
-        tell: Tell,
+        submit: Callable[[Arbitrated], None],
+        log: Tell,
         silent: Callable[[], bool],
         here: Callable[[], Iterable[str]],
     ) -> None:
         self.loop = loop
-        self.happen = happen
-        self.tell = tell
+        self.happen = submit
+        self.tell = log
         self._silent = silent
         self._here = here
-        self.answered: dict[str, float] = {}  # address -> when it last did
+        self.answered: dict[str, float] = {}  # by address: time of its last reply
         self.reached_at: Optional[float] = None  # the newest round that reached enough targets
         self._sockets: dict[int, socket.socket] = {}
         self._identifier = struct.unpack(">H", os.urandom(2))[0]
         self._nonce = os.urandom(_NONCE)
         self._sequence = 0
-        self._rounds: dict[int, tuple[float, set[str]]] = {}  # sequence -> begun at, targets that answered
+        self._rounds: dict[int, tuple[float, set[str]]] = {}  # by sequence: start time, and the targets that replied
         self._timer: Optional[asyncio.TimerHandle] = None
         self._since = loop.time()
         self._lost = False
@@ -98,7 +100,10 @@ class Pinger:
         self._addresses = addresses_of(cluster)
 
     def configured(self, cluster: Cluster) -> None:
-        """Another configuration. Without targets the old ones are asked on: the ledger may still count their vote."""
+        """Switch to a new configuration.
+
+        If it has no targets, keep pinging the old ones: the ledger may still count their vote.
+        """
         if cluster.arbiter is None and self.cluster.arbiter is not None:
             return
         self.cluster = cluster
@@ -143,7 +148,7 @@ class Pinger:
             try:
                 sock.sendto(echo(_FAMILIES[family][1], self._identifier, self._sequence, self._nonce), (address, 0))
             except OSError:
-                return  # no route, or the interface is down: as good as no answer
+                return  # no route, or the interface is down: the same as no reply
 
     def _open(self, family: socket.AddressFamily) -> Optional[socket.socket]:
         try:
@@ -151,7 +156,9 @@ class Pinger:
         except OSError as error:
             if str(error) != self._trouble:
                 self._trouble = str(error)
-                self.tell("ARBITER-NO-SOCKET", "error", f"the arbiter's targets cannot be pinged: {error.strerror}")
+                self.tell(
+                    "ARBITER-NO-SOCKET", "error", f"cannot open a socket to reach the ping targets: {error.strerror}"
+                )
             return None
         sock.setblocking(False)
         self._sockets[family] = sock
@@ -159,7 +166,7 @@ class Pinger:
         return sock
 
     def _watch(self) -> None:
-        """Say when the targets are lost, and when they are back."""
+        """Log when the targets are lost, and when they are back."""
         reached = self._since if self.reached_at is None else self.reached_at
         lost = self.loop.time() - reached > self.cluster.timing.timeout_s
         if lost != self._lost:
@@ -168,11 +175,11 @@ class Pinger:
                 self.tell(
                     "TARGETS-LOST",
                     "warning",
-                    f"too few of the arbiter's targets answer ({self.line()}): if the "
-                    "other node is lost now, this one resets itself",
+                    f"too few ping targets answer ({self.line()}): if the other node is lost now, this node "
+                    "resets itself",
                 )
             else:
-                self.tell("TARGETS-REACHED", "notice", f"the arbiter's targets answer again: {self.line()}")
+                self.tell("TARGETS-REACHED", "notice", f"the ping targets answer again: {self.line()}")
 
     # ---- receiving
 
@@ -183,17 +190,17 @@ class Pinger:
             except (BlockingIOError, InterruptedError):
                 return
             except OSError:
-                return  # an ICMP error came back for what was sent
-            found = reply_in(family, packet)
-            if found is not None and found[0] == self._identifier and found[2] == self._nonce:
-                self._replied(str(ipaddress.ip_address(source[0].split("%")[0])), found[1])
+                return  # an ICMP error came back for a request
+            reply = reply_in(family, packet)
+            if reply is not None and reply[0] == self._identifier and reply[2] == self._nonce:
+                self._replied(str(ipaddress.ip_address(source[0].split("%")[0])), reply[1])
 
     def _replied(self, address: str, sequence: int) -> None:
         arbiter = self.cluster.arbiter
-        one = self._rounds.get(sequence)
-        if arbiter is None or one is None:
+        ping_round = self._rounds.get(sequence)
+        if arbiter is None or ping_round is None:
             return
-        began_at, answered = one
+        began_at, answered = ping_round
         self.answered[address] = self.loop.time()
         targets = {str(ipaddress.ip_address(target)) for target in arbiter.targets}
         if address not in targets or address in answered:
@@ -203,10 +210,10 @@ class Pinger:
             self.reached_at = began_at
             self.happen(Arbitrated(began_at, self.answering()))
 
-    # ---- what is known
+    # ---- results
 
     def answering(self) -> Mapping[str, str]:
-        """Group that is not active here -> its address, which answered lately."""
+        """Return, for each group that is not active here, its floating address if that has replied recently."""
         here = set(self._here())
         since = self.loop.time() - _ANSWERED_BEATS * self.cluster.timing.beat_s
         return {
@@ -222,7 +229,7 @@ class Pinger:
         )
 
     def state(self) -> ArbiterStatus:
-        """For status and JSON. Ages are seconds; null: never."""
+        """Return the state for the status. Ages are in seconds, and None means that the target has never replied."""
         now = self.loop.time()
         arbiter = self.cluster.arbiter
         timeout_s = self.cluster.timing.timeout_s

@@ -1,7 +1,7 @@
-"""Probes of the host itself: can a process be started, memory be had, the root disk be written?
+"""Probes of the host itself: whether it can start a process, allocate memory and write to the root disk.
 
-Each has a thread of its own, made when the daemon starts, as none may be had later, and because what hangs must not
-hold up anybody else. A check returns "" or what is wrong, as a sentence.
+Each probe has its own thread, so that a hung probe blocks nothing else. The threads are created when the daemon starts,
+because that may be impossible later. A check returns "" or a sentence that describes the problem.
 """
 
 import asyncio
@@ -22,11 +22,11 @@ Check = Callable[[], str]
 
 
 class Incurable(str):
-    """What is wrong, and would be again after a reset of the host."""
+    """A problem that a reset of the host would not fix."""
 
 
 def can_start(program: str = TRUE) -> str:
-    """A new process, as the stop methods need one (fork(2): EAGAIN, ENOMEM)."""
+    """Check that a process can be started, which the stop methods need (fork(2): EAGAIN, ENOMEM)."""
     try:
         pid = process.start([program], {}, (None, 1, 2))
     except OSError as error:
@@ -36,18 +36,20 @@ def can_start(program: str = TRUE) -> str:
 
 
 def can_have(size: int) -> str:
-    """Memory: reserved, as swap is on Solaris (mmap(2): EAGAIN, ENOMEM), and a part of it touched."""
+    """Check that memory can be reserved, which on Solaris reserves swap (mmap(2): EAGAIN, ENOMEM), and touch part of
+    it.
+    """
     try:
         with mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE | mmap.MAP_ANON) as memory:
             for at in range(0, min(size, _TOUCHED), mmap.PAGESIZE):
                 memory[at] = 1
     except (OSError, MemoryError) as error:
-        return f"{size >> 20} MiB of memory cannot be had: {getattr(error, 'strerror', None) or 'no memory'}"
+        return f"{size >> 20} MiB of memory cannot be allocated: {getattr(error, 'strerror', None) or 'no memory'}"
     return ""
 
 
 def can_write(path: str) -> str:
-    """One block written to the root disk, made durable, and read again."""
+    """Write one block to the root disk, sync it, and read it back."""
     block = os.urandom(_BLOCK)
     try:
         fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
@@ -71,36 +73,36 @@ class Prober:
         self._check = check
         self._orders: "queue.SimpleQueue[Optional[asyncio.Future[str]]]" = queue.SimpleQueue()
         self._running: "Optional[asyncio.Future[str]]" = None
-        # Not waited for at the end: a thread that hangs on a disk must not keep the daemon.
+        # A daemon thread, so that a thread that hangs on a disk cannot keep the process from exiting.
         threading.Thread(target=self._work, name=name, daemon=True).start()
 
     async def look(self, wait_s: float) -> Optional[str]:
-        """What the check says; None: it has not come to its end within `wait_s`, and goes on."""
+        """Return the result of the check, or None if it is still running after `wait_s`."""
         if self._running is None:
             self._running = self._loop.create_future()
             self._orders.put(self._running)
         done, _ = await asyncio.wait({self._running}, timeout=wait_s)
         if not done:
             return None
-        said = self._running.result()
+        result = self._running.result()
         self._running = None
-        return said
+        return result
 
     def close(self) -> None:
         self._orders.put(None)
 
     def _work(self) -> None:
         while True:
-            order = self._orders.get()
-            if order is None:
+            request = self._orders.get()
+            if request is None:
                 return
-            said = self._check()
+            result = self._check()
             try:
-                self._loop.call_soon_threadsafe(self._answer, order, said)
+                self._loop.call_soon_threadsafe(self._answer, request, result)
             except RuntimeError:
-                return  # the loop is closed: the daemon has ended
+                return  # the loop is closed: the daemon has exited
 
     @staticmethod
-    def _answer(order: "asyncio.Future[str]", said: str) -> None:
-        if not order.done():
-            order.set_result(said)
+    def _answer(request: "asyncio.Future[str]", result: str) -> None:
+        if not request.done():
+            request.set_result(result)

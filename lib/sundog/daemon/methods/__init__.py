@@ -1,1 +1,1 @@
-"""What the coordinator gives to the SMF methods of this host: permits, and stretched time limits."""
+"""The coordinator's support for the SMF methods of this host: permits, restart limits, suspensions and timeouts."""

@@ -1,8 +1,8 @@
-"""Applies the recovery rules to services of the host that `service` resources stand for.
+"""Applies the recovery rules to the host services that `service` resources represent.
 
-SMF restarts such a service without asking Sundog. So the coordinator reads its state each second, and counts a restart
-afterwards. While the resource is suspended a hold file keeps SMF from starting it (solaris/holds.py).
-A service that may not be restarted is disabled, and its resource counts as ill.
+SMF restarts such a service without asking Sundog, so the coordinator reads its state every second and counts restarts
+afterwards. While the resource is suspended, a hold file keeps SMF from starting the service (solaris/holds.py). A
+service that may not be restarted is disabled, and its resource counts as unhealthy.
 """
 
 import asyncio
@@ -29,7 +29,7 @@ class Service(NamedTuple):
 
 
 class Reading(NamedTuple):
-    """What was read last. `is_held`: the hold file was there."""
+    """The last states read for a service. `is_held` is true if its hold file existed."""
 
     instance: Restarter
     service: Restarter
@@ -47,7 +47,7 @@ class HostServices:
         self._is_reading = False
 
     def follow(self) -> None:
-        """The configuration may have changed. A host without such resources reads nothing."""
+        """Update the list of services from the configuration. A host without such resources reads no states."""
         cluster = self._daemon.node.cluster
         if self._cluster is not None and cluster.groups is self._cluster.groups:
             return
@@ -78,10 +78,10 @@ class HostServices:
 
     async def _read(self) -> None:
         fmris = [fmri for one, _ in self._active() for fmri in (one.fmri, one.instance)]
-        found = await self._gate.read_restarter(*fmris) if fmris else {}
+        states = await self._gate.read_restarter(*fmris) if fmris else {}
         for one, track in self._active():
-            instance = found.get(one.instance)
-            service = found.get(one.fmri)
+            instance = states.get(one.instance)
+            service = states.get(one.fmri)
             # While the resource's own methods run, they start and stop the service, and the gate counts.
             if instance is None or service is None or instance.state != ONLINE or instance.is_moving:
                 continue
@@ -108,33 +108,33 @@ class HostServices:
             self._holds.lift(one.fmri)  # so that an operator can enable it
 
     async def _end_wait(self, one: Service, track: Track, stays_stopped: bool) -> None:
-        """SMF wants to start the service, and its hold file has prevented that."""
+        """Handle a service that SMF wants to start, but that its hold file blocks."""
         if stays_stopped:
             await self._keep_stopped(one, track, HAS_STOPPED)
             return
         self._holds.lift(one.fmri)
-        # svc.startd looks at a file dependency only when something prompts it.
+        # svc.startd re-evaluates a file dependency only when prompted.
         execution = self._daemon.execution
         await self._daemon.loop.run_in_executor(execution.pool, execution.smf.refresh, one.fmri)
 
     async def _count(self, one: Service, track: Track, by_operator: bool) -> None:
-        """The service has been started since the last reading."""
+        """Count a start of the service since the last reading."""
         if by_operator or one.resource in track.starts.withheld:
             track.starts.withheld.pop(one.resource, None)
             self._daemon.watched.started(one.group, one.resource)
             return
-        why = self._gate.count(one.group, one.resource)
-        if why:
-            await self._keep_stopped(one, track, why)
+        reason = self._gate.count(one.group, one.resource)
+        if reason:
+            await self._keep_stopped(one, track, reason)
         else:
             self._daemon.watched.starts(one.group, one.resource)
 
-    async def _keep_stopped(self, one: Service, track: Track, why: str) -> None:
-        if self._gate.withhold(track, one.resource, why):
+    async def _keep_stopped(self, one: Service, track: Track, reason: str) -> None:
+        if self._gate.withhold(track, one.resource, reason):
             execution = self._daemon.execution
             await self._daemon.loop.run_in_executor(execution.pool, execution.smf.disable, (one.fmri,), False)
 
 
 def _awaits_operators_start(service: Restarter) -> bool:
-    """SMF does not start a service in this state of its own accord."""
+    """Return whether the service is in a state from which SMF does not start it on its own."""
     return service.state in (DISABLED, MAINTENANCE) or service.state == OFFLINE and service.is_operators_request

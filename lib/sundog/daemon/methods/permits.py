@@ -1,4 +1,4 @@
-"""Permits for start methods: the core's answer, once the disks are reserved and failfast holds a deadline."""
+"""Grants permits to start methods, once the core agrees, the disks are reserved and failfast holds a deadline."""
 
 import asyncio
 
@@ -7,7 +7,7 @@ from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.methods.restart_gate import RestartGate
 from sundog.errors import NotPermitted
 
-_FAILFAST_BACK_WITHIN_S = 10.0  # it may be restarted while a group starts; a method waits longer than that
+_FAILFAST_BACK_WITHIN_S = 10.0  # failfast may be restarted while a group starts; a method waits longer than this
 _PERMIT_IS_FRESH_S = 1.0
 
 
@@ -15,7 +15,7 @@ class Permits:
     def __init__(self, daemon: Coordinator) -> None:
         self._daemon = daemon
         self.restart_gate = RestartGate(daemon)
-        self.jumps = 0  # of the clocks, in this run
+        self.jumps = 0  # clock jumps since the daemon started
         self._asks = 0
         self._waiting: dict[int, "asyncio.Future[effects.AnswerPermit]"] = {}
 
@@ -23,15 +23,15 @@ class Permits:
         self._waiting[effect.ask].set_result(effect)
 
     async def permit(self, group: str, resource: str) -> effects.Permit:
-        """Raises NotPermitted."""
+        """Return a permit to start the resource. Raises NotPermitted."""
         daemon = self._daemon
         answer = await self._ask_permit(group, resource)
         if answer.permit is not None and not daemon.leaving and await daemon.reservations.ready(group):
-            answer = await self._ask_permit(group, resource)  # that took time
+            answer = await self._ask_permit(group, resource)  # the reservation took time
         if answer.permit is None or daemon.leaving:
             raise NotPermitted(
                 f"group {group}: {answer.refusal or 'the coordinator is being stopped on this node'}",
-                f"sundog explain {group} tells where it may run",
+                f"run 'sundog explain {group}' to see where the group may run",
             )
         jumps = self.jumps
         began = daemon.loop.time()
@@ -46,17 +46,17 @@ class Permits:
         return answer.permit
 
     async def _ask_permit(self, group: str, resource: str) -> effects.AnswerPermit:
-        """The core's answer; an answer from before a pause of this host is asked for again (rule 12)."""
+        """Return the core's answer. A permit from before a pause of this host is requested again (rule 12)."""
         while True:
             jumps = self.jumps
             self._asks = self._asks + 1
-            ask = self._asks
+            request_id = self._asks
             answered: "asyncio.Future[effects.AnswerPermit]" = self._daemon.loop.create_future()
-            self._waiting[ask] = answered
-            self._daemon.happen(events.PermitAsked(ask, group, resource))
-            # Not bounded here: the core gives every applicant an answer within the cluster's timeout.
+            self._waiting[request_id] = answered
+            self._daemon.happen(events.PermitAsked(request_id, group, resource))
+            # No timeout is needed: the core answers every request within the cluster's timeout.
             answer = await answered
-            del self._waiting[ask]
-            self._daemon.happen(events.Tick())  # looks at the clocks
+            del self._waiting[request_id]
+            self._daemon.happen(events.Tick())  # detects a clock jump
             if answer.permit is None or jumps == self.jumps:
                 return answer

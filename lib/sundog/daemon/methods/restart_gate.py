@@ -1,11 +1,11 @@
-"""Applies Sundog's recovery rules to the restarts that SMF makes by itself.
+"""Applies Sundog's recovery rules to the restarts that SMF makes on its own.
 
-SMF restarts an instance as soon as its processes end, and the start method then asks for its permit. The core counts
-that restart against `recovery.restarts`, or refuses it because the resource is suspended or its restarts are used up.
-A refused resource stays disabled and counts as ill, so the normal recovery takes over.
+SMF restarts an instance as soon as its processes exit, and the start method then asks for its permit. The core counts
+that restart against `recovery.restarts`, or refuses it because the resource is suspended or has reached its restart
+limit. A refused resource stays disabled and counts as unhealthy, so the normal recovery takes over.
 
-Three kinds of start pass uncounted: those that the coordinator has ordered, those of dependents that follow a restart,
-and those that an operator asks for with svcadm.
+Three kinds of start are not counted: those that the coordinator has ordered, those of dependents that follow a restart,
+and those that an operator requests with svcadm.
 """
 
 from typing import Mapping, Optional
@@ -26,12 +26,12 @@ class RestartGate:
     def __init__(self, daemon: Coordinator) -> None:
         self._daemon = daemon
         self._answer: Optional[effects.AnswerRestart] = None
-        self._asked_in: dict[tuple[str, str], str] = {}  # the time of the state change that asked last
+        self._asked_in: dict[tuple[str, str], str] = {}  # time of the state change behind the last request
 
     async def refusal(self, group: str, name: str) -> str:
-        """Why this start method is to leave its instance disabled; empty if it may ask for its permit.
+        """Return why this start method must leave its instance disabled, or "" if it may ask for its permit.
 
-        Raises NotPermitted where the refusal is a failed start.
+        Raises NotPermitted if the refusal counts as a failed start.
         """
         track = self._daemon.execution.tracks.get(group)
         resource = next((one for one in track.group.resources if one.name == name), None) if track else None
@@ -46,20 +46,20 @@ class RestartGate:
         if track.states.get(fmri) == Seen(DISABLED, False):
             return ""  # an operator has enabled it
         facts = (await self.read_restarter(fmri)).get(fmri, Restarter())
-        # svc.startd runs a start method that fails twice more. An older one takes a refusal for a failure too.
+        # svc.startd retries a failed start method twice. An older svc.startd also treats a refusal as a failure.
         is_retry = facts.changed_at == self._asked_in.get((group, name))
         self._asked_in[group, name] = facts.changed_at
         if name in track.starts.withheld:
             return track.starts.withheld[name] if is_retry else ""
         if facts.is_operators_request or is_retry and facts.changed_at:
             return ""
-        why = self.count(group, name)
-        if why and not self.withhold(track, name, why):
-            raise NotPermitted(f"{name} is not restarted: {why}", f"find out why it stops: svcs -L {fmri}")
-        return why
+        reason = self.count(group, name)
+        if reason and not self.withhold(track, name, reason):
+            raise NotPermitted(f"{name} is not restarted: {reason}", f"find out why it stops: svcs -L {fmri}")
+        return reason
 
     async def read_restarter(self, *fmris: str) -> Mapping[str, Restarter]:
-        """Empty if SMF does not answer: a restart then counts as SMF's own."""
+        """Return the restarter properties, or nothing if SMF does not respond. A restart then counts as SMF's own."""
         execution = self._daemon.execution
         try:
             return await self._daemon.loop.run_in_executor(execution.pool, execution.smf.restarter, fmris)
@@ -67,19 +67,22 @@ class RestartGate:
             return {}
 
     def count(self, group: str, name: str) -> str:
-        """Have the core count one restart. Returns why it refuses that, or an empty string."""
+        """Have the core count one restart. Return the reason if the core refuses the restart, otherwise ""."""
         self._answer = None
         self._daemon.happen(events.RestartAsked(group, name))
-        # The core stays silent only on a host that is about to be reset, which gives no permit either.
+        # The core gives no answer only on a host that is about to be reset, and such a host grants no permit either.
         return _REASONS.get(self._answer.refusal, "") if self._answer is not None else ""
 
     def answered(self, effect: effects.AnswerRestart) -> None:
         self._answer = effect
 
-    def withhold(self, track: Track, name: str, why: str) -> bool:
-        """Keep the resource stopped and report it ill. False if the group cannot stay online without it."""
-        # A leader of the first release does not move a group for an ill resource.
-        if self._daemon.node.ledger.format < formats.SECOND or not track.withhold(name, why):
+    def withhold(self, track: Track, name: str, reason: str) -> bool:
+        """Keep the resource stopped and report it as unhealthy.
+
+        Return False if the group cannot stay online without it.
+        """
+        # A leader of the first release does not fail a group over for an unhealthy resource.
+        if self._daemon.node.ledger.format < formats.SECOND or not track.withhold(name, reason):
             return False
         self._daemon.watched.withheld(track.group.name, name)
         return True

@@ -1,4 +1,4 @@
-"""Carries a stretch of time-outs to this host's methods and monitors, and takes it back."""
+"""Applies the timeout multipliers to this host's methods and monitors, and removes them when they end."""
 
 import asyncio
 import os
@@ -15,18 +15,19 @@ from sundog.errors import SundogError
 
 _AGAIN_S = 5.0
 
-Limits = tuple[str, dict[str, float]]  # the configuration whose instances have them, and factors by group
+# digest of the configuration whose instances are changed, and the factors by group
+Limits = tuple[str, dict[str, float]]
 _PLAIN: Limits = ("", {})
 
 
 class Stretching:
-    """`pool` is the one thread that writes SMF instances."""
+    """Keeps the host's timeouts in line with the ledger. `pool` is the single thread that writes SMF instances."""
 
     def __init__(self, daemon: Coordinator, host: Surroundings, pool: Executor, run: str, var: str) -> None:
         self._daemon = daemon
         self._host = host
         self._pool = pool
-        # SMF's repository outlasts a boot, so the sign that it has stretched limits must, too.
+        # SMF's repository survives a reboot, so the marker for its changed timeouts must survive too.
         self._factors = os.path.join(run, STRETCH)
         self._sign = os.path.join(var, "stretched")
         self._written: Optional[Limits] = None if os.path.exists(self._sign) else _PLAIN
@@ -34,7 +35,7 @@ class Stretching:
         self._writing = False
 
     def follow(self) -> None:
-        """The ledger or the configuration has changed."""
+        """Apply the current multipliers. Called when the ledger or the configuration has changed."""
         daemon = self._daemon
         stretches = self._daemon.node.ledger.stretches
         factors = {name: factor(stretches, name) for name in daemon.cluster.groups} if stretches else {}
@@ -50,7 +51,7 @@ class Stretching:
 
     async def _catch_up(self) -> None:
         daemon = self._daemon
-        said = False
+        is_logged = False
         while self._written != self._wanted:
             wanted = self._wanted
             self._written = None
@@ -58,9 +59,9 @@ class Stretching:
                 await daemon.loop.run_in_executor(self._pool, self._write, daemon.cluster, wanted[1])
                 self._written = wanted
             except (SundogError, OSError) as error:
-                if not said:
-                    daemon.tell("STRETCH-FAILED", "warning", f"the time limits of methods stay as they were: {error}")
-                said = True
+                if not is_logged:
+                    daemon.tell("STRETCH-FAILED", "warning", f"cannot change the timeouts of the SMF methods: {error}")
+                is_logged = True
                 await asyncio.sleep(_AGAIN_S)
         self._writing = False
 

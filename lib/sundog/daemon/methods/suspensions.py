@@ -1,4 +1,4 @@
-"""Carries the suspensions of the ledger to this host's groups, and to its hold files (solaris/holds.py)."""
+"""Applies the ledger's suspensions to this host's groups and hold files (solaris/holds.py)."""
 
 from typing import Optional
 
@@ -11,7 +11,7 @@ from sundog.solaris.holds import Holds
 
 
 class Suspensions:
-    """`run`: the folder of this boot. An earlier coordinator may have left hold files in it."""
+    """`run` is the runtime directory of this boot. An earlier coordinator may have left hold files in it."""
 
     def __init__(self, daemon: Coordinator, run: str) -> None:
         self._daemon = daemon
@@ -21,7 +21,10 @@ class Suspensions:
         self._held: Optional[set[str]] = None  # FMRIs; None before the first `follow`
 
     def follow(self) -> None:
-        """Called before the groups are adopted, and whenever the ledger or the configuration has changed."""
+        """Apply the suspensions.
+
+        Called before the groups are adopted, and whenever the ledger or configuration changes.
+        """
         daemon = self._daemon
         ledger = self._daemon.node.ledger
         if ledger is self._ledger and daemon.node.cluster is self._cluster:
@@ -49,7 +52,11 @@ class Suspensions:
         return names if upkeep.suspended(ledger.upkeep, group.name) else names & upkeep.parts(ledger.upkeep, group.name)
 
     def _write(self, held: set[str]) -> None:
-        """Only what is newly suspended gets its file here: host_services.py lifts a hold for an operator's start."""
+        """Update the hold files.
+
+        Only newly suspended instances get a file, because daemon/methods/host_services.py removes a hold to let an
+        operator start the service.
+        """
         try:
             self.holds.keep_only(held)
             for fmri in held - (self._held or set()):
@@ -64,7 +71,7 @@ class Suspensions:
 
 
 def _restarted_by_smf(group: Group, names: set[str]) -> set[str]:
-    """The instances whose processes are those of these resources."""
+    """Return the instances that own the processes of these resources."""
     return {
         by_hook(one.type, "stands_for", one.params) or one.instance(group.name)
         for one in group.resources

@@ -1,1 +1,1 @@
-"""What the monitors are to look at, and what the coordinator does with their verdicts."""
+"""The coordinator's side of health checks: tells monitord what to check, and handles the results."""

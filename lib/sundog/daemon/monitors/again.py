@@ -1,4 +1,4 @@
-"""SMF starts again by itself what has died in an online group: whose verdicts are old then, and the journal's line."""
+"""Handles resources that SMF restarts on its own: finds the check results that are now stale, and logs the restart."""
 
 from typing import Any, Callable
 
@@ -10,7 +10,7 @@ SAID_EACH_S = 600.0
 
 
 def concerned(group: Group, resource: str) -> set[str]:
-    """The resource, what SMF stops and starts with it, and their monitors."""
+    """Return the names of the resource, the dependents that SMF restarts with it, and their monitors."""
     resources = needing(group, resource)
     return resources | {
         name for one in group.monitors if one.resource in resources for name in (one.name, *one.members)
@@ -18,34 +18,36 @@ def concerned(group: Group, resource: str) -> set[str]:
 
 
 class StartsAgain:
-    """`tell` writes the journal's line."""
+    """Logs SMF's restarts, at most once in `SAID_EACH_S` for each resource. `log` writes a journal entry."""
 
-    def __init__(self, clock: Callable[[], float], tell: Callable[..., Any]) -> None:
+    def __init__(self, clock: Callable[[], float], log: Callable[..., Any]) -> None:
         self._clock = clock
-        self._tell = tell
-        self._said: dict[tuple[str, str], tuple[float, int]] = {}  # when last, and the starts since
-        self._follow: dict[str, tuple[int, set[str]]] = {}  # by group: its run, and what starts in turn
+        self._tell = log
+        self._said: dict[tuple[str, str], tuple[float, int]] = {}  # time of the last entry, and the restarts since
+        self._follow: dict[str, tuple[int, set[str]]] = {}  # by group: its run, and the dependents that will start next
 
     def begins(self, group: Group, run: int, resource: str) -> None:
-        """What only follows a resource that it needs has not died itself, and gets no line."""
-        of_run, follow = self._follow.get(group.name, (run, set()))
-        follow = follow if of_run == run else set()
-        self._follow[group.name] = run, (follow | needing(group, resource)) - {resource}
-        if resource in follow:
+        """Log a restart. A resource that only follows the restart of a dependency has not failed itself, and is not
+        logged.
+        """
+        previous_run, following = self._follow.get(group.name, (run, set()))
+        following = following if previous_run == run else set()
+        self._follow[group.name] = run, (following | needing(group, resource)) - {resource}
+        if resource in following:
             return
         key = (group.name, resource)
         now = self._clock()
-        said_at, since = self._said.get(key, (float("-inf"), 0))
-        if now < said_at + SAID_EACH_S:
-            self._said[key] = said_at, since + 1
+        logged_at, skipped = self._said.get(key, (float("-inf"), 0))
+        if now < logged_at + SAID_EACH_S:
+            self._said[key] = logged_at, skipped + 1
             return
         self._said[key] = now, 0
-        often = f", {since + 1} times since this was last said" if since else ""
-        said = f"SMF starts it again{often}"
+        repeats = f", {skipped + 1} times since the last report" if skipped else ""
+        text = f"SMF is restarting it{repeats}"
         self._tell(
             "STARTED-AGAIN",
             "warning",
-            f"{resource}: {said}",
+            f"{resource}: {text}",
             group=group.name,
-            fields=finding_fields(said, resource=resource),
+            fields=finding_fields(text, resource=resource),
         )

@@ -1,6 +1,7 @@
-"""A ping target or a switch that is down for all hosts must move nothing: the owner asks the others first.
+"""Compares a failed monitor with its results on other nodes, before the failure counts.
 
-This holds for types with COMPARED. Standbys are not marked unfit, so the group still fails over if its host dies.
+A ping target or switch that is down for all nodes must not cause a failover. This applies to types with the trait
+COMPARED. Standbys are not marked as not ready, so the group still fails over if its host dies.
 """
 
 import asyncio
@@ -11,13 +12,18 @@ from sundog.config.model import Monitor
 from sundog.core.ledger.check_result import BAD, GOOD, UNKNOWN, CheckResult
 from sundog.json_types import Plain
 
-#: Tries a monitor once on these hosts: group, monitor, nodes -> the answers of those that gave one.
+#: Tests a monitor once on some nodes. Takes the group, monitor and nodes, and returns the results of those that
+#: replied.
 Try = Callable[[str, Monitor, Sequence[str]], Awaitable[Mapping[str, Plain]]]
 
 
-def is_better(answer: Plain) -> bool:
-    """An unknown with a warning cannot be tried on a standby: a VNIC exists only where its group runs."""
-    return bool(answer["state"] == GOOD or (answer["state"] == UNKNOWN and answer["warning"]))
+def is_better(result: Plain) -> bool:
+    """Return whether another node's result is better than a failure.
+
+    An unknown result with a warning counts as better, because the monitor cannot be tested there: a VNIC exists only
+    where its group runs.
+    """
+    return bool(result["state"] == GOOD or (result["state"] == UNKNOWN and result["warning"]))
 
 
 async def compare(
@@ -26,18 +32,23 @@ async def compare(
     monitor: Monitor,
     node: str,
     others: Sequence[str],
-    found: CheckResult,
+    failure: CheckResult,
     report: Callable[[CheckResult], bool],
 ) -> None:
-    """Report a bad verdict once another host fares better, and a warning until then. `report` says whether to go on."""
-    verdict = replace(found, state=UNKNOWN)
-    while report(verdict):
+    """Report the failure once another node has a better result, and a warning until then.
+
+    `report` returns whether to continue.
+    """
+    interim = replace(failure, state=UNKNOWN)
+    while report(interim):
         if any(map(is_better, (await try_on(group, monitor, others)).values())):
-            # The target may have come back for everybody since the last look here.
+            # The target may have recovered for all nodes since the last check here.
             if (await try_on(group, monitor, [node])).get(node, {}).get("state") == BAD:
-                report(found)
+                report(failure)
                 return
         else:
-            verdict = replace(verdict, warning=f"{found.said}; no other host fares better, so nothing is moved")
-            report(verdict)
+            interim = replace(
+                interim, warning=f"{failure.said}; no other node has a better result, so there is no failover"
+            )
+            report(interim)
         await asyncio.sleep(monitor.watch.every_s)

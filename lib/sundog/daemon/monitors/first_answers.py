@@ -1,4 +1,4 @@
-"""How long a group's monitors took to get their first good answer after its start, for its timeline."""
+"""Measures the time from a group's start to the first good result of each monitor, for the timeline."""
 
 from typing import Any, Callable, Optional
 
@@ -6,30 +6,32 @@ from sundog.config.model import Group
 
 
 class FirstAnswers:
-    """`tell` writes the journal's line, whose `steps` are as in groups/durations.py."""
+    """`log` writes the journal entry, whose `steps` have the format of daemon/groups/durations.py."""
 
-    def __init__(self, node: str, clock: Callable[[], float], tell: Callable[..., Any]) -> None:
+    def __init__(self, node: str, clock: Callable[[], float], log: Callable[..., Any]) -> None:
         self._node = node
         self._clock = clock
-        self._tell = tell
+        self._tell = log
         self._awaited: dict[str, tuple[float, dict[str, Optional[float]]]] = {}
 
     def online(self, group: Group) -> None:
-        """A member of `any` may never answer, so its combination counts."""
+        """Begin timing a group. A member of an `any` monitor may never be good, so only the combined
+        monitor is timed.
+        """
         members = {name for one in group.monitors for name in one.members}
         self._awaited[group.name] = self._clock(), {one.name: None for one in group.monitors if one.name not in members}
 
     def good(self, group: str, monitor: str) -> None:
-        online_at, answered = self._awaited.get(group, (0.0, {}))
-        if monitor not in answered or answered[monitor] is not None:
+        online_at, good_at = self._awaited.get(group, (0.0, {}))
+        if monitor not in good_at or good_at[monitor] is not None:
             return
-        now = answered[monitor] = self._clock()
+        now = good_at[monitor] = self._clock()
         steps = {
             f"monitor {name}": [round(now - online_at, 3), round(now - at, 3)]
-            for name, at in answered.items()
+            for name, at in good_at.items()
             if at is not None
         }
-        if len(steps) == len(answered):
+        if len(steps) == len(good_at):
             self._tell(
                 "GROUP-ANSWERS", "notice", f"group {group} answers on {self._node}", group, more={"steps": steps}
             )

@@ -1,6 +1,6 @@
-"""Is monitord alive, and how old is the result of each health check? Instants are seconds of the loop's clock.
+"""Tracks whether monitord is alive, and the age of each check result. Times are seconds on the loop's clock.
 
-monitord reports a result only when it changes, so an unchanged "good" proves nothing. It therefore sends a sign of life
+monitord reports a result only when it changes, so an unchanged "good" proves nothing. It therefore sends a keepalive
 every few seconds, with the checks that it has completed since the last one.
 """
 
@@ -9,7 +9,7 @@ from typing import Any, Callable, Iterable, Optional
 from sundog.core.ledger.check_result import UNKNOWN
 from sundog.daemon.monitors.verdicts import OFF
 
-#: monitord sends a sign of life every 2 s.
+#: monitord sends a keepalive every 2 s.
 SILENT_AFTER_S = 10.0
 
 
@@ -34,13 +34,13 @@ class Liveness:
         self._checked_at.update(dict.fromkeys(checked, self._heard_at))
 
     def checked(self, group: str, name: str) -> None:
-        """A changed result has come, ahead of the next sign of life."""
+        """Record a changed result, which arrives ahead of the next keepalive."""
         if self._sends_signs:
             self._checked_at[f"{group}.{name}"] = self._clock()
 
     @property
     def age_s(self) -> Optional[float]:
-        """The time since the last sign of life; None if monitord has not connected yet."""
+        """The time since the last keepalive, or None if monitord has not connected yet."""
         return None if self._heard_at is None else self._clock() - self._heard_at
 
     @property

@@ -1,4 +1,4 @@
-"""Connects the host's own monitors to their recovery (core/recovery/host.py).
+"""Connects the host monitors to their recovery (core/recovery/host.py).
 
 This module keeps the check results for the status, passes them to the core, and carries out the core's effects.
 """
@@ -42,17 +42,17 @@ class OwnMonitors:
         self,
         loop: asyncio.AbstractEventLoop,
         entries: Callable[[], upkeep.Entries],
-        tell: Callable[..., None],
+        log: Callable[..., None],
         begin: Callable[[Coroutine[Any, Any, None]], object],
         condemn: Callable[[], None],
     ) -> None:
         self._loop = loop
         self._entries = entries
-        self._tell = tell
+        self._tell = log
         self._begin = begin
         self._condemn = condemn
         self.monitors: tuple[Monitor, ...] = ()
-        self._found: dict[str, tuple[CheckResult, float]] = {}  # by monitor: its result, and since when in that state
+        self._found: dict[str, tuple[CheckResult, float]] = {}  # by monitor: its result, and when it entered that state
         self._recovery = HostRecovery()
         self._timer: Optional[asyncio.TimerHandle] = None
 

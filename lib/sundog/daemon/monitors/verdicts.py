@@ -1,4 +1,4 @@
-"""A monitor as sundog-monitord is told of it, its row in the status, and the result of a combination. Pure."""
+"""Builds the monitor specifications for monitord, the status rows, and the results of combined monitors. Pure."""
 
 from typing import Callable, Optional, Sequence
 
@@ -26,6 +26,7 @@ def status_row(result: CheckResult, for_s: float) -> Plain:
 
 
 def spec(monitor: Monitor) -> Plain:
+    """Return a monitor's definition as monitord receives it."""
     params = {name: encoded(text_of(getattr(monitor.params, name))) for name in type(monitor.params).__annotations__}
     return {
         "type": monitor.type,
@@ -40,18 +41,19 @@ def spec(monitor: Monitor) -> Plain:
 
 
 def specs(monitors: Sequence[Monitor]) -> Plain:
+    """Return the definitions by name, without the `any` and `all` monitors, which the coordinator computes."""
     return {one.name: spec(one) for one in monitors if not one.members}
 
 
 def combinations(
-    monitors: Sequence[Monitor], entries: upkeep.Entries, group: str, verdict: Callable[[str], Optional[CheckResult]]
+    monitors: Sequence[Monitor], entries: upkeep.Entries, group: str, result_of: Callable[[str], Optional[CheckResult]]
 ) -> dict[str, CheckResult]:
-    """The verdict of each `any` and `all`. A frozen member is never bad."""
-    frozen = upkeep.parts(entries, group)
+    """Return the result of each `any` and `all` monitor. A suspended member never counts as bad."""
+    suspended = upkeep.parts(entries, group)
 
     def member(name: str) -> "tuple[str, str]":
-        one = verdict(name)
-        return (UNKNOWN, "") if one is None or (name in frozen and one.state == BAD) else (one.state, one.said)
+        one = result_of(name)
+        return (UNKNOWN, "") if one is None or (name in suspended and one.state == BAD) else (one.state, one.said)
 
     return {
         one.name: CheckResult(*combined(one, {name: member(name) for name in one.members}))

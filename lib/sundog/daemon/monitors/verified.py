@@ -1,8 +1,8 @@
-"""Keeps the record of which monitors have had a good result, on disk and on every node (monitord/questions.py).
+"""Records which monitors have had a good result, on disk and on every node (monitord/questions.py).
 
-The node that sees a good result sends the question's key to the others, until each has confirmed it. A coordinator
-that starts with unverified questions also asks each other node once. The record is not in the ledger, whose size is
-limited. A node that lacks a key reports a missing share as unknown, and never recovers a group without cause.
+The node that sees a good result sends the monitor's key to the other nodes, until each has confirmed it. A coordinator
+that starts with unverified monitors also asks each other node once. The record is not in the ledger, whose size is
+limited. A node that lacks a key reports a missing share as unknown, so it never recovers a group without cause.
 """
 
 import asyncio
@@ -17,13 +17,13 @@ from sundog.errors import SundogError
 from sundog.monitord.questions import is_per_host, question_key, read_verified
 from sundog.peers import Peers
 
-#: The pause between attempts to save and to reach other nodes doubles from the first to the second.
+#: The pause between attempts to save and to reach other nodes doubles from the first value up to the second.
 _FIRST_PAUSE_S = 0.5
 _LONGEST_PAUSE_S = 60.0
 
 
 class VerifiedQuestions:
-    """`begin` starts a task. `changed` is called when a question has become verified."""
+    """The keys of the verified monitors. `begin` starts a task, and `changed` is called when a key is added."""
 
     def __init__(
         self, path: str, peers: Peers, begin: Callable[[Coroutine[Any, Any, None]], object], changed: Callable[[], None]
@@ -37,12 +37,12 @@ class VerifiedQuestions:
         self._configured: set[str] = set()
         self._shared: set[str] = set()  # configured, and valid on every node
         self._seen_here: set[str] = set()  # good on this node since the coordinator started
-        self._confirmed: dict[str, set[str]] = {}  # by node: the keys of its last answer
+        self._confirmed: dict[str, set[str]] = {}  # by node: the keys in its last reply
         self._wakeup = asyncio.Event()
         self._is_syncing = False
 
     def configure(self, cluster: Cluster) -> None:
-        """Forget the questions that no monitor asks any more."""
+        """Forget the keys of monitors that are no longer configured."""
         monitors = [(name, one) for name, group in cluster.groups.items() for one in group.monitors]
         monitors += [("", one) for one in cluster.monitors]
         per_host = {question_key(group, one): is_per_host(group, one) for group, one in monitors if not one.members}
@@ -55,14 +55,14 @@ class VerifiedQuestions:
         self._sync_soon()
 
     def record_good(self, key: str) -> None:
-        """Take a good result on this node. It may be of a definition that has been replaced since."""
+        """Record a good result on this node. The result may belong to a definition that has since been replaced."""
         if key in self._configured and key not in self._seen_here:
             self._seen_here.add(key)
             self._add({key})
             self._sync_soon()
 
     def exchange(self, keys: Iterable[str]) -> list[str]:
-        """Take another node's keys, and return those of this node."""
+        """Merge another node's keys, and return the keys of this node."""
         self._add(self._shared.intersection(keys))
         return sorted(self.keys & self._shared)
 
@@ -96,7 +96,7 @@ class VerifiedQuestions:
             pause_s = _FIRST_PAUSE_S if self._wakeup.is_set() else min(2 * pause_s, _LONGEST_PAUSE_S)
             self._wakeup.clear()
             await asyncio.gather(self._save(), self._send())
-            # The fixed pause gathers the results of groups that start together.
+            # The fixed pause batches the results of groups that start together.
             await asyncio.sleep(_FIRST_PAUSE_S)
             with contextlib.suppress(asyncio.TimeoutError):
                 await asyncio.wait_for(self._wakeup.wait(), pause_s)
@@ -113,8 +113,8 @@ class VerifiedQuestions:
     async def _send(self) -> None:
         up = self._peers.up()
         request = {"op": "verified-monitors", "keys": sorted(self.keys & self._shared)}
-        answers = await self._peers.ask_all(request, [node for node in self._due_nodes() if node in up])
-        for node, answer in answers.items():
-            if answer.get("ok"):
-                self._confirmed[node] = set(answer["keys"])
-                self.exchange(answer["keys"])
+        replies = await self._peers.ask_all(request, [node for node in self._due_nodes() if node in up])
+        for node, reply in replies.items():
+            if reply.get("ok"):
+                self._confirmed[node] = set(reply["keys"])
+                self.exchange(reply["keys"])

@@ -1,6 +1,6 @@
-"""What the monitor (sundog-monitord) is to look at on this host, and what it has found: for the core and the status.
+"""Tells monitord which health checks to run on this node, and turns their results into core events and status rows.
 
-The coordinator works without it, and says so. Instants are seconds of the loop's clock.
+The coordinator also works without monitord, and then logs a warning. Times are seconds on the loop's clock.
 """
 
 import asyncio
@@ -43,29 +43,32 @@ from sundog.monitord.questions import question_key
 from sundog.peers import Peers
 from sundog.resource.parts.instances import properties
 
-NO_MONITOR = "no monitor runs: svcadm enable system/sundog/monitor"
-#: A monitor that was killed is back sooner, and so is one that has not been enabled yet.
+NO_MONITOR = "health checks are not running on this node; run 'svcadm enable system/sundog/monitor'"
+#: Delay before a missing monitord is logged. One that was killed, or is not enabled yet, connects sooner.
 MISSED_AFTER_S = 60.0
 _ENABLED_AFTER_S = 1.0
 _ENABLE_AGAIN_S = 60.0
 #: A failed health check is deferred at most this long while SMF runs a method: the method may hang in the kernel.
 METHOD_GRACE_S = 300.0
 _RECONSIDER_S = 1.0
-#: A failed health check waits at most this long for svcs to tell whether a method runs.
+#: A failed health check waits at most this long for svcs to show whether a method is running.
 SVCS_GRACE_S = 2.0
 
 
 class Online(NamedTuple):
-    """A group that is online here. `run` tells one time that it is from the next with the same epoch."""
+    """A group that is online here. `run` distinguishes successive online periods within one epoch."""
 
     group: Group
     epoch: int
     run: int
-    again: Mapping[str, int] = {}  # resource or monitor -> the number, among the runs, of its last start by SMF
+    again: Mapping[str, int] = {}  # by resource or monitor: the run number of its last restart by SMF
 
 
 class Ill(NamedTuple):
-    """What the core has been told of a resource. `by`: who has found that, itself or a monitor of its group."""
+    """A resource failure that was reported to the core.
+
+    `by` names the failed check: the resource's own, or a monitor.
+    """
 
     epoch: int
     run: int
@@ -80,9 +83,10 @@ class Ill(NamedTuple):
 
 
 class Watched:
-    """`ledger` gives the newest that this node knows; `happen` takes events for the core.
+    """The health of the resources that are online on this node.
 
-    `look_if_older`: as Execution has it; without it the states of the last look count as current.
+    `ledger` returns the newest ledger that this node knows, and `submit` passes an event to the core. `look_if_older`
+    is the method of `Execution`; without it, the states of the last poll count as current.
     """
 
     def __init__(
@@ -91,8 +95,8 @@ class Watched:
         node: str,
         execution: Execution,
         ledger: Callable[[], Ledger],
-        happen: Callable[[Event], None],
-        tell: Callable[..., None],
+        submit: Callable[[Event], None],
+        log: Callable[..., None],
         look_if_older: Callable[[float, Callable[[], None]], bool] = lambda at, then: False,
     ) -> None:
         self._look_if_older = look_if_older
@@ -100,23 +104,24 @@ class Watched:
         self._node = node
         self._execution = execution
         self._ledger = ledger
-        self._happen = happen
-        self._tell = tell
+        self._happen = submit
+        self._tell = log
         self._online: dict[str, Online] = {}
         self._runs = 0
         self.liveness = Liveness(loop.time)
-        self._first_answers = FirstAnswers(node, loop.time, tell)
-        self._starts_again = StartsAgain(loop.time, tell)
-        self._found: dict[tuple[str, str], tuple[int, CheckResult, float]] = {}  # under which run, and since when
+        self._first_answers = FirstAnswers(node, loop.time, log)
+        self._starts_again = StartsAgain(loop.time, log)
+        self._found: dict[tuple[str, str], tuple[int, CheckResult, float]] = {}  # run, result, and when the state began
         self._ill: dict[tuple[str, str], Ill] = {}
         self.good_at: dict[tuple[str, str], float] = {}  # when each check was last good, as far as reported
         self._warned: dict[tuple[str, str], str] = {}
         self._monitors: list[asyncio.Event] = []
         self._missed: Optional[asyncio.TimerHandle] = None
         self._is_missed = False
-        self._deferred: Optional[asyncio.TimerHandle] = None  # judges the deferred failures again
-        self._changed_at = loop.time()  # when the last monitor came or went
-        self.timings: Mapping[str, tuple[float, float]] = {}  # GROUP.MONITOR -> its last and its slowest answer
+        self._deferred: Optional[asyncio.TimerHandle] = None  # re-evaluates the deferred failures
+        self._changed_at = loop.time()  # when monitord last connected or disconnected
+        # by GROUP.MONITOR: durations of its last and slowest check
+        self.timings: Mapping[str, tuple[float, float]] = {}
         self._upkeep: upkeep.Entries = {}
         self._own: Optional[OwnMonitors] = None
         self.verified: Optional[VerifiedQuestions] = None
@@ -130,7 +135,7 @@ class Watched:
         condemn: Callable[[], None],
         journal: Iterable[Mapping[str, Any]] = (),
     ) -> None:
-        """What monitors need beyond their group: other hosts to compare with, and the reset of this one."""
+        """Provide the means to test a monitor on other nodes and to reset this host, and set up the host monitors."""
         self._try_on = try_on
         self._own = OwnMonitors(self._loop, lambda: self._ledger().upkeep, self._tell, self._tasks.begin, condemn)
         self._own.recall(journal)
@@ -144,12 +149,12 @@ class Watched:
     def is_verified(self, group: str, monitor: Monitor) -> bool:
         return self.verified is not None and question_key(group, monitor) in self.verified.keys
 
-    # ---- what is to be looked at
+    # ---- the checks to run
 
     def follow(self, event: Event) -> None:
-        """This has happened: tell the monitor at once if another group is online here, or one is not any more."""
+        """Update the checks after an event, and notify monitord at once if a group has come online or gone offline."""
         if isinstance(event, (Restarted, Deactivated)):
-            self._online.pop(event.group, None)  # if it is online after that it is so anew
+            self._online.pop(event.group, None)  # if the group is still online, a new run begins
         self._follow()
         if isinstance(event, Activated) and event.ok and event.group in self._online:
             self._first_answers.online(self._online[event.group].group)
@@ -163,17 +168,23 @@ class Watched:
             self._judge_all()
 
     def retimed(self) -> None:
-        """A stretch of time-outs has begun or ended, or something else that `wanted` gives has changed."""
+        """Notify monitord that the result of `wanted` has changed, for example because of a timeout multiplier."""
         for changed in self._monitors:
             changed.set()
 
     def starts(self, group: str, resource: str) -> None:
-        """A start method begins. Where the group is online SMF starts again what died."""
+        """Record that a start method begins.
+
+        In an online group, this means that SMF restarts a resource that has died.
+        """
         if self.started(group, resource):
             self._starts_again.begins(self._online[group].group, self._online[group].run, resource)
 
     def started(self, group: str, resource: str) -> bool:
-        """A start method begins or ends: what it concerns may take time to come up. False: it was not online."""
+        """Reset the affected checks when a start method begins or ends, because the resources may need time to come up.
+
+        Return False if the resource is not part of an online group.
+        """
         online = self._online.get(group)
         if online is None or all(one.name != resource for one in online.group.resources):
             return False
@@ -190,7 +201,9 @@ class Watched:
         return True
 
     def withheld(self, group: str, resource: str) -> None:
-        """SMF was refused the restart of a resource, which is ill without a health check."""
+        """Record that SMF was refused the restart of a resource, which makes the resource unhealthy without a health
+        check.
+        """
         if group in self._online:
             self._judge(self._online[group], resource, "")
 
@@ -218,19 +231,20 @@ class Watched:
         self._expect()
 
     def _forget_unwatched(self, online: Online) -> None:
-        """What was found by a look that the configuration has no more makes nothing ill."""
+        """Drop the results of checks that are no longer configured, so that they keep no resource unhealthy."""
         group = online.group
         track = self._execution.tracks[online.group.name]
         for key in [key for key in self._found if key[0] == group.name and key[1] not in looked_at(group)]:
             del self._found[key]
         counted = looked_at(group) - {name for one in group.monitors for name in one.members}
-        # What SMF has given up is ill without a look, and the core keeps one illness for both.
+        # A resource that SMF has given up on is unhealthy without a check, and the core keeps one failure for both
+        # causes.
         given_up = {track.names.get(fmri) for fmri in track.in_maintenance()}
         for resource in group.resources:
-            ill = self._ill.get((group.name, resource.name))
-            judges = {resource.name, *(one.name for one in group.monitors if one.resource == resource.name)}
-            if ill is not None and ill.by not in judges & counted and resource.name not in given_up:
-                self._judge(online, resource.name, ill.by)
+            failure = self._ill.get((group.name, resource.name))
+            checks = {resource.name, *(one.name for one in group.monitors if one.resource == resource.name)}
+            if failure is not None and failure.by not in checks & counted and resource.name not in given_up:
+                self._judge(online, resource.name, failure.by)
 
     def _epoch(self, group: str) -> int:
         entry = self._ledger().groups.get(group)
@@ -238,11 +252,11 @@ class Watched:
 
     def _is_known(self, group: Group) -> bool:
         known = self._online.get(group.name)
-        # Groups that differ only in how they are watched are equal.
+        # Groups that differ only in their health checks compare equal, so test for identity.
         return known is not None and known.group is group and known.epoch == self._epoch(group.name)
 
     def wanted(self) -> Plain:
-        """As the control socket reports it (docs/reference/control.md)."""
+        """Return the checks to run, as the control operation `watched` reports them (docs/reference/control.md)."""
         groups = {
             name: {
                 "epoch": one.epoch,
@@ -270,7 +284,7 @@ class Watched:
 
     @contextlib.contextmanager
     def by(self, changed: asyncio.Event) -> Iterator[None]:
-        """A monitor listens; `changed` is set whenever `wanted` gives something else."""
+        """Register a monitord connection. `changed` is set whenever the result of `wanted` changes."""
         self._monitors.append(changed)
         self._came_or_went()
         try:
@@ -291,11 +305,11 @@ class Watched:
         self.liveness.connected(bool(self._monitors))
         if self._monitors and self._is_missed:
             self._is_missed = False
-            self._tell("MONITOR-BACK", "notice", "what runs here is looked at again")
+            self._tell("MONITOR-BACK", "notice", "health checks are running again on this node")
         self._expect()
 
     def _expect(self) -> None:
-        """Say so if something runs here for long without being looked at."""
+        """Run the timer for the warning while groups are online here and monitord is not connected."""
         if self._monitors or not self._online:
             if self._missed is not None:
                 self._missed.cancel()
@@ -306,7 +320,7 @@ class Watched:
     def _miss(self) -> None:
         self._missed = None
         self._is_missed = True
-        self._tell("MONITOR-MISSED", "warning", f"nobody looks at what runs here, {NO_MONITOR}")
+        self._tell("MONITOR-MISSED", "warning", NO_MONITOR)
 
     def close(self) -> None:
         self._tasks.cancel()
@@ -317,15 +331,15 @@ class Watched:
         if self._missed is not None:
             self._missed.cancel()
 
-    # ---- what was found
+    # ---- check results
 
-    def found(self, group: str, epoch: int, resource: str, found: CheckResult) -> None:
-        """A verdict, on a resource or by the monitor of that name."""
+    def found(self, group: str, epoch: int, resource: str, result: CheckResult) -> None:
+        """Record a result from monitord. `resource` is the name of a resource or of a monitor."""
         self.liveness.checked(group, resource)
-        if found.state == GOOD and self.verified is not None:
-            self.verified.record_good(found.question)
+        if result.state == GOOD and self.verified is not None:
+            self.verified.record_good(result.question)
         if group == HOST and self._own is not None:
-            self._own.found(resource, found)
+            self._own.found(resource, result)
         online = self._online.get(group)
         if online is None or online.epoch != epoch:
             return
@@ -335,15 +349,17 @@ class Watched:
             self._comparisons.pop(key).cancel()
         monitor = next((one for one in online.group.monitors if one.name == resource and one.compared), None)
         others = [node for node in online.group.nodes if node != self._node]
-        if monitor is not None and found.state == BAD and others:
+        if monitor is not None and result.state == BAD and others:
             self._comparisons[key] = self._tasks.begin(
-                compare.compare(self._try_on, group, monitor, self._node, others, found, take)
+                compare.compare(self._try_on, group, monitor, self._node, others, result, take)
             )
         else:
-            take(found)
+            take(result)
 
-    def _take(self, group: str, run: int, name: str, found: CheckResult) -> bool:
-        """False: it is of no use, as what it is about does not run here any more, or is being restarted."""
+    def _take(self, group: str, run: int, name: str, result: CheckResult) -> bool:
+        """Store a result. Return False if it is obsolete, because its resource no longer runs here or is being
+        restarted.
+        """
         online = self._online.get(group)
         track = self._execution.tracks.get(group)
         if (
@@ -354,34 +370,34 @@ class Watched:
             or name not in looked_at(online.group)
         ):
             return False
-        self._keep(online, name, found)
+        self._keep(online, name, result)
         self._combine(online)
         return True
 
     def _combine(self, online: Online) -> None:
-        for name, found in verdicts.combinations(
+        for name, result in verdicts.combinations(
             online.group.monitors, self._upkeep, online.group.name, lambda member: self._of(online, member)[0]
         ).items():
-            self._keep(online, name, found)
+            self._keep(online, name, result)
 
-    def _keep(self, online: Online, name: str, found: CheckResult) -> None:
+    def _keep(self, online: Online, name: str, result: CheckResult) -> None:
         key = online.group.name, name
         before, since = self._of(online, name)
         self._found[key] = (
             online.run,
-            found,
-            since if before is not None and before.state == found.state else self._loop.time(),
+            result,
+            since if before is not None and before.state == result.state else self._loop.time(),
         )
-        self._warn(key, found)
-        if found.state == GOOD:
+        self._warn(key, result)
+        if result.state == GOOD:
             self._first_answers.good(*key)
-        if found.known and (before is None or before.known != found.known):
-            self._happen(Identified(online.group.name, found.known))
-        concerns = next((one.resource for one in online.group.monitors if one.name == name), name)
-        self._judge(online, concerns, name if found.state == GOOD else "")
+        if result.known and (before is None or before.known != result.known):
+            self._happen(Identified(online.group.name, result.known))
+        resource = next((one.resource for one in online.group.monitors if one.name == name), name)
+        self._judge(online, resource, name if result.state == GOOD else "")
 
     def _judge_all(self) -> None:
-        """Other verdicts count now: something was suspended, resumed or configured."""
+        """Re-evaluate all resources, because a suspension or the configuration has changed which results count."""
         self._upkeep = self._ledger().upkeep
         for online in list(self._online.values()):
             self._combine(online)
@@ -390,57 +406,64 @@ class Watched:
         if self._own is not None:
             self._own.judge()
 
-    def _judge(self, online: Online, resource: str, well: str) -> None:
-        """Is the resource ill by itself, or by one of its monitors? `well`: who has just found it good."""
+    def _judge(self, online: Online, resource: str, good_check: str) -> None:
+        """Report to the core whether a resource's own check or one of its monitors makes it unhealthy.
+
+        `good_check` names the check that has just had a good result, if any.
+        """
         key = online.group.name, resource
         monitors = [
             one.name
             for one in actionable_monitors(online.group.monitors, self._upkeep, online.group.name)
             if one.resource == resource
         ]
-        found = ((by, self._of(online, by)[0]) for by in (resource, *monitors))
-        ill = next(
-            (Ill(online.epoch, online.run, by, one) for by, one in found if one is not None and one.state == BAD),
+        results = ((by, self._of(online, by)[0]) for by in (resource, *monitors))
+        failure = next(
+            (Ill(online.epoch, online.run, by, one) for by, one in results if one is not None and one.state == BAD),
             None,
         )
         track = self._execution.tracks.get(online.group.name)
         withheld = track.starts.withheld.get(resource) if track is not None else None
         if withheld:
-            ill = Ill(online.epoch, online.run, resource, failed_check(withheld))
-        old = self._ill.get(key)
+            failure = Ill(online.epoch, online.run, resource, failed_check(withheld))
+        reported = self._ill.get(key)
         if (
-            ill is not None
-            and not ill.is_same_failure(old)
+            failure is not None
+            and not failure.is_same_failure(reported)
             and not withheld
-            and self._is_deferred(online, resource, ill.by)
+            and self._is_deferred(online, resource, failure.by)
         ):
             if self._deferred is None:
                 self._deferred = self._loop.call_later(_RECONSIDER_S, self._judge_deferred)
-        elif ill is not None and not ill.is_same_failure(old):
-            self._ill[key] = ill
-            self._happen(ResourceIll(*key, ill.result, ill.by if ill.by in monitors else ""))
-        elif ill is None and old is not None and old.by == well:
+        elif failure is not None and not failure.is_same_failure(reported):
+            self._ill[key] = failure
+            self._happen(ResourceIll(*key, failure.result, failure.by if failure.by in monitors else ""))
+        elif failure is None and reported is not None and reported.by == good_check:
             del self._ill[key]
-            if old.epoch == online.epoch:
+            if reported.epoch == online.epoch:
                 self._happen(ResourceWell(*key))
 
     def failing_for_s(self, group: str, resource: str) -> float:
-        """Return the seconds since the check that makes a resource ill was last good; 0 if no check does."""
+        """Return the seconds since the check that makes a resource unhealthy was last good, or 0 if there is no such
+        check.
+        """
         online = self._online.get(group)
-        ill = self._ill.get((group, resource))
-        if online is None or ill is None:
+        failure = self._ill.get((group, resource))
+        if online is None or failure is None:
             return 0.0
-        members = next((one.members for one in online.group.monitors if one.name == ill.by), ())
+        members = next((one.members for one in online.group.monitors if one.name == failure.by), ())
         failing = [
-            name for name in members or (ill.by,) if (self._of(online, name)[0] or CheckResult("", "")).state == BAD
+            name for name in members or (failure.by,) if (self._of(online, name)[0] or CheckResult("", "")).state == BAD
         ]
         now = self._loop.time()
         return min((now - self.good_at.get((group, name), now) for name in failing), default=0.0)
 
     def _is_deferred(self, online: Online, resource: str, check: str) -> bool:
-        """Does SMF stop or start the resource, or one that it needs, as after `svcadm restart`?
+        """Return whether SMF is stopping or starting the resource or one of its dependencies, as after `svcadm
+        restart`.
 
-        Its checks are bound to fail then. Only a look at SMF that began after the check has failed can tell.
+        The resource's checks are bound to fail then. Only a poll of SMF that began after the check failed can show
+        this.
         """
         group = online.group
         track = self._execution.tracks.get(online.group.name)
@@ -467,80 +490,83 @@ class Watched:
                 self._judge(online, resource.name, "")
 
     def _of(self, online: Online, resource: str) -> tuple[Optional[CheckResult], float]:
-        """What was found last of a group's resource since it is online, and since when its state is that."""
-        run, found, since = self._found.get((online.group.name, resource), (0, None, 0.0))
-        return (found, since) if run == online.run else (None, 0.0)
+        """Return the last result of a check in the current run, and the time at which the check entered that state."""
+        run, result, since = self._found.get((online.group.name, resource), (0, None, 0.0))
+        return (result, since) if run == online.run else (None, 0.0)
 
-    def _warn(self, key: tuple[str, str], found: CheckResult) -> None:
-        kind = found.kind_of_warning
+    def _warn(self, key: tuple[str, str], result: CheckResult) -> None:
+        kind = result.kind_of_warning
         if kind and kind != self._warned.get(key):
             self._tell(
                 "RESOURCE-WARNING",
                 "warning",
-                f"{key[1]}: {found.warning}",
+                f"{key[1]}: {result.warning}",
                 group=key[0],
-                fields=finding_fields(found.warning, resource=key[1]),
+                fields=finding_fields(result.warning, resource=key[1]),
             )
         self._warned[key] = kind
 
     def told(self, group: Group) -> Plain:
-        """By resource, for the status. Of what runs elsewhere only that it is not to be looked at."""
+        """Return the status rows by resource. For a group that is not online here, only disabled checks are listed."""
         return {
             one.name: self._row(group, one.name)
             if one.watch.on
-            else {"state": OFF, "said": "its watch is off", "for_s": 0.0}
+            else {"state": OFF, "said": "its health check is off", "for_s": 0.0}
             for one in group.resources
             if not one.watch.on or group.name in self._online
         }
 
     def answers(self, group: Group) -> Plain:
-        """By monitor, for the status. `acts` is there, and false, where a bad answer makes nothing ill."""
+        """Return the status rows by monitor. `acts` is present, and false, if a bad result causes no recovery."""
         acting = {one.name for one in actionable_monitors(group.monitors, self._upkeep, group.name)}
-        away = {"state": OFF, "said": f"{group.name} is not online here", "for_s": 0.0}
+        offline_row = {"state": OFF, "said": f"{group.name} is not online here", "for_s": 0.0}
         return {
             one.name: {
                 "type": one.type,
                 "resource": one.resource,
                 **({} if one.name in acting else {"acts": False}),
-                **(self._row(group, one.name) if group.name in self._online else away),
+                **(self._row(group, one.name) if group.name in self._online else offline_row),
             }
             for one in group.monitors
         }
 
     def _row(self, group: Group, name: str) -> Plain:
-        found, since = self._of(self._online[group.name], name)
-        if found is None:
-            found = CheckResult(WAITING, "" if self._monitors else NO_MONITOR)
+        result, since = self._of(self._online[group.name], name)
+        if result is None:
+            result = CheckResult(WAITING, "" if self._monitors else NO_MONITOR)
             since = self._changed_at
-        return self.liveness.dated(group.name, name, status_row(found, self._loop.time() - since))
+        return self.liveness.dated(group.name, name, status_row(result, self._loop.time() - since))
 
     @property
     def bad_of_host(self) -> tuple[str, ...]:
-        """The names of the host's own monitors that are bad."""
+        """The names of the host monitors that have failed."""
         return () if self._own is None else self._own.bad
 
     def of_host(self) -> Plain:
-        """By monitor of the host itself, for the status."""
+        """Return the status rows of the host monitors."""
         rows = {} if self._own is None else self._own.rows("" if self._monitors else NO_MONITOR)
         return {name: self.liveness.dated(HOST, name, row) for name, row in rows.items()}
 
 
 def looked_at(group: Group) -> set[str]:
-    """Its resources whose watch is on, and its monitors, which have other names."""
+    """Return the names of the group's monitors and of its resources with a health check. The two never share a name."""
     return {one.name for one in group.resources if one.watch.on} | {one.name for one in group.monitors}
 
 
 def stretched(groups: Plain, stretches: Mapping[str, Stretch]) -> Plain:
-    """The same, with the time that each look has while time-outs are stretched."""
+    """Multiply the timeouts of all checks in `groups` in place, and return `groups`."""
     for name, group in groups.items() if stretches else ():
-        for look in (*group["resources"].values(), *group.get("monitors", {}).values()):
-            for limit in look.keys() & {"within_s", "start_wait_s"}:
-                look[limit] *= factor(stretches, name)
+        for check in (*group["resources"].values(), *group.get("monitors", {}).values()):
+            for limit in check.keys() & {"within_s", "start_wait_s"}:
+                check[limit] *= factor(stretches, name)
     return groups
 
 
 def _runs(online: Online) -> Plain:
-    """`run` grows with each start by SMF, too: a monitor of an earlier version knows nothing else."""
+    """Return the run numbers of a group.
+
+    `run` also grows with each SMF restart, because an earlier monitord reads only that.
+    """
     if not online.again:
         return {"run": online.run}
     return {"run": max(online.again.values()), "first_run": online.run, "again": dict(online.again)}
@@ -561,9 +587,9 @@ def _resource(group: Group, resource: Resource) -> Plain:
 
 
 async def enabled(loop: asyncio.AbstractEventLoop, enable: Callable[[], None]) -> None:
-    """Have the monitor enabled, when the start of the coordinator itself is through.
+    """Enable monitord once the coordinator has started.
 
-    After an upgrade SMF may not have its manifest yet.
+    Retry on failure: after an upgrade SMF may not have the manifest yet.
     """
     pause_s = _ENABLED_AFTER_S
     while True:

@@ -1,6 +1,6 @@
-"""Confirms stops by trusted probes: after the stop of a group, and before a resource is started again in place.
+"""Confirms stops with trusted probes: after the stop of a group, and before a resource is restarted in place.
 
-SMF only knows the processes that it has started. A server that an operator has started by hand survives every stop.
+SMF knows only the processes that it has started. A server that an operator has started by hand survives every stop.
 """
 
 import asyncio
@@ -18,9 +18,9 @@ from sundog.errors import NotPermitted
 from sundog.resource import trait
 from sundog.resource.parts.activity import probe_command
 
-#: A server may answer for a moment after its stop command has returned.
+#: A server may still respond for a moment after its stop command has returned.
 GRACE_S = 3.0
-#: How long a stop waits for its probe to say no where failing it resets no host, unless `stop_timeout` is set.
+#: How long a stop waits for a negative probe, if a failed stop would not reset the host and `stop_timeout` is not set.
 PATIENCE_S = 15.0
 _AGAIN_S = 0.5
 #: A start method waits 15 s for its permit.
@@ -41,7 +41,7 @@ class StopConfirmer:
         The coroutine returns why the stop has failed, or "".
         """
         probed = [one for one in group.resources if self._probes.is_trusted(group.name, one)]
-        # A graceful stop is of a group that was healthy, so it has stopped the cluster's own copies.
+        # A graceful stop applies to a healthy group, so it has stopped the cluster's own copies.
         missed = [
             one for _, one in self._scanner.targets([group.name]) if not gentle and trait(one.type, "STOP_MAY_MISS")
         ]
@@ -52,14 +52,14 @@ class StopConfirmer:
         return self._confirm(group.name, probed, missed, gentle)
 
     async def before_start(self, group: str, name: str) -> None:
-        """Raise NotPermitted if a resource of an online group is to start again although it runs."""
+        """Raise NotPermitted if a resource of an online group is about to be restarted although it still runs."""
         configured = self._daemon.settlement.cluster.groups.get(group)
         one = next((one for one in configured.resources if one.name == name), None) if configured else None
         runs = False
         if one is not None and self._is_online_here(group) and self._probes.is_trusted(group, one):
             try:
-                says_yes = await asyncio.wait_for(self._outlasts_grace(one), _BEFORE_START_S)
-                runs = self._probes.judge_after_end(group, one, says_yes)
+                is_positive = await asyncio.wait_for(self._outlasts_grace(one), _BEFORE_START_S)
+                runs = self._probes.judge_after_end(group, one, is_positive)
             except asyncio.TimeoutError:
                 runs = (group, name) in self._scanner.refused
             self._scanner.record_probe(group, one, runs)
@@ -70,7 +70,7 @@ class StopConfirmer:
         self._scanner.report()
         if runs:
             raise NotPermitted(
-                f"{name} is not started a second time: its probe says that it runs outside the cluster",
+                f"{name} is not started a second time: its probe reports that it runs outside the cluster",
                 "end its processes by hand",
             )
         track = self._daemon.execution.tracks.get(group)
@@ -78,34 +78,43 @@ class StopConfirmer:
             await self._probes.record_start(group, one)
 
     async def _confirm(self, group: str, probed: list[Resource], missed: list[Resource], gentle: bool) -> str:
-        """The reports reach the leader before the stop does, so that no other node starts the group in between."""
+        """Return why the stop has failed, or "".
+
+        The stray reports reach the leader before the stop does, so that no other node starts the group in between.
+        """
         checked = self._scanner.check([(group, one) for one in missed], _CHECK_S)
         confirmed = asyncio.gather(*(self._await_no(group, one, gentle) for one in probed))
         _, failures = await asyncio.gather(checked, confirmed)
         return "; ".join(failure for failure in failures if failure)
 
     async def _await_no(self, group: str, one: Resource, gentle: bool) -> str:
-        """Wait until the probe says no. A probe that cannot tell fails no stop, unless it has said yes before."""
+        """Wait until the probe is negative, and return an error text if it stays positive.
+
+        An unknown result does not fail the stop, unless the probe was positive before.
+        """
         loop = self._daemon.loop
         key = (group, one.name)
         began_at = loop.time()
         try:
             # A probe of the floating address may hang now that the address is gone, so only a proven one is awaited.
             within_s = None if self._probes.is_proven(group, one) else GRACE_S + _UNPROVEN_S
-            says_yes = await asyncio.wait_for(self._outlasts_grace(one), within_s)
-            runs = self._probes.judge_after_end(group, one, says_yes, gentle)
+            is_positive = await asyncio.wait_for(self._outlasts_grace(one), within_s)
+            runs = self._probes.judge_after_end(group, one, is_positive, gentle)
         except asyncio.TimeoutError:
             runs = False
         self._scanner.record_probe(group, one, runs)
         self._scanner.report()
-        while key in self._scanner.register.sightings:  # the scanner goes on probing
+        while key in self._scanner.register.sightings:  # the scanner keeps probing
             if loop.time() >= began_at + self._limit_s(group, one, gentle):
-                return f"{one.name}: its probe says that it still runs after its stop; end its processes by hand"
+                return f"{one.name}: its probe reports that it still runs after its stop; end its processes by hand"
             await asyncio.sleep(_AGAIN_S)
         return ""
 
     def _limit_s(self, group: str, one: Resource, gentle: bool) -> float:
-        """Where a failed stop resets the host, the operator gets the whole time limit of the stop to step in."""
+        """Return how long to wait.
+
+        If a failed stop resets the host, the operator gets the whole stop timeout to intervene.
+        """
         daemon = self._daemon
         resets = not gentle and moves.fences(daemon.cluster.recovery.on_stop_failed)
         is_set = getattr(one.params, "stop_timeout", None) is not None
@@ -115,13 +124,13 @@ class StopConfirmer:
         return doing.killed_after_s(one) * (track.stretch if track else 1.0)
 
     async def _outlasts_grace(self, one: Resource) -> Optional[bool]:
-        """Does the probe keep saying yes? None: it cannot tell."""
+        """Return whether the probe stays positive for the grace period, or None if its result is unknown."""
         until = self._daemon.loop.time() + GRACE_S
-        while says_yes := await self._probes.run(one):
+        while is_positive := await self._probes.run(one):
             if self._daemon.loop.time() >= until:
                 return True
             await asyncio.sleep(_AGAIN_S)
-        return says_yes
+        return is_positive
 
     def _is_online_here(self, group: str) -> bool:
         entry = self._daemon.node.ledger.groups.get(group, NEW)

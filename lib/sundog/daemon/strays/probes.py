@@ -1,4 +1,7 @@
-"""Runs operators' probe commands where their resources are stopped, and collects the facts that trust.py needs."""
+"""Runs operators' probe commands where their resources are stopped, and collects the facts for daemon/strays/trust.py.
+
+A probe is positive if it reports that the resource runs.
+"""
 
 import asyncio
 import contextlib
@@ -21,13 +24,13 @@ _EXCHANGE_AGAIN_S = 60.0
 _SPARE_S = 5.0
 _SAVED_WITHIN_S = 1.0
 UNTRUSTED = (
-    "its probe says yes on a node where it is stopped, so Sundog cannot use it to find a second copy or to "
-    "confirm a stop; make the probe ask only its own host, or set 'watch: {standby: off}'"
+    "its probe succeeds on a node where it is stopped, so Sundog cannot use the probe to find a second copy or "
+    "to confirm a stop; make the probe check only its own host, or set 'watch: {standby: off}'"
 )
 LINGERS = (
-    "its probe still says yes on this node after the resource has ended, perhaps because of a file that was "
-    "left behind, so Sundog ignores it here until it says no; make sure that the server has ended, and make "
-    "the probe ask the server itself"
+    "its probe still succeeds on this node after the resource has stopped, perhaps because of a leftover file, "
+    "so Sundog ignores the probe here until it fails; make sure that the server has exited, and make the probe query "
+    "the server itself"
 )
 
 
@@ -46,7 +49,7 @@ class StandbyProbes:
         self._ended_suspended: set[str] = set()  # since their last start
 
     def is_trusted(self, group: str, one: Resource) -> bool:
-        """Would a yes on this host count now?"""
+        """Return whether a positive result on this host would count now."""
         key = probe_key(group, one)
         return (
             bool(probe_command(one))
@@ -55,59 +58,68 @@ class StandbyProbes:
         )
 
     def is_proven(self, group: str, one: Resource) -> bool:
-        """Does a yes count wherever the group is?"""
+        """Return whether a positive result counts wherever the group runs."""
         return self.trust.is_trusted(probe_key(group, one), False)
 
     def is_suspect(self, group: str, one: Resource) -> bool:
         return bool(probe_command(one)) and self.trust.is_suspect(probe_key(group, one))
 
     def is_settled(self, group: str, one: Resource) -> bool:
-        """Is there nothing more to learn about the probe for now?"""
+        """Return whether there is nothing more to learn about the probe for now."""
         key = probe_key(group, one)
         return LOCAL in self.trust.facts(key) or self.trust.is_suspect(key)
 
     def untrusted(self, group: Group) -> list[str]:
-        """Return the resources whose probes an operator should be warned of."""
+        """Return the resources whose probes need a warning to the operator."""
         return [one.name for one in group.resources if self.is_suspect(group.name, one)]
 
     async def run(self, one: Resource) -> Optional[bool]:
-        """Run the probe now. None: it cannot tell."""
+        """Run the probe now. Return whether it is positive, or None if its result is unknown."""
         with contextlib.suppress(SundogError):
-            says_yes: Optional[bool] = await in_thread(self._daemon.loop, partial(self._host.run_probe, one))
-            return says_yes
+            is_positive: Optional[bool] = await in_thread(self._daemon.loop, partial(self._host.run_probe, one))
+            return is_positive
         return None
 
     async def run_in_turn(self, one: Resource) -> Optional[bool]:
+        """Run the probe as soon as the limit on parallel probes allows."""
         async with self._running:
             return await self.run(one)
 
-    def judge(self, group: str, one: Resource, says_yes: bool) -> Optional[bool]:
-        """Take an answer from this host, where the resource is stopped. Return whether it runs; None: not known."""
+    def judge(self, group: str, one: Resource, is_positive: bool) -> Optional[bool]:
+        """Evaluate a result from this host, where the resource is stopped.
+
+        Return whether it runs, or None if that is unknown.
+        """
         key = probe_key(group, one)
         daemon = self._daemon
-        if says_yes and daemon.node.leader is None and not self.trust.is_trusted(key, False):
-            return None  # without a leader the ledger may be too old to say where the group runs
+        if is_positive and daemon.node.leader is None and not self.trust.is_trusted(key, False):
+            return None  # without a leader the ledger may be too old to show where the group runs
         has_failed = any(failure.node == daemon.name for failure in self._entry(group).failures)
-        runs = self.trust.record_answer(key, says_yes, self._is_alone(group), has_failed)
-        if says_yes and not runs:
+        runs = self.trust.record_answer(key, is_positive, self._is_alone(group), has_failed)
+        if is_positive and not runs:
             self._warn(group, one)
         if key not in self._comparing and self._entry(group).state == ONLINE and not self._is_alone(group):
             self._comparing.add(key)
-            daemon.begin(self._compare_with_owner(group, one, says_yes))
+            daemon.begin(self._compare_with_owner(group, one, is_positive))
         return runs
 
-    def judge_after_end(self, group: str, one: Resource, says_yes: Optional[bool], gentle: bool = False) -> bool:
-        """Take a trusted probe's answer after the cluster's own copy has ended. Return whether another one runs."""
+    def judge_after_end(self, group: str, one: Resource, is_positive: Optional[bool], gentle: bool = False) -> bool:
+        """Evaluate a trusted probe's result after the cluster's own copy has ended.
+
+        Return whether another copy runs.
+        """
         key = probe_key(group, one)
-        if says_yes is False:
+        if is_positive is False:
             self.trust.record_no(key, gentle)
-        runs = bool(says_yes) and self.trust.record_yes(key)
-        if says_yes and not runs:
+        runs = bool(is_positive) and self.trust.record_yes(key)
+        if is_positive and not runs:
             self._warn(group, one)
         return runs
 
     async def record_start(self, group: str, one: Resource) -> None:
-        """The record is to be on disk before the server leaves a file there, but a slow disk holds up no start."""
+        """Record a start. The record should be on disk before the server creates a file, but a slow disk must not delay
+        the start.
+        """
         key = probe_key(group, one)
         self._ended_suspended.discard(key)
         self.trust.record_start(key)
@@ -142,7 +154,7 @@ class StandbyProbes:
             self._daemon.tell("PROBE-UNTRUSTED", "warning", f"{one.name} of group {group}: {text}", group)
 
     async def answer_standby(self, group: str, key: str, facts: Iterable[str], run: bool) -> dict[str, Any]:
-        """Exchange facts with a standby and, if it asks, run the probe here as the owner."""
+        """Exchange facts with a standby and, on request, run the probe here on the owner."""
         configured = self._daemon.settlement.cluster.groups.get(group)
         one = (
             next((one for one in configured.resources if probe_command(one) and probe_key(group, one) == key), None)
@@ -155,25 +167,27 @@ class StandbyProbes:
         online = run and self._is_online_here(group) and bool(await self.run(one)) and self._is_online_here(group)
         return {"facts": sorted(self.trust.facts(key)), "online": online}
 
-    async def _compare_with_owner(self, group: str, one: Resource, said_yes: bool) -> None:
+    async def _compare_with_owner(self, group: str, one: Resource, was_positive: bool) -> None:
         key = probe_key(group, one)
         entry = self._entry(group)
         now = self._daemon.loop.time()
         try:
             async with self._exchanging:
-                if not said_yes and LOCAL not in self.trust.facts(key) and await self._differs(group, one, entry):
+                if not was_positive and LOCAL not in self.trust.facts(key) and await self._differs(group, one, entry):
                     self.trust.learn(key, {LOCAL})
                 epoch, facts, at = self._exchanged.get(key, (0, frozenset(), now))
                 is_due = now >= at + _EXCHANGE_AGAIN_S and not self.trust.is_trusted(key, False)
                 if is_due or (epoch, facts) != (entry.epoch, self.trust.facts(key)):
                     await self._ask_owner(group, one, entry, run=False)
         except SundogError:
-            pass  # the owner is away or of an earlier version: the next check tries again
+            pass  # the owner is down or runs an earlier version; the next check tries again
         finally:
             self._comparing.discard(key)
 
     async def _differs(self, group: str, one: Resource, entry: GroupEntry) -> bool:
-        """Does the probe say no here between two yeses on the owner, while nothing else explains that?"""
+        """Return whether the probe is negative here between two positive results on the owner, with no other
+        explanation.
+        """
         daemon = self._daemon
         links = daemon.node.link_states(daemon.loop.time(), entry.owner or "")
         if {"lost", "down"} & set(links.values()) or names_floating_address(daemon.settlement.cluster, one):
@@ -186,7 +200,7 @@ class StandbyProbes:
         )
 
     async def _ask_owner(self, group: str, one: Resource, entry: GroupEntry, run: bool) -> bool:
-        """Exchange facts. Return whether the probe was run there and said yes. Raises SundogError."""
+        """Exchange facts with the owner. Return whether the probe ran there and was positive. Raises SundogError."""
         key = probe_key(group, one)
         request = {
             "op": "probe-facts",
@@ -195,10 +209,10 @@ class StandbyProbes:
             "facts": sorted(self.trust.facts(key)),
             "run": run,
         }
-        answer = await self._peers.ask(entry.owner or "", request, one.watch.within_s * run + _SPARE_S)
-        self.trust.learn(key, answer["facts"])
-        self._exchanged[key] = (entry.epoch, frozenset(answer["facts"]), self._daemon.loop.time())
-        return answer["online"] is True
+        reply = await self._peers.ask(entry.owner or "", request, one.watch.within_s * run + _SPARE_S)
+        self.trust.learn(key, reply["facts"])
+        self._exchanged[key] = (entry.epoch, frozenset(reply["facts"]), self._daemon.loop.time())
+        return reply["online"] is True
 
     def _entry(self, group: str) -> GroupEntry:
         return self._daemon.node.ledger.groups.get(group, NEW)

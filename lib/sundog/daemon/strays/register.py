@@ -1,7 +1,7 @@
-"""The strays that this host has found, and the reports that its heartbeats make of them.
+"""The strays found on this host, and the reports about them that its heartbeats carry.
 
-They are kept in a file that a reboot removes, so that a restarted coordinator neither withdraws a report nor forgets
-that a pool was open on two hosts. Instants are seconds of the monotonic clock.
+The strays are stored in a file that a reboot removes, so that a restarted coordinator neither withdraws a report nor
+forgets that a pool was imported on two hosts. Times are seconds on the monotonic clock.
 """
 
 import contextlib
@@ -15,8 +15,8 @@ from sundog.core.ledger.ledger import shortened
 from sundog.daemon.groups.findings import stop_order
 from sundog.kinds import Activity
 
-#: A stray that no check has been able to confirm for so long no longer blocks its group, unless it is writable storage:
-#: a pool whose disks hang cannot be checked, and writes again when they are back.
+#: A stray that no check has confirmed for this long no longer blocks its group, unless it is writable storage: a pool
+#: whose disks hang cannot be checked, and writes again when they are back.
 UNCONFIRMED_S = 120.0
 #: Limits on the size of a heartbeat.
 _TEXTS = 16
@@ -26,7 +26,9 @@ Key = tuple[str, str]  # group, resource
 
 
 class Sighting(NamedTuple):
-    """`overlapped`: it is storage that another host may have written to meanwhile, so this host's view is stale."""
+    """One stray. `overlapped` marks storage that another host may have written to since, so that this host's view is
+    stale.
+    """
 
     activity: Activity
     seen_at: float
@@ -61,7 +63,10 @@ class StrayRegister:
         self._saved = dict(self.sightings)
 
     def record(self, now: float, key: Key, activity: Optional[Activity], is_contested: bool = False) -> None:
-        """Take the result of a check. `is_contested`: another node has the group, or reports it as active."""
+        """Record the result of a check.
+
+        `is_contested` is true if another node owns the group or reports it as active.
+        """
         group, name = key
         before = self.sightings.get(key)
         if activity is None:
@@ -69,13 +74,13 @@ class StrayRegister:
                 self._log("STRAY-GONE", "notice", f"{name} of group {group} is no longer active on {self._node}", group)
             return
         overlapped = (activity.writes and is_contested) or (before is not None and before.overlapped)
-        found = self.sightings[key] = Sighting(activity, now, overlapped)
+        sighting = self.sightings[key] = Sighting(activity, now, overlapped)
         if before is None or before.overlapped != overlapped:
             self._log(
                 "STRAY-ACTIVE",
                 "error",
                 f"{name} of group {group} is active outside the cluster on "
-                f"{self._node}, which blocks a start elsewhere: {found}",
+                f"{self._node}, which blocks a start elsewhere: {sighting}",
                 group,
             )
 
@@ -92,7 +97,7 @@ class StrayRegister:
                 )
 
     def hand_over(self, key: Key) -> None:
-        """The group starts here, and takes the resource over."""
+        """Remove a stray, because its group starts here and adopts the resource."""
         one = self.sightings.pop(key, None)
         if one is not None and one.adoptable:
             self._log(
@@ -112,20 +117,23 @@ class StrayRegister:
         return {key for key, one in self.sightings.items() if one.adoptable}
 
     def reports(self, groups: Mapping[str, Group]) -> tuple[StrayReport, ...]:
-        """Return one report for each group. Its text names what to stop first, among what prevents an adoption."""
+        """Return one report for each group.
+
+        Its text names the first resource to stop among those that prevent adoption.
+        """
         reports = []
         for count, group in enumerate(sorted(self.groups() & groups.keys())):
-            found = [
+            sightings = [
                 self.sightings[group, name] for name in stop_order(groups[group]) if (group, name) in self.sightings
             ]
-            found.sort(key=lambda one: (not one.overlapped, one.adoptable))
-            if found:
-                text = shortened(str(found[0]), _LONGEST_TEXT) if count < _TEXTS else ""
-                reports.append(StrayReport(group, all(one.adoptable for one in found), text))
+            sightings.sort(key=lambda one: (not one.overlapped, one.adoptable))
+            if sightings:
+                text = shortened(str(sightings[0]), _LONGEST_TEXT) if count < _TEXTS else ""
+                reports.append(StrayReport(group, all(one.adoptable for one in sightings), text))
         return tuple(reports)
 
     def save(self) -> None:
-        """The file is in memory (tmpfs), so this does not block."""
+        """Write the strays to the file if they have changed. The file is on tmpfs, so this does not block."""
         if self.sightings == self._saved:
             return
         self._saved = dict(self.sightings)

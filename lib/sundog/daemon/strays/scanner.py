@@ -1,7 +1,7 @@
 """Checks this host for strays, and reports them to the core.
 
 All groups that do not run here are checked every 10 s. A group is checked sooner when its state has changed, while it
-has a stray, and while its probes have yet to earn trust. No failover waits for a check.
+has a stray, and while its probes are not yet trusted. A failover never waits for a check.
 """
 
 import asyncio
@@ -29,10 +29,10 @@ from sundog.resource import trait
 from sundog.resource.parts.activity import has_check, probe_command
 
 TICK_S = 1.0
-# ticks
+# Intervals, in ticks.
 _ALL_EACH = 10
 _STRAYS_EACH = 2
-#: Ticks after a start elsewhere at which an unsettled probe is run: the server may need some time to answer.
+#: Ticks after a start elsewhere at which an unsettled probe runs. The server may need some time before it responds.
 _LEARNING_AT = (0, 1, 3, 6)
 
 Target = tuple[str, Resource]  # with the name of its group
@@ -52,10 +52,10 @@ class StrayScanner:
         self._reported: Optional[tuple[StrayReport, ...]] = None
         self._is_started = False
         self._states: dict[str, tuple[str, int, int]] = {}  # group -> state, epoch, first tick with them
-        self._began_at: dict[Key, float] = {}  # of the newest check
-        self._checking: set[Key] = set()  # the newest check has not ended
-        self._answered_at: dict[Key, float] = {}  # when the newest check that has ended began
-        self.failed: set[Key] = set()  # the last check ended without an answer
+        self._began_at: dict[Key, float] = {}  # start time of the newest check
+        self._checking: set[Key] = set()  # the newest check has not finished
+        self._answered_at: dict[Key, float] = {}  # start time of the newest finished check
+        self.failed: set[Key] = set()  # the last check finished without a result
 
     async def run(self) -> None:
         self._is_started = True
@@ -69,24 +69,24 @@ class StrayScanner:
             await asyncio.sleep(TICK_S)
 
     async def check(self, targets: list[Target], within_s: float) -> bool:
-        """Check these resources now, and report. Return False if a check is still under way after `within_s`."""
+        """Check these resources now, and report. Return False if a check is still running after `within_s`."""
         checks = self._begin_checks(targets)
         return not checks or not (await asyncio.wait(checks, timeout=within_s))[1]
 
     def targets(self, groups: Iterable[str]) -> list[Target]:
         """Return the resources of these groups that can be checked on this host now."""
         configured = self._daemon.settlement.cluster.groups
-        found = []
+        targets = []
         for group in (configured[name] for name in groups if name in configured):
-            found += [
+            targets += [
                 (group.name, one)
                 for one in group.resources
                 if self._is_checked(group, one) and self._is_stopped((group.name, one.name))
             ]
-        return found
+        return targets
 
     def report(self) -> None:
-        """Drop the strays that the cluster has taken over or no longer checks, and pass any change on."""
+        """Drop the strays that the cluster has adopted or no longer checks, and submit any change to the core."""
         groups = self._daemon.settlement.cluster.groups
         for key in list(self.register.sightings):
             group = groups.get(key[0])
@@ -105,7 +105,7 @@ class StrayScanner:
                 self.changed()
 
     def record_probe(self, group: str, one: Resource, runs: bool) -> None:
-        activity = Activity(f"the probe of {one.name} says that it runs", "end its processes by hand")
+        activity = Activity(f"the probe of {one.name} reports that it runs", "end its processes by hand")
         self.register.record(self._daemon.loop.time(), (group, one.name), activity if runs else None)
 
     # ---- what is due
@@ -137,7 +137,7 @@ class StrayScanner:
         return set(groups)
 
     def _is_due(self, target: Target, tick: int) -> bool:
-        """A probe does not run more often than on the owner, unless its answer is needed."""
+        """Return whether a check is due. A probe runs no more often than on the owner, unless its result is needed."""
         group, one = target
         key = (group, one.name)
         since_s = self._daemon.loop.time() - self._began_at.get(key, float("-inf"))
@@ -149,19 +149,19 @@ class StrayScanner:
     def _is_checked(self, group: Group, one: Resource) -> bool:
         if self._daemon.name in group.nodes:
             return has_check(one) or bool(probe_command(one))
-        # Before its first start a pool is known only by its name, which a pool of this host's own may have too.
+        # Before its first start a pool is known only by name, and a local pool of this host may have the same name.
         has_run = bool(self._daemon.node.ledger.groups.get(group.name, NEW).epoch)
         return has_run and has_check(one) and bool(trait(one.type, "CLUSTER_WIDE"))
 
     def _is_stopped(self, key: Key) -> bool:
-        """Does Sundog itself run nothing of the resource here?"""
+        """Return whether Sundog itself runs no part of the resource here."""
         track = self._daemon.execution.tracks.get(key[0])
         return key in self.refused or track is None or track.phase == IDLE
 
     # ---- checks
 
     def _begin_checks(self, targets: list[Target]) -> "list[asyncio.Future[None]]":
-        """Each type has a thread of its own, so that a pool that hangs delays no other check."""
+        """Begin the checks. Each type gets its own thread, so that a hung pool delays no other check."""
         by_type: dict[str, list[Target]] = {}
         batches = [[target] for target in targets if probe_command(target[1])]
         for target in targets:
@@ -178,7 +178,7 @@ class StrayScanner:
 
         async def check(work: Coroutine[Any, Any, Collection[int]]) -> None:
             answered: Collection[int] = ()
-            with contextlib.suppress(SundogError):  # no thread is to be had
+            with contextlib.suppress(SundogError):  # no thread can be created
                 answered = await work
             self.failed.update(keys)
             self.failed.difference_update(keys[position] for position in answered)
@@ -190,27 +190,27 @@ class StrayScanner:
         return ended
 
     async def _check_batch(self, batch: list[Target], began_at: float) -> Collection[int]:
-        """Return the positions of the checks that gave an answer."""
+        """Run the checks, and return the positions of those that gave a result."""
         daemon = self._daemon
         entries = [daemon.node.ledger.groups.get(group, NEW) for group, _ in batch]
         starts = [self._starts(group) for group, _ in batch]
         group, one = batch[0]
         if probe_command(one):
-            says_yes = await self.probes.run_in_turn(one)
-            if says_yes is not None and self._accepts(batch[0], starts[0], began_at):
-                if (group, one.name) in self.register.sightings:  # perhaps of an earlier coordinator
+            is_positive = await self.probes.run_in_turn(one)
+            if is_positive is not None and self._accepts(batch[0], starts[0], began_at):
+                if (group, one.name) in self.register.sightings:  # possibly recorded by an earlier coordinator
                     self.probes.trust.believe(probe_key(group, one))
-                runs = self.probes.judge(group, one, says_yes)
+                runs = self.probes.judge(group, one, is_positive)
                 if runs is not None:
                     self.record_probe(group, one, runs)
-            return () if says_yes is None else (0,)
+            return () if is_positive is None else (0,)
         questions = [(one, mirrors.known(entry)) for (_, one), entry in zip(batch, entries)]
-        answers = await in_thread(daemon.loop, partial(self._host.check_activity, questions))
-        for position, activity in answers.items():
+        results = await in_thread(daemon.loop, partial(self._host.check_activity, questions))
+        for position, activity in results.items():
             group, one = batch[position]
             if self._accepts(batch[position], starts[position], began_at):
                 self.register.record(daemon.loop.time(), (group, one.name), activity, self._is_contested(group))
-        return list(answers)
+        return list(results)
 
     def _starts(self, group: str) -> tuple[int, int]:
         """Return a value that changes whenever the group is assigned to a node, or is started here."""
@@ -218,7 +218,10 @@ class StrayScanner:
         return self._daemon.node.ledger.groups.get(group, NEW).epoch, track.epoch if track else 0
 
     def _accepts(self, target: Target, starts: tuple[int, int], began_at: float) -> bool:
-        """Is a result still of use? A check that a start has overtaken may have seen the cluster's own copy."""
+        """Return whether a result is still valid.
+
+        A check that overlapped a start may have seen the cluster's own copy.
+        """
         group, one = target
         key = (group, one.name)
         configured = self._daemon.settlement.cluster.groups.get(group)

@@ -1,4 +1,4 @@
-"""Has all nodes check for strays before a request lets groups start that an operator may have worked on."""
+"""Has all nodes check for strays before a request starts groups that an operator may have worked on."""
 
 import asyncio
 from typing import Any, Mapping
@@ -9,7 +9,7 @@ from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.strays.scanner import StrayScanner
 from sundog.peers import Peers
 
-#: With the leader's answer this stays within the 30 s that a client waits.
+#: Including the leader's reply, this stays within the 30 s that a client waits.
 CHECK_S = 6.0
 _ANSWER_S = 8.0
 _RECORDED_S = 3.0
@@ -37,14 +37,14 @@ class StraySurvey:
         }
 
     async def before(self, request: str, group: str) -> str:
-        """As `check_all`, if the request lets groups start. `group` may be GROUP.RESOURCE."""
+        """Run `check_all` if the request lets groups start. `group` may be GROUP.RESOURCE."""
         is_offline = self._daemon.node.ledger.groups.get(group, NEW).state == OFFLINE
         if request in ("resume", "start-cluster") or (request == "online" and is_offline):
             return await self.check_all(group.partition(".")[0])
         return ""
 
     async def check_all(self, group: str = "") -> str:
-        """Return when the ledger has what the nodes found. The result is a note for the operator, or ""."""
+        """Check all nodes, and wait until the ledger has their results. Return a note for the operator, or ""."""
         daemon = self._daemon
         if daemon.node.ledger.format < formats.THIRD or daemon.node.leader is None:
             return ""
@@ -52,32 +52,32 @@ class StraySurvey:
             self.check_here(group),
             self._peers.ask_all({"op": "check-strays", "group": group}, self._peers.up(), _ANSWER_S),
         )
-        answers = {daemon.name: own, **others}
+        replies = {daemon.name: own, **others}
         until = daemon.loop.time() + _RECORDED_S
-        while not self._is_recorded(answers) and daemon.loop.time() < until:
+        while not self._is_recorded(replies) and daemon.loop.time() < until:
             await asyncio.sleep(_AGAIN_S)
-        return "".join(f"; {note}" for note in self._notes(answers))
+        return "".join(f"; {note}" for note in self._notes(replies))
 
-    def _is_recorded(self, answers: Mapping[str, Mapping[str, Any]]) -> bool:
-        """Does the ledger name each node that has found something, or several nodes?"""
+    def _is_recorded(self, replies: Mapping[str, Mapping[str, Any]]) -> bool:
+        """Return whether, for each stray found, the ledger names its node or at least two nodes."""
         entries = self._daemon.node.ledger.groups
-        for node, answer in answers.items():
-            for name in answer.get("strays", ()):
+        for node, reply in replies.items():
+            for name in reply.get("strays", ()):
                 nodes = [stray.node for stray in entries.get(name, NEW).strays]
                 if node not in nodes and len(nodes) < 2:
                     return False
         return True
 
-    def _notes(self, answers: Mapping[str, Mapping[str, Any]]) -> list[str]:
+    def _notes(self, replies: Mapping[str, Mapping[str, Any]]) -> list[str]:
         entries = self._daemon.node.ledger.groups
         members = self._daemon.members()
-        found = sorted({name for answer in answers.values() for name in answer.get("strays", ())})
-        notes = [f"group {name} is {stray}" for name in found for stray in entries.get(name, NEW).strays]
-        unchecked = sorted(node for node, answer in answers.items() if node in members and not answer.get("complete"))
+        groups = sorted({name for reply in replies.values() for name in reply.get("strays", ())})
+        notes = [f"group {name} is {stray}" for name in groups for stray in entries.get(name, NEW).strays]
+        unchecked = sorted(node for node, reply in replies.items() if node in members and not reply.get("complete"))
         if unchecked:
             notes.append(f"no fresh check of {', '.join(unchecked)} came in time, so the last report counts")
-        for node, answer in sorted(answers.items()):
-            failed = answer.get("failed", ())
+        for node, reply in sorted(replies.items()):
+            failed = reply.get("failed", ())
             if failed:
                 more = f" and {len(failed) - _NAMED} more" if len(failed) > _NAMED else ""
                 notes.append(

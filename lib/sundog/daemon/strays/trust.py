@@ -1,20 +1,22 @@
-"""Decides when the yes of an operator's probe command means that the resource runs on this very host.
+"""Decides when a positive result of an operator's probe command proves that the resource runs on this host.
 
-Two kinds of probe say yes on a host that runs nothing. One asks the floating address: it says no everywhere while the
-group is down, and yes everywhere while the group runs. The other says yes whenever nothing is wrong, so an occasional
-no proves nothing either. The nodes therefore collect three facts about each probe, and exchange them:
+Two kinds of probe are positive on a host that runs nothing. The first kind queries the floating address: it is negative
+everywhere while the group is down, and positive everywhere while the group runs. The second kind is positive whenever
+nothing is wrong, so an occasional negative result proves nothing either. The nodes therefore collect three facts about
+each probe, and exchange them:
 
-* FIRST_NO: on some node, its very first answer where the resource was stopped was no. A probe that says yes whenever
-  nothing is wrong does not get this.
-* LOCAL: it said no on a standby between two yeses on the owner. A probe of the floating address does not get this.
-* IDLE_YES: it said yes where the resource was stopped, at a time when that did not count.
+* FIRST_NO: on some node, the probe's very first result with the resource stopped was negative. A probe of the second
+  kind never earns this fact.
+* LOCAL: the probe was negative on a standby between two positive results on the owner. A probe of the floating address
+  never earns this fact.
+* IDLE_YES: the probe was positive where the resource was stopped, at a time when that result did not count.
 
-With FIRST_NO and LOCAL a yes always counts. With FIRST_NO alone it counts only while no other node has the group, and
-only until IDLE_YES is seen. The facts are forgotten when the commands of the resource change.
+With FIRST_NO and LOCAL, a positive result always counts. With FIRST_NO alone, it counts only while no other node has
+the group, and only until IDLE_YES is seen. The facts are forgotten when the resource's commands change.
 
-A third kind of probe tests a file that the server leaves behind. It may say no after an orderly stop and yes after a
-crash or a power cut. A yes therefore counts on a node only after a no there since the resource's last start, with two
-exceptions: `record_graceful_stop` and `record_suspended_end`.
+A third kind of probe tests a file that the server leaves behind. It may be negative after a clean stop, and positive
+after a crash or a power cut. A positive result therefore counts on a node only after a negative one there since the
+resource's last start. There are two exceptions: `record_graceful_stop` and `record_suspended_end`.
 """
 
 import contextlib
@@ -32,10 +34,10 @@ FIRST_NO = "first-no"
 LOCAL = "local"
 IDLE_YES = "idle-yes"
 SHARED = frozenset({FIRST_NO, LOCAL, IDLE_YES})
-#: This node has had its first answer. Not exchanged.
+#: The probe has given its first result on this node. This fact is not exchanged.
 _ANSWERED = "answered"
-#: Not exchanged either. On this node the probe has said no since the last start; has said yes without that; has said no
-#: after some graceful stop.
+#: These facts about this node are not exchanged either. _CLEARED: the probe was negative since the last start.
+#: _LINGERS: it was positive without such a negative result. _STOP_CLEARS: it was negative after some graceful stop.
 _CLEARED = "cleared"
 _LINGERS = "lingers"
 _STOP_CLEARS = "stop-clears"
@@ -43,35 +45,36 @@ _FILE_TEST = re.compile(r"\s*(\S*/)?(test|\[\[?)\s+-[efsrSL]\s+[^;&|`(]+")
 
 
 def probe_key(group: str, resource: Resource) -> str:
-    """Name a probe together with the commands that it belongs to."""
+    """Return a key that identifies a probe together with the resource's commands."""
     commands = [probe_command(resource), *(str(getattr(resource.params, name, "")) for name in ("start", "user"))]
     return f"{group}.{resource.name}/{hashlib.sha256(json.dumps(commands).encode()).hexdigest()[:16]}"
 
 
 def names_floating_address(cluster: Cluster, resource: Resource) -> bool:
-    """Does the probe command contain a floating address? It may then say no on a standby for want of a route."""
-    words = set(re.findall(r"\d+(?:\.\d+){3}|[0-9a-f]*:[0-9a-f:]*:[0-9a-f]*", probe_command(resource).lower()))
-    return bool(words) and any(
-        isinstance(word, Cidr) and word.address.lower() in words
+    """Return whether the probe command contains a floating address. It may then fail on a standby that has no route."""
+    addresses = set(re.findall(r"\d+(?:\.\d+){3}|[0-9a-f]*:[0-9a-f:]*:[0-9a-f]*", probe_command(resource).lower()))
+    return bool(addresses) and any(
+        isinstance(value, Cidr) and value.address.lower() in addresses
         for group in cluster.groups.values()
         for one in group.resources
-        for word in one.words
+        for value in one.words
     )
 
 
 def only_tests_a_file(resource: Resource) -> bool:
-    """Is the probe command no more than `test -f PATH` or the like?"""
+    """Return whether the probe command is only `test -f PATH` or similar."""
     return _FILE_TEST.fullmatch(probe_command(resource)) is not None
 
 
 class ProbeTrust:
-    """The facts about each probe, by `probe_key`. They outlast a reboot in the file `path`."""
+    """The facts about each probe, by `probe_key`. They are stored in the file `path`, and survive a reboot."""
 
     def __init__(self, path: str) -> None:
         self._path = path
         self._facts: dict[str, set[str]] = {}
         self._is_saved = True
-        self._believed: set[str] = set()  # a yes needs no earlier no, until the next start or a reboot
+        # a positive result needs no earlier negative one, until the next start or reboot
+        self._believed: set[str] = set()
         with contextlib.suppress(OSError, ValueError, TypeError, AttributeError), open(path, encoding="utf-8") as file:
             self._facts = {key: set(facts) for key, facts in json.load(file).items()}
 
@@ -83,20 +86,20 @@ class ProbeTrust:
         self._add(key, SHARED.intersection(facts))
 
     def is_trusted(self, key: str, is_alone: bool) -> bool:
-        """Does a yes count? `is_alone`: no other node has the group."""
+        """Return whether a positive result counts. `is_alone` is true if no other node has the group."""
         facts = self.facts(key)
         return FIRST_NO in facts and (LOCAL in facts or (is_alone and IDLE_YES not in facts))
 
     def is_suspect(self, key: str) -> bool:
-        """Has it said yes where the resource was stopped, without having earned trust since?"""
+        """Return whether the probe was positive where the resource was stopped, and has not earned trust since."""
         return self.lingers(key) or (IDLE_YES in self.facts(key) and not self.is_trusted(key, False))
 
     def lingers(self, key: str) -> bool:
-        """Has it gone on saying yes on this node after the resource ended?"""
+        """Return whether the probe has stayed positive on this node after the resource ended."""
         return _LINGERS in self._facts.get(key, ())
 
     def believe(self, key: str) -> None:
-        """Count a yes without an earlier no, until the next start."""
+        """Count a positive result without an earlier negative one, until the next start."""
         if not self.lingers(key):
             self._believed.add(key)
 
@@ -105,12 +108,15 @@ class ProbeTrust:
         self._remove(key, _CLEARED)
 
     def record_graceful_stop(self, key: str) -> None:
-        """A probe that has confirmed such a stop before is expected to do so again."""
+        """Record a graceful stop. A probe that has confirmed such a stop before is expected to do so again."""
         if _STOP_CLEARS in self._facts.get(key, ()):
             self.believe(key)
 
     def record_suspended_end(self, key: str, is_file_test: bool) -> None:
-        """An operator may start the server by hand before the probe has had a chance to say no."""
+        """Record that a suspended resource has ended.
+
+        An operator may start it by hand before the probe has been negative.
+        """
         if not is_file_test:
             self.believe(key)
 
@@ -119,20 +125,24 @@ class ProbeTrust:
         self._remove(key, _LINGERS)
 
     def record_yes(self, key: str) -> bool:
-        """Take a yes of a trusted probe. Return False if the cluster's own copy may have left its cause behind."""
+        """Record a positive result of a trusted probe.
+
+        Return False if leftovers of the cluster's own copy may explain it.
+        """
         if key in self._believed or _CLEARED in self._facts.get(key, ()):
             return True
         self._add(key, {_LINGERS})
         return False
 
-    def record_answer(self, key: str, says_yes: bool, is_alone: bool, has_failed: bool) -> bool:
-        """Take an answer from this node, where the resource is stopped. Return True for a yes that counts.
+    def record_answer(self, key: str, is_positive: bool, is_alone: bool, has_failed: bool) -> bool:
+        """Record a result from this node, where the resource is stopped. Return True for a positive result that counts.
 
-        `has_failed`: the group has failed here, so a no may only mean that something is still wrong.
+        `has_failed` is true if the group has failed here. A negative result may then only mean that something is still
+        wrong.
         """
-        if says_yes and self.is_trusted(key, is_alone):
+        if is_positive and self.is_trusted(key, is_alone):
             return self.record_yes(key)
-        if says_yes:
+        if is_positive:
             self._add(key, {_ANSWERED, IDLE_YES})
             return False
         self.record_no(key)
@@ -152,7 +162,7 @@ class ProbeTrust:
         return b"" if is_saved else json.dumps({key: sorted(facts) for key, facts in self._facts.items()}).encode()
 
     def save(self, text: bytes) -> None:
-        """Blocks. If the disk is full, the facts are learned again after a restart."""
+        """Write the facts; this blocks. If the disk is full, the facts are learned again after a restart."""
         with contextlib.suppress(OSError):
             write_whole(self._path, text)
 

@@ -251,8 +251,8 @@ def test_what_is_asked_by_svcadm_is_in_the_journal(monkeypatch):
         stage.smf.set("offline", GROUP)
         assert await stage.next() == OperatorEnabled("web")
         assert [text for code, text in told if code == "ASKED"] == [
-            "a user of svcadm asks: offline web",
-            "a user of svcadm asks: online web",
+            "requested with svcadm: offline web",
+            "requested with svcadm: online web",
         ]
 
     play(scene)

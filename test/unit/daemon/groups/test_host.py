@@ -219,7 +219,7 @@ def test_disks_that_a_listing_did_not_come_to_tell_are_no_proof_of_a_fence() -> 
     )
     assert host.unfit(cluster, "n1", ()) == {}
     fenced = replace(cluster, fence={"n1": (FenceLevel("scsi", Scsi(("/dev/rdsk/c0t1d0s2",), "shop")),)})
-    assert "not known on which disks pool tank is" in host.unfit(fenced, "n1", ())["web"]
+    assert "cannot determine the disks of pool tank" in host.unfit(fenced, "n1", ())["web"]
     address = Resource("ip", "floating-ip", (), floating_ip.Params(Cidr("10.0.0.9/24")))  # has no interface
     assert host_module._unguarded(host._looks, fenced, "n1", [Group("db", ("n1",), (address,))]) == {"db": []}
 

@@ -194,7 +194,7 @@ def test_so_is_one_that_is_over_its_time_and_says_what_it_stands_at(track: Track
     assert track.look(1, states("online*", "disabled", "disabled")) == []
     assert track.look(600, states("online*", "disabled", "disabled")) == []
     assert track.look(640, states("online*", "disabled", "disabled")) == [
-        Deactivated("web", 3, False, "data: data is being exported, and has not done so for 630 s")
+        Deactivated("web", 3, False, "data: data is being exported, and has not finished after 630 s")
     ]
 
 
@@ -203,7 +203,7 @@ def test_and_one_that_smf_does_not_carry_out(track: Track) -> None:
     found: list[Any] = []
     for second in range(int(STUCK_S) * (MOST_REMINDERS + 2)):
         found += track.look(second, states("online", "disabled", "disabled"))
-    assert found[-1] == Deactivated("web", 3, False, "SMF does not stop it: data online")
+    assert found[-1] == Deactivated("web", 3, False, "SMF does not stop the group: data online")
     assert len(found) == MOST_REMINDERS + 1
 
 

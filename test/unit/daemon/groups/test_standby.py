@@ -14,10 +14,10 @@ def test_what_two_looks_have_found_is_told_once_and_so_is_its_end() -> None:
     for _ in range(3):
         standby.found({"web": "pool tank is on no device"}, GROUPS)
     assert told == [
-        ("STANDBY-UNFIT", "warning", "group web could not come to this host: pool tank is on no device", "web")
+        ("STANDBY-UNFIT", "warning", "this node is not ready to run group web: pool tank is on no device", "web")
     ]
     standby.found({"db": "no"}, GROUPS)
-    assert told[1:] == [("STANDBY-FIT", "notice", "group web could come to this host again", "web")]
+    assert told[1:] == [("STANDBY-FIT", "notice", "this node is ready to run group web again", "web")]
 
 
 def test_a_group_that_is_gone_is_not_fit_again() -> None:

@@ -121,7 +121,10 @@ def test_disabling_the_group_instance_is_an_operators_wish(track):
 
 def test_enabling_the_group_instance_is_a_wish_too_and_is_not_left_for_the_next_boot(track):
     found = track.look(0, states("disabled", "disabled", "offline"))
-    assert found == [Disable((GROUP,), "the cluster decides", lasting=True), OperatorEnabled("web")]
+    assert found == [
+        Disable((GROUP,), "the cluster decides where the group runs", lasting=True),
+        OperatorEnabled("web"),
+    ]
 
 
 def test_a_recursive_enable_is_passed_on_only_when_the_refused_resources_are_disabled_again(track):

@@ -34,7 +34,7 @@ def limited(limit, call):
 def test_a_process_or_memory_that_cannot_be_had_is_said():
     limit = "resource.setrlimit(resource.RLIMIT_AS, (512 << 20, 512 << 20))"
     assert limited(limit, "can_have(16 << 20)") == ""
-    assert "1024 MiB of memory cannot be had" in limited(limit, "can_have(1 << 30)")
+    assert "1024 MiB of memory cannot be allocated" in limited(limit, "can_have(1 << 30)")
     assert can_start("/nowhere/true") == "no process can be started: No such file or directory"
 
 
@@ -137,9 +137,9 @@ def test_a_root_disk_that_hangs_is_not_written_about():
     host.look("root_disk", 0.0, None)
     host.look("root_disk", 30.0, None)
     assert (host.ends, host.told) == (1, [])
-    assert host.health.said()["root_disk"] == "root_disk: no answer from the host"
+    assert host.health.said()["root_disk"] == "root_disk: the host does not respond"
     assert sick({"node": "n1", "host": {**host.health.said(), "failfast": {"watchdog": "failing"}}}) == [
-        "n1 is not well: root_disk: no answer from the host",
+        "n1 is not well: root_disk: the host does not respond",
         "n1: its controller's watchdog does not take its commands",
     ]
     host.health.close()

@@ -252,8 +252,8 @@ def test_a_start_by_smf_is_in_the_journal_once_in_ten_minutes(world: World) -> N
         world.watched.started("web", "log")
         world.loop.now += 75
     assert world.journal == [
-        ("STARTED-AGAIN", "log: SMF starts it again"),
-        ("STARTED-AGAIN", "log: SMF starts it again, 8 times since this was last said"),
+        ("STARTED-AGAIN", "log: SMF is restarting it"),
+        ("STARTED-AGAIN", "log: SMF is restarting it, 8 times since the last report"),
     ]
 
 
