@@ -1,4 +1,4 @@
-"""Stored answers: what is written is read again, the store is bounded, and a replay agrees with the live monitor."""
+"""The result history: records are read back, the store is bounded, and a replay agrees with the live monitor."""
 
 import random
 
@@ -53,7 +53,10 @@ def test_a_store_that_cannot_be_written_is_told_once(tmp_path):
 
 
 def live(server, within_s=5.0, tries=2):
-    """The real Watch asks a server that answers so, and is restarted when it is ill: the Watch, and when that was."""
+    """Run the real scheduler against a server with these results, restarting the server when it is unhealthy.
+
+    Return the scheduler and the times of the failures.
+    """
     watch = Watch()
     now = 0.0
     failed = []

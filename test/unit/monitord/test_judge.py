@@ -1,4 +1,4 @@
-"""When the monitor calls a resource ill: laws that hold whatever it sees, and the cases that they are about."""
+"""When monitord declares a resource unhealthy: properties that hold for any results, and examples."""
 
 from hypothesis import given, settings
 from hypothesis import strategies as some
@@ -25,7 +25,7 @@ quick = settings(max_examples=150, deadline=None)
 
 
 def course(looks: list[Look]) -> list[tuple[str, Look, Judgement]]:
-    """How each look is made, what it finds and what is thought then, as the monitor goes about it."""
+    """Run checks as monitord does, giving the kind, the result and the following health state of each."""
     found = []
     now = Judgement()
     for look in looks:
@@ -58,7 +58,7 @@ def test_what_a_starved_monitor_sees_speaks_against_nobody(looks: list[Look]) ->
 @quick
 @given(some.lists(some.booleans(), max_size=30))
 def test_load_makes_nothing_ill_however_long_it_lasts(answers: list[bool]) -> None:
-    """Looks time out now and then or always; the other way to look never finds anything wrong."""
+    """Checks time out sometimes or always, and the secondary check never finds a problem."""
     for how, _, now in course([Look(GOOD if answer else UNSURE) for answer in answers]):
         assert now.state != BAD
         assert how != SECOND or now.unsure >= 3
@@ -103,7 +103,7 @@ def test_a_monitor_is_starved_when_its_own_timers_are_late() -> None:
     lateness.late(131.0, 2.0)
     assert lateness.starved(100.0, 131.0)
     assert lateness.starved(128.0, 131.0)
-    assert not lateness.starved(130.9, 131.0)  # a short look cannot have been held up for long
+    assert not lateness.starved(130.9, 131.0)  # a short check cannot have been delayed for long
     assert not lateness.starved(131.5, 160.0)
 
 

@@ -1,4 +1,4 @@
-"""Looks by the modules of the types, and answers that they share."""
+"""Checks that run through the modules of the types, and the command results that they share."""
 
 import threading
 import time
@@ -20,7 +20,7 @@ from sundog.solaris.storage import pooldisks
 
 
 class Commands:
-    """Answers all with one text after a while, and counts."""
+    """Counts the commands, and answers each with the same text after a delay."""
 
     def __init__(self, out: str = "", timed_out: bool = False) -> None:
         self.out = out
@@ -51,7 +51,7 @@ def test_all_who_ask_the_same_in_a_round_cost_one_command() -> None:
     assert commands.asked == 1
     _, newest = answers.ask(["/usr/sbin/ipadm"], began_at, 30.0, None)
     assert commands.asked == 1
-    answers.ask(["/usr/sbin/ipadm"], newest, 30.0, None)  # who confirms wants another answer
+    answers.ask(["/usr/sbin/ipadm"], newest, 30.0, None)  # a confirming check needs a fresh result
     assert commands.asked == 2
 
 
@@ -134,7 +134,7 @@ def test_what_a_command_that_was_killed_has_not_said_speaks_against_nobody(monke
     monkeypatch.setattr(zpool, "probe", hasty)
     commands = Commands(timed_out=True)
     assert look(Answers(commands), order(pool="tank", within_s=5.0)).look.answer == UNSURE
-    assert commands.limits == [5.0]  # its own time, whatever the type would wait
+    assert commands.limits == [5.0]  # the check's timeout applies, whatever the type asks for
 
 
 def test_a_look_tells_how_long_a_command_may_take_to_come_up() -> None:

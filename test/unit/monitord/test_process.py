@@ -1,4 +1,4 @@
-"""The monitor as a whole, before a coordinator that only listens: its processes, its connections, real commands."""
+"""monitord as a whole, with a fake coordinator: its processes, its connections, and real commands."""
 
 import contextlib
 import json
@@ -33,7 +33,7 @@ exec sleep 60
 
 
 class Coordinator:
-    """Says what is to be watched, and keeps what it is told."""
+    """Sends the list of checks, and records the reports."""
 
     def __init__(self, path: str, groups: dict[str, Any]) -> None:
         self.groups: dict[str, Any] = groups
@@ -51,7 +51,7 @@ class Coordinator:
             threading.Thread(target=self.serve, args=(connection,), daemon=True).start()
 
     def serve(self, connection: socket.socket) -> None:
-        with contextlib.suppress(ConnectionError):  # the monitor is killed
+        with contextlib.suppress(ConnectionError):  # monitord is killed
             self.answer(connection)
 
     def answer(self, connection: socket.socket) -> None:
@@ -70,7 +70,7 @@ class Coordinator:
         self.connections.clear()
 
     def said(self, resource: str) -> str:
-        """State and text, as told last."""
+        """Return the state and text of the last report."""
         told = [f"{one['state']}: {one['said']}" for one in self.told if one.get("resource") == resource]
         return told[-1] if told else ""
 
@@ -137,7 +137,7 @@ def test_the_monitor_tells_what_it_finds_and_goes_on_whatever_ends(
     until(lambda: "prints too much output: y" in coordinator.said("loud"))
     until(lambda: "cannot be run" in coordinator.said("absent"))
 
-    assert coordinator.said("ip") == ""  # its turn is within the hour
+    assert coordinator.said("ip") == ""  # its next check is up to an hour away
     (tmp_path / "gone").touch()
     until(lambda: coordinator.said("ip").startswith("unknown: /usr/sbin/ipadm cannot be run"))
     assert {"op": "network"} in coordinator.told
@@ -147,7 +147,7 @@ def test_the_monitor_tells_what_it_finds_and_goes_on_whatever_ends(
     until(lambda: coordinator.said("well") and coordinator.said("ill") == "bad: refused")
 
     first = looker(monitor)
-    (tmp_path / "version").write_text("2")  # an upgrade, and its coordinator
+    (tmp_path / "version").write_text("2")  # an upgrade, followed by the new coordinator
     coordinator.hang_up()
     until(lambda: not Path(f"/proc/{first}").exists())
 

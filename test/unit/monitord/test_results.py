@@ -1,4 +1,4 @@
-"""What monitord reports with a result: the question that was asked, whether it is new, and clean text."""
+"""The fields that monitord reports with a result: the monitor's key, whether it is unverified, and clean text."""
 
 from sundog.monitor import command
 from sundog.monitord.judge import BAD, LONGEST_TEXT, UNSURE, Look

@@ -1,4 +1,4 @@
-"""A server that begins to answer and then hangs, and a "could not tell" that lasts."""
+"""A server that begins to respond and then hangs, and an unknown result that lasts."""
 
 import socket
 
@@ -24,7 +24,7 @@ def database() -> World:
 
 
 def overdue(world: World, *took_s: float) -> list[bool]:
-    """Of each long look, when they take these times."""
+    """Return, for secondary checks with these durations, whether each is overdue."""
     watch = world.watch
     found: list[bool] = []
     while len(found) < len(took_s):

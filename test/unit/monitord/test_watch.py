@@ -1,4 +1,4 @@
-"""When the monitor looks at what, and what it tells: a world of looks that answer at once, or never."""
+"""When monitord runs each check, and what it reports. The simulated checks return at once, or never."""
 
 from typing import Any, Callable, Optional
 
@@ -16,7 +16,7 @@ def resource(type_name: str = "zpool", *needs: str, **more: Any) -> dict[str, An
 
 
 class World:
-    """`answers`: by resource, what a look finds now; None: it does not come back."""
+    """`answers` holds the current result for each resource. None means that its check does not return."""
 
     def __init__(self, **resources: dict[str, Any]) -> None:
         self.watch = Watch()
@@ -160,7 +160,7 @@ def test_a_server_has_the_time_of_its_start_to_come_up_and_none_once_it_has_serv
     assert {state for _, state, _ in world.told} == {UNSURE} and "still starting: refused" in world.last("db")[1]
     world.pass_s(12)
     assert world.last("db") == (BAD, "refused")
-    world.run = 2  # it was restarted
+    world.run = 2  # the group was restarted
     world.line()
     world.answers["db"] = WELL
     world.pass_s(11)
@@ -199,7 +199,7 @@ def test_what_it_needs_is_looked_at_before_a_resource_is_called_ill() -> None:
     world = World(data=resource("zpool"), db=resource("exec", "data"))
     world.pass_s(10)
     world.answers["db"] = Look(BAD, "refused")
-    world.answers["data"] = None  # nobody can tell yet
+    world.answers["data"] = None  # the result is not known yet
     world.pass_s(20)
     assert world.last("db") == (UNSURE, "refused; waiting for a check of data, which it needs")
     world.pass_s(100)
@@ -235,7 +235,7 @@ def test_a_group_that_was_restarted_is_judged_anew() -> None:
     world.run = 2
     world.line()
     world.pass_s(10)
-    assert world.told == [("data", BAD, "gone")]  # though it was said before
+    assert world.told == [("data", BAD, "gone")]  # although it was reported before
 
 
 def test_another_coordinator_is_told_all_anew() -> None:
@@ -243,7 +243,7 @@ def test_another_coordinator_is_told_all_anew() -> None:
     world.answers["ip"] = Look(BAD, "gone")
     world.pass_s(10)
     world.told.clear()
-    world.answers["ip"] = WELL  # somebody has mended it while there was no coordinator
+    world.answers["ip"] = WELL  # the address was fixed while no coordinator was running
     world.run = 9
     world.line(first=True)
     assert world.told == [("data", GOOD, "fine")]
@@ -338,7 +338,7 @@ def test_a_new_monitor_that_is_never_good_says_that_it_counts_from_the_next_star
 
 
 def restarted_by_smf(world: World, name: str, times: int) -> None:
-    """Every 75 s; the coordinator tells of the beginning of a start, and of its end."""
+    """Simulate an SMF restart every 75 s. The coordinator reports the beginning and the end of each start."""
     for _ in range(times):
         world.pass_s(75)
         for _ in range(2):
@@ -380,7 +380,7 @@ def test_what_never_comes_up_between_starts_is_not_excused_for_ever() -> None:
     restarted_by_smf(world, "page", 4)
     assert world.last("page") == (BAD, "refused")
     world.told.clear()
-    world.pass_s(10)  # the coordinator has forgotten it with the last start
+    world.pass_s(10)  # the coordinator dropped the result at the last start
     assert world.told == [("page", BAD, "refused")]
 
 

@@ -1,4 +1,4 @@
-"""What a host itself has brought up, as its kernel does with a pool in the cache file, is stopped before it joins."""
+"""Resources that a host activates at boot, such as a pool in the cache file, are stopped before the node joins."""
 
 import time
 
@@ -10,13 +10,13 @@ def test_a_pool_that_came_up_with_its_host_is_exported_before_its_group_starts_a
     happened: list[str] = []
 
     def bring_up(machine: Machine) -> None:
-        """The next boot of this host finds the pool of web imported, and all instances disabled."""
+        """Make the next boot of this host find web's pool imported, and all instances disabled."""
 
         def came_up(cluster: Cluster) -> tuple[str, ...]:
             return () if "exported" in happened else ("web",)
 
         def stop_directly(group: Group, name: str) -> None:
-            time.sleep(0.2)  # an export takes its time
+            time.sleep(0.2)  # an export takes time
             happened.append("exported")
 
         machine.smf.came_up = came_up
@@ -46,7 +46,7 @@ def test_a_pool_that_came_up_with_its_host_is_exported_before_its_group_starts_a
 
 
 def test_a_daemon_that_comes_back_to_an_admitted_host_asks_no_pool(tmp_path):
-    """It must be quick, and a pool may hang."""
+    """The daemon must start quickly, and a pool may hang."""
 
     async def scene(cluster: Three) -> None:
         one = cluster["n1"]

@@ -1,4 +1,4 @@
-"""Orders carried out through an SMF of the test's own: a real thread pool, real time, states in memory."""
+"""Group orders carried out through a fake SMF, with a real thread pool and real time."""
 
 import asyncio
 import threading
@@ -33,7 +33,7 @@ ORDER = Activate("web", Permit("web", "n1", 4, False, "first start"))
 
 
 class Table(Smf):
-    """States in memory; `obeys` False: what is enabled or disabled does not change them by itself."""
+    """Keeps the states in memory. If `obeys` is False, enable and disable do not change them."""
 
     def __init__(self) -> None:
         self.now: dict[str, Seen] = {fmri: Seen("disabled", False) for fmri in (DATA, IP, GROUP)}
@@ -86,7 +86,7 @@ class Stage:
         )
 
     def ordered(self) -> list[tuple[str, tuple[str, ...]]]:
-        """What svcadm was told, in order."""
+        """Return the svcadm calls, in order."""
         return [call for call in self.smf.calls if call[0] != "svcs"]
 
     async def next(self) -> Any:
@@ -171,7 +171,10 @@ def test_an_enable_that_is_refused_ends_the_activation_with_the_reason():
 def test_a_disable_that_fails_is_ordered_again_for_long_before_the_group_counts_as_not_stopping(
     failures: int, patience_s: float, ok: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """SMF's SIGTERM to the coordinator ends its svcadm too, and a process table may be full: no reason for a reset."""
+    """SMF's SIGTERM to the coordinator also kills its svcadm, and the process table may be full.
+
+    Neither justifies a reset.
+    """
     monkeypatch.setattr(stopping, "REFUSED_S", patience_s)
 
     async def scene(stage: Stage) -> None:
@@ -192,7 +195,7 @@ def test_a_disable_that_fails_is_ordered_again_for_long_before_the_group_counts_
 
 
 def test_a_direct_stop_for_which_there_is_no_process_is_tried_again() -> None:
-    """A start has failed, and SMF has given it up: the stop is the daemon's."""
+    """SMF has given up on a failed start, so the daemon must run the stop."""
 
     async def scene(stage: Stage) -> None:
         await stage.execution.adopt({})
@@ -265,7 +268,7 @@ def test_a_host_that_goes_down_disables_its_groups_and_that_is_no_operators_word
         stage.smf.set("disabled")
         stage.execution.outcome(GROUP, "web", "stop", True, "")
         while stage.smf.wondered < 2:
-            await asyncio.sleep(0)  # it is looked at again and again
+            await asyncio.sleep(0)  # SMF is polled repeatedly
         stage.execution.deactivate(Deactivate("web", 4, "moved to n2"))
         assert await stage.next() == Deactivated("web", 4, True)
 
@@ -349,7 +352,7 @@ def test_an_adopted_group_whose_instances_could_not_be_rewritten_stays_online():
 
 
 def test_what_the_ledger_has_here_is_stopped_with_the_rest_though_all_of_it_is_disabled():
-    """A failed start may have left it: SMF has stopped nothing."""
+    """A failed start may have left resources active, which SMF has not stopped."""
 
     async def scene(stage: Stage) -> None:
         assert await stage.execution.adopt({"web": "partial"}) == {"web": "partial"}
@@ -360,7 +363,7 @@ def test_what_the_ledger_has_here_is_stopped_with_the_rest_though_all_of_it_is_d
 
 
 def test_what_the_first_ledger_says_of_here_is_stopped_with_the_rest_too():
-    """The vote file was lost: when the daemon began, nobody could tell."""
+    """The vote file was lost, so the assignment was unknown when the daemon started."""
 
     async def scene(stage: Stage) -> None:
         assert await stage.execution.adopt({}) == {}
@@ -418,7 +421,10 @@ APP = COMMAND.resources[1].instance("web")
 
 
 def stopped(error: SundogError, started: str = "") -> bool:
-    """Does the group count as stopped where the stop of its command ends so? `started`: what its start said."""
+    """Return whether the group counts as stopped after this result of its stop command.
+
+    `started` is the start's outcome.
+    """
     said = []
 
     async def scene(stage: Stage) -> None:
@@ -438,7 +444,7 @@ def stopped(error: SundogError, started: str = "") -> bool:
 
 
 def test_the_stop_of_a_command_that_never_started_may_fail():
-    """What it would stop, and the command itself, may lie on a pool that was never imported."""
+    """The command itself, and the server that it would stop, may be on a pool that was never imported."""
     assert stopped(CommandAbsent("stop command '/tank/stop' failed with status 127"))
     assert stopped(CommandRefused("stop command 'pg_ctl stop -D /tank/pg' failed with status 1"))
 
@@ -456,6 +462,6 @@ def test_but_not_one_that_was_never_run_or_did_not_end_by_itself(error):
 
 
 def test_a_command_whose_start_has_failed_may_have_gone_with_its_pool_and_nothing_else_excuses_it():
-    """Otherwise a command on a pool that fails to start resets one host after another."""
+    """Otherwise a command on a pool that fails to start would reset one host after another."""
     assert stopped(CommandAbsent("stop command '/tank/stop' failed with status 127"), "failed with status 1")
     assert not stopped(CommandRefused("stop command '/tank/stop' failed with status 1"), "failed with status 1")

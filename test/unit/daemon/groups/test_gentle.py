@@ -1,4 +1,4 @@
-"""Restarts and gentle stops as they are ordered of SMF, and what is asked of the host before and meanwhile."""
+"""Restarts and graceful stops as orders to SMF, and the checks before and during a stop."""
 
 import threading
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""What the host's own errors become for the daemon: reasons that it can tell, never its end."""
+"""The coordinator's operations on the host. Host errors become reasons to report, and never crash the daemon."""
 
 import errno
 import os
@@ -53,7 +53,7 @@ def test_a_preflight_that_cannot_read_makes_the_node_unfit(tmp_path: Path, monke
 
 @pytest.fixture
 def servers() -> Iterator[Sequence[int]]:
-    """Two that run, and would for long."""
+    """Two long-running processes."""
     begun = [subprocess.Popen(["sleep", "100"]) for _ in range(2)]
     yield [one.pid for one in begun]
     for one in begun:
@@ -65,7 +65,7 @@ def servers() -> Iterator[Sequence[int]]:
 def test_what_smf_has_given_up_is_ended_whatever_its_stop_command_does(
     servers: Sequence[int], stop: Optional[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """After svcadm mark -I maintenance, or a start that failed: no contract of the instance is watched any more."""
+    """After `svcadm mark -I maintenance` or a failed start, SMF watches no contract of the instance."""
 
     def ctstat(argv: Sequence[str], **_: Any) -> Done:
         assert argv[0] == "/usr/bin/ctstat"
@@ -86,7 +86,7 @@ def test_what_smf_has_given_up_is_ended_whatever_its_stop_command_does(
 
 def test_a_command_that_does_not_end_has_not_stopped(servers: Sequence[int], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(contract, "ENDED_WITHIN_S", 0.0)
-    monkeypatch.setattr(os, "kill", lambda pid, number: None)  # it hangs in the kernel
+    monkeypatch.setattr(os, "kill", lambda pid, number: None)  # the process hangs in the kernel
     host, cluster = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
     host.host = scripted.host(ctstat=(0, scripted.contract(71, APP, servers[0]), ""))[0]
     with pytest.raises(SundogError, match=f"process {servers[0]} does not exit"):
@@ -94,7 +94,7 @@ def test_a_command_that_does_not_end_has_not_stopped(servers: Sequence[int], mon
 
 
 def test_what_a_signal_has_stopped_goes_on_if_it_does_not_end_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A stop that takes no longer is not kept by another command."""
+    """A stop that finishes at once is not delayed by an extra command."""
     monkeypatch.setattr(host_module, "_GO_ON_AFTER_S", 0.1)
     host, _ = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
     server = subprocess.Popen(["sleep", "1000"])
@@ -141,7 +141,9 @@ def test_only_groups_with_a_pool_that_is_here_have_come_up_with_the_host() -> No
 def test_a_pool_that_does_not_answer_hides_none_behind_it_and_is_waited_for_beside_the_others(
     fails: SundogError, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Another node would take those by force: this host's boot is its proof that they are not in use."""
+    """Another node would import those pools by force, because it takes this host's boot as proof that they
+    are unused.
+    """
     others = threading.Barrier(2)
 
     def came_up(host: Host, params: zpool.Params) -> bool:
@@ -177,7 +179,7 @@ ABSENT = (
 def test_a_host_that_goes_to_another_milestone_ends_its_coordinator_though_that_is_enabled_yet(
     for_now: Any, lasting: Any, ends: bool
 ) -> None:
-    """svc.startd disables it when nothing that depends on it is up any more."""
+    """svc.startd disables the coordinator only after all its dependents have stopped."""
     host = ThisHost()
     host.host = Host(
         scripted.Script(
@@ -192,7 +194,7 @@ def test_a_host_that_goes_to_another_milestone_ends_its_coordinator_though_that_
 
 
 def test_a_preflight_is_ended_with_the_command_it_runs_and_begins_no_other(monkeypatch: pytest.MonkeyPatch) -> None:
-    """It would go on, and the next daemon's beside it."""
+    """Otherwise the preflight would keep running beside that of the next daemon."""
     began = threading.Event()
     ended = []
 

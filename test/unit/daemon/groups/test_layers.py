@@ -1,4 +1,4 @@
-"""A stop goes in layers, against the lab's model of svc.startd and in any order of events."""
+"""A stop proceeds in layers, against the lab's model of svc.startd and in any order of events."""
 
 import asyncio
 import random
@@ -21,14 +21,17 @@ from sunlab.smf.restarter.throttle import of
 from unit.daemon.groups.test_execute import ORDER, Stage, play
 from unit.daemon.groups.test_track import DATA, DOWN, GROUP, IP, UP, WEB, Nothing, active, states
 
-#: A need may stand later in the file.
+#: A dependency may be listed after its dependent.
 NEEDS = {"app": ("db", "ip"), "pool": (), "db": ("files",), "files": ("pool",), "batch": ("pool",), "ip": ()}
 SHOP = Group("shop", ("n1",), tuple(Resource(name, "zpool", needs, Nothing()) for name, needs in NEEDS.items()))
 FMRI = {one.name: one.instance("shop") for one in SHOP.resources}
 
 
 class Host:
-    """A track and svc.startd. `there`: the resources from the beginning of a start to the end of a stop."""
+    """A group's state machine and svc.startd.
+
+    `there` holds each resource from the start of its start to the end of its stop.
+    """
 
     def __init__(self, seed: int) -> None:
         self.random = random.Random(seed)
@@ -84,7 +87,7 @@ class Host:
                 self.events.append(finding)
 
     def step(self) -> None:
-        """One of the methods under way ends, or the track looks."""
+        """Finish one of the running methods, or poll."""
         self.now += 0.2
         if not self.methods or self.random.random() < 0.5:
             self.follow(
@@ -185,7 +188,7 @@ def test_an_instance_that_svc_startd_has_not_read_yet_is_not_taken_for_enabled(n
     assert track.look(3, UP) == [Activated("web", 3, True)]
 
 
-# ---- stops of storage that somebody else has ordered
+# ---- stops of storage that the coordinator has not ordered
 
 
 def test_a_stop_method_under_a_running_dependent_waits_for_a_restart_in_layers():

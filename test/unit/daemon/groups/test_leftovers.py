@@ -1,6 +1,6 @@
-"""What a start that failed has left on a host is stopped there by whichever run of the daemon comes next (rule 10).
+"""The leftovers of a failed start are stopped on their host, also by a later run of the daemon (rule 10).
 
-SMF runs no stop method of an instance whose start has failed: a pool may be imported while all its instances are
+SMF runs no stop method for an instance whose start has failed, so a pool may be imported while all its instances are
 disabled.
 """
 
@@ -40,7 +40,7 @@ def cell(monkeypatch: pytest.MonkeyPatch) -> Cell:
 
 
 def cannot_mount(cell: Cell, node: str, epoch: int) -> Track:
-    """web is being started there: zpool import has imported the pool and cannot mount it, the group is stopped."""
+    """Start web on a node where zpool imports the pool but cannot mount it, so that the group is stopped."""
     track = Track(WEB)
     track.activate(epoch)
     track.look(0, states("offline*", "offline"))
@@ -54,7 +54,7 @@ def cannot_mount(cell: Cell, node: str, epoch: int) -> Track:
 
 
 def starts_again(cell: Cell, node: str, incarnation: int) -> None:
-    """The daemon alone, in the same boot; all instances are disabled."""
+    """Restart only the daemon, in the same boot, with all instances disabled."""
     stored = of(effects.Store, cell.done[node])[-1].stored
     assert Track(WEB).adopt(DOWN) is None
     cell.done[node] = []
@@ -68,7 +68,7 @@ def begun_elsewhere(cell: Cell, *nodes: str) -> bool:
 
 
 def is_swept(cell: Cell, node: str) -> bool:
-    """Does the order to stop it sweep what the failed start has left?"""
+    """Return whether the stop order directly stops the leftovers of the failed start."""
     track = Track(WEB)
     track.adopt(DOWN)
     for order in of(effects.Deactivate, cell.done[node]):
@@ -106,7 +106,7 @@ def test_no_third_node_takes_by_force_what_the_second_has_imported_by_force(cell
 
 
 def test_what_was_never_seen_online_is_swept_too() -> None:
-    """Its start may have failed while no daemon was there to hear it: SMF tries it again."""
+    """SMF retries starts, so a start may have failed while no daemon was running."""
     track = Track(WEB)
     assert track.adopt(states("offline", "offline")) == "partial"
     track.deactivate(1)

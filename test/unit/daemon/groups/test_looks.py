@@ -1,4 +1,4 @@
-"""Looks at svcs leave the host time for the methods."""
+"""Polls of SMF leave CPU time for the methods."""
 
 import asyncio
 import time

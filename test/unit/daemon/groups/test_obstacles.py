@@ -1,4 +1,4 @@
-"""What is said of a stop that has no end, or waits: the pool that is suspended, the processes that are left."""
+"""Reports about a stop that waits or cannot finish: a suspended pool, and lingering processes."""
 
 import os
 from typing import Any
@@ -54,7 +54,7 @@ def test_where_no_pool_answers_since_one_hangs_its_disks_are_asked(monkeypatch: 
 
 
 def test_what_a_zone_has_mounted_of_a_pool_goes_with_the_zone() -> None:
-    """zonecfg's "add fs" of type lofs: mount(8) of the global zone lists it as well."""
+    """mount(8) in the global zone also lists a file system from zonecfg's "add fs" of type lofs."""
     mounts = (
         "/tank/www - /tank/zones/web1/root/www lofs - no rw,nodevices,zone=web1\n"
         "/tank/www - /export/www lofs - no rw,devices\n"

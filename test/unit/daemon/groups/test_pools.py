@@ -1,4 +1,6 @@
-"""The coordinator holds a pool's method back until the ledger has its current devices, and says when it cannot."""
+"""The coordinator delays a pool's method until the ledger has its current devices, and warns if it cannot
+record them.
+"""
 
 import asyncio
 from dataclasses import replace

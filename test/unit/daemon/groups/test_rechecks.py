@@ -1,4 +1,4 @@
-"""A node checks itself for the groups that have failed on it: when, for which resources, and what it reports."""
+"""A node rechecks itself for the groups that have failed on it: the timing, the resources, and the report."""
 
 import asyncio
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""A start that was refused its permit has begun nothing, so nothing of it is stopped, which could reset the host."""
+"""A start without a permit has done nothing, so it gets no direct stop, whose failure could reset the host."""
 
 from typing import Any, NamedTuple
 
@@ -27,7 +27,7 @@ DOWN = states("disabled", "disabled", "disabled")
 
 @pytest.fixture
 def track() -> Track:
-    """The pool is online, and the command is about to be started."""
+    """The pool is online, and the command is about to start."""
     made = Track(WEB)
     made.activate(3)
     made.permitted("data")
@@ -41,7 +41,7 @@ def refuse(track: Track) -> None:
 
 
 def swept(track: Track) -> list[str]:
-    """What is stopped directly when the group has been disabled, and its pool exported."""
+    """Return the resources that are stopped directly once the group is disabled and its pool exported."""
     track.outcome(DATA, "stop", True, "")
     (found,) = track.look(9, DOWN)
     if isinstance(found, Sweep):
@@ -73,7 +73,7 @@ def test_nor_does_it_when_the_stop_is_tried_again(track: Track) -> None:
 
 
 def test_what_was_stopped_before_the_refusal_has_left_nothing_either(track: Track) -> None:
-    """Its process has died, SMF has run the stop method and begins anew."""
+    """The process has died, so SMF has run the stop method and starts the resource again."""
     track.permitted("app")
     track.outcome(APP, "start", True, "")
     track.outcome(APP, "stop", True, "")

@@ -1,4 +1,4 @@
-"""A resource that is restarted while its group is online, a stop that is given up: down, up again, one answer."""
+"""Resource restarts in an online group, and aborted stops: both stop, start again, and report one result."""
 
 from typing import Any
 
@@ -141,7 +141,7 @@ def test_what_does_not_start_again_then_is_the_failure_of_an_active_group(track:
 
 
 def test_what_an_operator_has_disabled_in_vain_is_enabled_again(track: Track) -> None:
-    """Else it would be taken for his word once more, for ever."""
+    """Otherwise the disabled instance would be taken as a new request, again and again."""
     alone = states("online", "online", "disabled")
     assert track.look(1, alone) == [OperatorDisabled("web")]
     assert track.kept(3, BUSY) == [Enable((DATA, IP, GROUP))]
@@ -156,7 +156,7 @@ def test_a_gentle_stop_that_goes_well_is_a_stop(track: Track) -> None:
 
 
 def test_a_command_that_did_not_stop_is_ended_before_it_is_started_again() -> None:
-    """SMF knows no more of its processes, and would start it beside them."""
+    """SMF has forgotten the command's processes, and would start a second copy beside them."""
     track = Track(COMMAND)
     track.adopt(app_states("online", "online", "online"))
     track.deactivate(3, gentle=True)

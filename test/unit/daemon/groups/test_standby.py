@@ -1,4 +1,4 @@
-"""A host that could not take a group says so before it is needed: once, and not of a group that is just leaving it."""
+"""A standby that is not ready logs that once, but not for a group that is just leaving it."""
 
 from sundog.daemon.groups.standby import Standby
 

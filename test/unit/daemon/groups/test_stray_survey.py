@@ -1,4 +1,4 @@
-"""`sundog resume` names the checks for strays that gave no answer."""
+"""`sundog resume` names the checks for strays that gave no result."""
 
 import asyncio
 from types import SimpleNamespace

@@ -1,4 +1,4 @@
-"""Which probes are trusted, and what a host reports of the strays that it has found."""
+"""Which probes are trusted, and how a host reports its strays."""
 
 import pytest
 
@@ -80,7 +80,7 @@ def test_trust_outlasts_a_restart_but_not_a_change_of_the_command(trust, tmp_pat
 
 @pytest.fixture
 def started(trust):
-    """A probe with full trust, whose resource has since been started on this node."""
+    """Return a fully trusted probe whose resource has since been started on this node."""
     answer(trust, False)
     trust.learn("p", [LOCAL])
     trust.record_start("p")

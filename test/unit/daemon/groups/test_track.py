@@ -1,4 +1,4 @@
-"""One group followed through SMF: which states mean what."""
+"""The state machine of one group: the actions that follow from SMF's states."""
 
 from typing import Any, NamedTuple
 
@@ -243,7 +243,7 @@ def test_a_group_enabled_for_ever_before_the_boot_is_not_started_by_that(track):
 
 @pytest.mark.parametrize("ordered", [False, True], ids=["before the order", "after it"])
 def test_a_stop_that_failed_is_tried_again_where_its_maintenance_was_left_before_anybody_looked(track, ordered):
-    """By svcadm disable itself, or an operator's svcadm clear: all is disabled, and nothing has stopped."""
+    """svcadm disable, or an operator's svcadm clear, leaves all instances disabled although nothing has stopped."""
     active(track)
     if ordered:
         track.deactivate(3)
@@ -270,7 +270,7 @@ def app_states(data: str, app: str, group: str) -> Any:
 
 
 def excused(track: Track) -> bool:
-    """Is the stop of the command, which is tried again, one that may fail as it was never started?"""
+    """Return whether the retried stop of the command may fail, because the command was never started."""
     track.deactivate(3)
     found = track.look(10, app_states("disabled", "disabled", "disabled"))
     assert isinstance(found[0], Sweep)
@@ -324,7 +324,7 @@ def test_nor_is_one_that_a_run_before_has_failed_to_stop(data, seen, assigned, n
 
 
 def test_nor_is_one_whose_start_method_was_seen_to_run():
-    """SMF ends it when its time is over, or its outcome finds no coordinator: nothing more is heard of it."""
+    """No outcome arrives if SMF kills the method at its timeout, or if the method cannot reach the coordinator."""
     runs = {**app_states("online", "offline", "offline"), APP: Seen("offline", True)}
     before = Track(COMMAND)
     meanwhile = Track(COMMAND)

@@ -1,4 +1,4 @@
-"""The ping arbiter: what it says is checked in a configuration, what it decides, and its pings over loopback."""
+"""The ping tie-breaker: its configuration checks, its decisions, and its pings over loopback."""
 
 import asyncio
 import os

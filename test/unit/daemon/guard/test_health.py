@@ -1,4 +1,4 @@
-"""Probes of the host, what is made of them, and what failfast is told and says."""
+"""The host probes, the handling of their results, and the settings exchanged with failfast."""
 
 import asyncio
 import subprocess
@@ -24,7 +24,7 @@ def test_a_healthy_host_passes_every_probe(tmp_path):
 
 
 def limited(limit, call):
-    """What a probe says in a process under a real limit of the kernel."""
+    """Return a probe's result in a process that runs under a real kernel limit."""
     code = f"import resource\n{limit}\nimport sundog.daemon.guard.probes as p\nprint(p.{call})"
     return subprocess.run(
         [sys.executable, "-c", code], env={"PYTHONPATH": LIBRARY}, stdout=subprocess.PIPE, text=True, check=True
@@ -69,7 +69,7 @@ def test_a_check_that_hangs_holds_up_nobody_and_is_waited_for():
 
 
 class Host:
-    """A Health whose looks are given by hand."""
+    """A `Health` whose check results are supplied by the test."""
 
     def __init__(self, action, active):
         self.told = []
@@ -124,7 +124,7 @@ def test_a_trouble_that_passes_is_forgotten():
 
 
 def test_a_full_root_disk_makes_a_host_unfit_and_resets_nobody():
-    """The next boot would find it as full, and so would the next host, where the same thing fills it."""
+    """The disk would still be full after a reboot, and the same cause would fill the disk of the next host."""
     host = Host("reset", active=True)
     for now in (0.0, 30.0, 60.0):
         host.look("root_disk", now, can_write("/dev/full"))
@@ -146,7 +146,7 @@ def test_a_root_disk_that_hangs_is_not_written_about():
 
 
 class Peer:
-    """Failfast as Orders see it."""
+    """Failfast as `Orders` sees it."""
 
     def __init__(self):
         self.sent = []
@@ -157,7 +157,7 @@ class Peer:
         return True
 
     def answers(self, orders, *more, bad=False):
-        """Answer all that was sent so far."""
+        """Reply to all messages sent so far."""
         sent = self.sent
         self.sent = []
         for datagram in sent:
@@ -178,7 +178,7 @@ def ordered(run):
 
 
 def acquainted(orders, peer):
-    """Failfast is process 7 and has acknowledged everything."""
+    """Return a state in which failfast is process 7 and has acknowledged all settings."""
     orders.ask()
     peer.answers(orders, b"pid=7", b"watchdog=off")
     peer.answers(orders)
@@ -203,7 +203,7 @@ def test_failfast_is_told_until_it_has_acknowledged_and_again_when_it_is_another
 
 
 def test_what_is_waited_for_is_said_again_where_failfast_was_away_for_a_moment():
-    """The last word of a daemon that ends: a deadline that nobody takes back would reset the host."""
+    """This is the last message of an exiting daemon: a deadline that is not withdrawn would reset the host."""
 
     async def run(orders, peer):
         acquainted(orders, peer)
@@ -221,12 +221,12 @@ def test_what_is_waited_for_is_said_again_where_failfast_was_away_for_a_moment()
 
 
 def test_what_was_acknowledged_before_the_last_word_is_no_answer_to_it():
-    """Failfast keeps the deadline and ends before it answers; the word that takes it back finds nobody."""
+    """Failfast stores the deadline and exits before it replies, so the message that withdraws the deadline is lost."""
 
     async def run(orders, peer):
         acquainted(orders, peer)
         orders.stop_by(asyncio.get_running_loop().time() + 300)
-        peer.sent.clear()  # carried out, its answer is lost
+        peer.sent.clear()  # carried out, but the reply is lost
         orders.stop_by(None)
         peer.sent.clear()  # lost
         assert not await orders.confirmed(0.15) and set(peer.answers(orders)) == {"stop"}
@@ -238,7 +238,7 @@ def test_what_was_acknowledged_before_the_last_word_is_no_answer_to_it():
 def test_nor_is_an_answer_that_comes_late_to_the_same_word_said_before():
     async def run(orders, peer):
         orders.ask()
-        # among it that there is no deadline
+        # including the message that there is no deadline
         said = peer.sent
         peer.sent = []
         orders.stop_by(5.0)
@@ -305,7 +305,7 @@ def test_what_a_host_lacks_for_its_watchdog_is_said(tmp_path, monkeypatch):
     ],
 )
 def test_a_hosts_own_controller_is_reached_by_the_driver_that_it_has(tmp_path, monkeypatch, drivers, asked, used):
-    """One configuration is for all nodes: Solaris has /dev/bmc, illumos on x86 /dev/ipmi0."""
+    """One configuration serves all nodes: Solaris has /dev/bmc, and illumos on x86 has /dev/ipmi0."""
     monkeypatch.setattr(watchdog_module, "DRIVERS", {"bmc": str(tmp_path / "bmc"), "open": str(tmp_path / "ipmi0")})
     for driver in drivers:
         (tmp_path / driver).touch()

@@ -1,4 +1,4 @@
-"""Operations on monitors, asked of a coordinator that does not run them."""
+"""Monitor operations sent to a coordinator that does not run those monitors."""
 
 import asyncio
 import time

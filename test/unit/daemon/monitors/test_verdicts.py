@@ -1,4 +1,4 @@
-"""Which verdicts lead to recovery: combinations, frozen monitors, comparison with other hosts, the host's own."""
+"""Which results lead to recovery: combinations, suspended monitors, comparison with other nodes, and host monitors."""
 
 import asyncio
 from dataclasses import replace
@@ -83,7 +83,7 @@ def test_a_silent_target_counts_only_while_another_host_reaches_it(here, there, 
 
 
 def own_course(verdicts, script="", suspended=(), journal=()):
-    """What a host monitor with `final: reset-host` leads to."""
+    """Return the steps that a host monitor with `final: reset-host` causes."""
 
     async def scene():
         told = []

@@ -1,4 +1,6 @@
-"""The record of monitors that have had a good result: it outlasts a restart, reaches other nodes, and no change."""
+"""The record of verified monitors survives a restart and reaches other nodes, but does not survive a change of the
+monitor.
+"""
 
 import asyncio
 import time

@@ -1,4 +1,4 @@
-"""The coordinator's side of the monitor: what it is told to look at, and what becomes of what it finds."""
+"""The coordinator's side of health checks: the list of checks for monitord, and the handling of the results."""
 
 import asyncio
 from dataclasses import replace
@@ -34,7 +34,7 @@ GROUPS = (
 
 
 class Loop:
-    """A clock, and the one timer that there is."""
+    """A fake event loop with a clock and a single timer."""
 
     now = 100.0
 
@@ -116,7 +116,7 @@ def test_a_monitor_hears_of_changes_and_of_nothing_else(world: World) -> None:
             world.phase(ACTIVE)
             assert not changed.is_set()
             run = world.watched.wanted()["groups"]["web"]["run"]
-            world.phase(ACTIVE, Restarted("web", 4, "db", True))  # so short that nobody saw it away
+            world.phase(ACTIVE, Restarted("web", 4, "db", True))  # so brief that the group was never seen offline
             assert changed.is_set() and world.watched.wanted()["groups"]["web"]["run"] > run
 
     asyncio.run(scene())
@@ -181,7 +181,7 @@ def test_a_method_defers_no_failure_of_what_its_resource_needs(world: World) -> 
 
 @pytest.mark.parametrize("method_runs", [True, False])
 def test_a_failed_check_waits_for_a_look_at_smf_that_is_newer_than_itself(world: World, method_runs: bool) -> None:
-    """The last look may be from just before an operator's `svcadm restart`."""
+    """The last poll may be from just before an operator's `svcadm restart`."""
     waiting: list[Any] = []
     world.watched._look_if_older = lambda at, then: not waiting and not waiting.append(then)
     world.phase(ACTIVE)
@@ -206,7 +206,7 @@ def test_what_is_ill_after_a_restart_is_said_again(world: World) -> None:
     world.phase(ACTIVE)
     world.found("db", "bad", "refused")
     world.phase("restarting")
-    world.found("db", "bad", "refused")  # of no use: it is being stopped
+    world.found("db", "bad", "refused")  # ignored: the resource is being stopped
     world.phase(ACTIVE, Restarted("web", 4, "db", True))
     world.found("db", "bad", "refused")
     assert world.happened == [ResourceIll("web", "db", failed_check("refused"))] * 2
@@ -227,7 +227,7 @@ def test_what_smf_starts_again_by_itself_is_judged_anew_and_nothing_else(world: 
     world.watched.started("web", "db")
     world.watched.starts("web", "")  # the group's own instance follows
     web = world.watched.wanted()["groups"]["web"]
-    assert web["run"] > run == web["first_run"]  # a monitor that knows only `run` makes all anew
+    assert web["run"] > run == web["first_run"]  # a monitord that knows only `run` resets all checks
     assert web["again"] == {"db": web["run"], "page": web["run"]}
     assert world.states() == {"data": "good", "db": "waiting", "log": "off"}
     assert world.watched.answers(world.track.group)["page"]["state"] == "waiting"
@@ -362,7 +362,7 @@ def test_a_resource_whose_watch_is_switched_off_is_not_ill_by_what_was_found(wor
     world.phase(ACTIVE)
     world.found("db", "bad", "refused")
     watch(world, "db", False)
-    world.found("db", "bad", "refused")  # it was on its way
+    world.found("db", "bad", "refused")  # this result was already in transit
     world.found("page", "good")
     watch(world, "db", True)
     assert world.happened[1:] == [ResourceWell("web", "db")]
