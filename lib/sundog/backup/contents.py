@@ -1,4 +1,4 @@
-"""What a backup holds, and its JSON form inside the envelope."""
+"""The contents of a backup, and their JSON form inside the encrypted envelope."""
 
 import base64
 import json
@@ -9,7 +9,7 @@ from sundog.backup.envelope import BadBackup
 from sundog.errors import SundogError
 from sundog.secret.store import Update, parse_updates
 
-#: The kinds of files of a host.
+#: The kinds of host files.
 KEY = "key"
 CREDENTIAL = "credential"
 SCRIPT = "script"
@@ -28,7 +28,7 @@ class HostFile:
 
 @dataclass(frozen=True)
 class UserRights:
-    """A user's own authorisations and profiles, as far as they are Sundog's."""
+    """The Sundog authorisations and profiles that are assigned directly to a user."""
 
     user: str
     authorisations: tuple[str, ...]
@@ -37,7 +37,11 @@ class UserRights:
 
 @dataclass(frozen=True)
 class Contents:
-    """`source` and `files` are the configuration. `pools`: name -> GUID, or "". `omitted`: what -> why."""
+    """The contents of a backup.
+
+    `source` and `files` are the configuration. `pools` maps each pool to its GUID, or to "" if that is unknown.
+    `omitted` maps each item that was not included to the reason.
+    """
 
     cluster: str
     host: str
@@ -53,10 +57,10 @@ class Contents:
     omitted: Mapping[str, str]
 
     def paths(self, *kinds: str) -> list[str]:
-        return [one.path for one in self.host_files if one.kind in kinds]
+        return [file.path for file in self.host_files if file.kind in kinds]
 
     def summary(self) -> dict[str, Any]:
-        """What may be shown: names, and no contents."""
+        """Return a summary that is safe to show: it has names, but no file contents or secrets."""
         return {
             "cluster": self.cluster,
             "host": self.host,
@@ -70,7 +74,7 @@ class Contents:
                 "secrets": [name for name, update in self.secrets.items() if update.value is not None],
                 "scripts": self.paths(SCRIPT),
                 "console": self.paths(CONSOLE),
-                "rights": [one.user for one in self.rights],
+                "rights": [entry.user for entry in self.rights],
                 "pools": list(self.pools),
             },
             "omitted": dict(self.omitted),
@@ -82,7 +86,7 @@ def to_json(contents: Contents) -> str:
 
 
 def from_json(text: str, path: str) -> Contents:
-    """Fields that a later release has added are ignored. Raises BadBackup."""
+    """Parse the contents, and ignore fields that a later release has added. Raises BadBackup."""
     try:
         plain = json.loads(text)
         return Contents(
@@ -104,7 +108,7 @@ def from_json(text: str, path: str) -> Contents:
 
 
 def _text(value: Any) -> str:
-    """Raises TypeError, and ValueError for half a character."""
+    """Return a validated string. Raises TypeError for another type, and ValueError for a lone surrogate."""
     return str.encode(value).decode()
 
 

@@ -24,11 +24,14 @@ MAX_FILE_BYTES = 4 << 20
 
 
 class Omitted(Exception):
-    """Why a file is not included."""
+    """A file cannot be included in the backup. The message is the reason."""
 
 
 def gather(cluster: Cluster, author: str, host: Host) -> Contents:
-    """Raises SundogError if the cluster key cannot be included: without it a backup restores nothing."""
+    """Collect the contents of a backup.
+
+    Raises SundogError if the cluster key, which a restore needs, cannot be included.
+    """
     if not cluster.single or os.path.lexists(cluster.key_file):
         load_key(cluster.key_file)
     omitted: dict[str, str] = {}
@@ -37,8 +40,8 @@ def gather(cluster: Cluster, author: str, host: Host) -> Contents:
     for name in store.versions().keys() - secrets.keys():
         omitted[f"secret {name}"] = "its file is missing or was changed by hand; run 'sundog secret set' again"
     managed = {store.path(name) for name, update in secrets.items() if update.value is not None}
-    files = [one for one in _host_files(cluster, host, omitted) if one.path not in managed]
-    if os.path.lexists(cluster.key_file) and not any(one.kind == KEY for one in files):
+    files = [file for file in _host_files(cluster, host, omitted) if file.path not in managed]
+    if os.path.lexists(cluster.key_file) and not any(file.kind == KEY for file in files):
         raise SundogError(
             f"the cluster key {cluster.key_file} cannot be included",
             f"keep it in {DIRECTORY}",
@@ -69,7 +72,7 @@ def _host_files(cluster: Cluster, host: Host, omitted: dict[str, str]) -> list[H
     named = paths.named(cluster, console)
     is_run = paths.in_commands(cluster)
     optional = {paths.CONSOLE_SETTINGS, *paths.CONSOLE_CERTIFICATE, os.path.normpath(cluster.key_file)}
-    # Asked before any file is opened: a file on a suspended pool or a dead server would block for ever.
+    # Check this before opening any file, because a file on a suspended pool or a dead server would block forever.
     local = set(zoneneeds.own(host, list(named)))
     files = []
     for path, kind in named.items():
@@ -80,16 +83,17 @@ def _host_files(cluster: Cluster, host: Host, omitted: dict[str, str]) -> list[H
                 raise Omitted("it is not on this host's root pool")
             if path in optional and not os.path.lexists(path):
                 continue
-            # The system's own programs are not worth a mention, but a script among them may be the operator's.
+            # Skip the system's own programs silently. A script in a system directory may be the operator's, so it is
+            # reported.
             if kind == SCRIPT and paths.is_system(path) and not (_first_bytes(path) or b"").startswith(b"#!"):
                 continue
-            found = _read(path, kind)
-        except Omitted as why:
+            file = _read(path, kind)
+        except Omitted as reason:
             if not is_argument:
-                omitted[path] = str(why)
+                omitted[path] = str(reason)
             continue
-        if not is_argument or found.data.startswith(b"#!"):
-            files.append(found)
+        if not is_argument or file.data.startswith(b"#!"):
+            files.append(file)
     return files
 
 
@@ -97,8 +101,8 @@ def _read(path: str, kind: str) -> HostFile:
     if paths.is_system(path) or paths.is_system(os.path.realpath(os.path.dirname(path))):
         raise Omitted("it is in a system directory; install it from a package")
     try:
-        about = os.stat(path)
-        if not stat.S_ISREG(about.st_mode):
+        status = os.stat(path)
+        if not stat.S_ISREG(status.st_mode):
             raise Omitted("it is not a regular file")
         with open(path, "rb") as file:
             data = file.read(MAX_FILE_BYTES + 1)
@@ -110,15 +114,15 @@ def _read(path: str, kind: str) -> HostFile:
         raise Omitted("it is a compiled program; install it before a restore")
     if len(data) > MAX_FILE_BYTES:
         raise Omitted(f"it is larger than {MAX_FILE_BYTES >> 20} MiB")
-    owner, group = _names(about)
-    mode = about.st_mode & 0o777
+    owner, group = _names(status)
+    mode = status.st_mode & 0o777
     if kind in (KEY, CREDENTIAL):
         mode &= 0o700
     return HostFile(path, kind, mode, owner, group, data)
 
 
 def _names(about: os.stat_result) -> tuple[str, str]:
-    """Owner and group by name, as a reinstalled host may number them differently."""
+    """Return the owner and group by name, because a reinstalled host may use different IDs."""
     owner = str(about.st_uid)
     group = str(about.st_gid)
     with contextlib.suppress(KeyError):
@@ -129,7 +133,7 @@ def _names(about: os.stat_result) -> tuple[str, str]:
 
 
 def _pools(cluster: Cluster, omitted: dict[str, str]) -> dict[str, str]:
-    """Name -> GUID of each pool of the configuration."""
+    """Return the GUID of each configured pool, by name."""
     known: dict[str, str] = {}
     with contextlib.suppress(SundogError):
         ledger = state.stored_ledger()
@@ -152,20 +156,20 @@ def _note_other_software(cluster: Cluster, omitted: dict[str, str]) -> None:
         for resource in (one for one in group.resources if one.held_names("service")):
             omitted[f"the SMF service of {group.name}.{resource.name}"] = "install it before a restore"
     if os.path.exists(f"{DIRECTORY}/witness.yaml"):
-        omitted[f"{DIRECTORY}/witness.yaml"] = "a witness is set up anew, and not restored"
+        omitted[f"{DIRECTORY}/witness.yaml"] = "a witness is not restored; set it up again"
 
 
 def check_target(path: str) -> None:
-    """An earlier backup is replaced, and no other file. Raises SundogError."""
-    folder = os.path.dirname(os.path.abspath(path))
-    if not os.path.isdir(folder):
-        raise SundogError(f"the directory {folder} does not exist", "create it, or name another file")
+    """Check that `path` can be written, and is new or an earlier backup. Raises SundogError."""
+    directory = os.path.dirname(os.path.abspath(path))
+    if not os.path.isdir(directory):
+        raise SundogError(f"the directory {directory} does not exist", "create it, or name another file")
     if os.path.lexists(path) and _first_bytes(path) not in (envelope.MAGIC, b""):
         raise SundogError(f"{path} exists and is not a Sundog backup", "name another file")
 
 
 def _first_bytes(path: str) -> Optional[bytes]:
-    """None for what is not a regular file."""
+    """Return the first bytes of a regular file, or None for anything else."""
     with contextlib.suppress(OSError):
         if stat.S_ISREG(os.lstat(path).st_mode):
             with open(path, "rb") as file:
@@ -174,10 +178,10 @@ def _first_bytes(path: str) -> Optional[bytes]:
 
 
 def write_file(path: str, raw: bytes) -> None:
-    """Write it whole with mode 0600, or leave what was there. Raises SundogError."""
-    folder = os.path.dirname(os.path.abspath(path))
+    """Write the backup atomically with mode 0600. Raises SundogError."""
+    directory = os.path.dirname(os.path.abspath(path))
     try:
-        descriptor, temporary = tempfile.mkstemp(prefix=".sundog-backup.", dir=folder)
+        descriptor, temporary = tempfile.mkstemp(prefix=".sundog-backup.", dir=directory)
         try:
             with open(descriptor, "wb") as file:
                 file.write(raw)
@@ -187,6 +191,6 @@ def write_file(path: str, raw: bytes) -> None:
         except BaseException:
             os.unlink(temporary)
             raise
-        sync_directory(folder)
+        sync_directory(directory)
     except OSError as error:
-        raise SundogError(f"{path}: {error.strerror}", to_look_at(folder)) from None
+        raise SundogError(f"{path}: {error.strerror}", to_look_at(directory)) from None

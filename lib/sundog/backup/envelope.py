@@ -51,14 +51,14 @@ class Keys(NamedTuple):
 
 
 def derive_keys(passphrase: str, salt: bytes, rounds: int) -> Keys:
-    # The same accented letter reaches us in different forms from different terminals.
+    # Different terminals encode the same accented letter differently.
     master = hashlib.pbkdf2_hmac("sha256", unicodedata.normalize("NFC", passphrase).encode(), salt, rounds)
     cipher, mac, check = (hmac.digest(master, label + b"\x01", "sha256") for label in (b"cipher", b"mac", b"check"))
     return Keys(cipher, mac, check[:16])
 
 
 def seal(text: str, passphrase: str) -> bytes:
-    """The backup file for this ASCII text. Raises SundogError."""
+    """Encrypt ASCII text, and return the bytes of the backup file. Raises SundogError."""
     if HEADER.size + len(text) + _BLOCK + 2 * _DIGEST > MAX_BYTES:
         raise SundogError(
             f"the backup would be larger than {MAX_BYTES >> 20} MiB",
@@ -73,7 +73,10 @@ def seal(text: str, passphrase: str) -> bytes:
 
 
 def read(path: str) -> bytes:
-    """The file, if it is a whole backup of this format. That needs no passphrase. Raises BadBackup."""
+    """Return the file's bytes if it is a complete backup in a supported format.
+
+    This needs no passphrase. Raises BadBackup.
+    """
     try:
         if not stat.S_ISREG(os.stat(path).st_mode):
             raise BadBackup(f"{path} is not a regular file", "name a file that 'sundog backup' has written")
@@ -110,7 +113,7 @@ def read(path: str) -> bytes:
 
 
 def unseal(raw: bytes, passphrase: str, path: str) -> str:
-    """The text of a file that `read` has returned. Raises WrongPassphrase, BadBackup, SundogError."""
+    """Authenticate and decrypt the bytes that `read` has returned. Raises WrongPassphrase, BadBackup, SundogError."""
     _, _, rounds, salt, check, _ = HEADER.unpack_from(raw)
     keys = derive_keys(passphrase, salt, rounds)
     if not hmac.compare_digest(keys.check, check):
@@ -125,15 +128,16 @@ def unseal(raw: bytes, passphrase: str, path: str) -> str:
 
 
 def _openssl_enc(direction: str, key: bytes, text: str) -> str:
-    """AES-256-CBC, with the ciphertext in base64. The key is in no argument, and the plain text in no file.
+    """Encrypt or decrypt with AES-256-CBC, with the ciphertext in base64.
 
-    openssl makes its key and IV of `key`, which is salted and stretched already, and used for one backup only.
+    The key never appears in an argument, and the plain text never in a file. openssl derives its key and IV from `key`,
+    which is already salted and stretched, and is used for only one backup.
     """
     try:
-        with tempfile.TemporaryDirectory(prefix="sundog-") as folder:  # mode 0700
-            key_file = os.path.join(folder, "key")
+        with tempfile.TemporaryDirectory(prefix="sundog-") as directory:  # mode 0700
+            key_file = os.path.join(directory, "key")
             write(key_file, key.hex().encode() + b"\n", 0o600)
-            done = run(
+            result = run(
                 [
                     openssl(),
                     "enc",
@@ -151,6 +155,6 @@ def _openssl_enc(direction: str, key: bytes, text: str) -> str:
             )
     except OSError as error:
         raise SundogError(f"a temporary file cannot be written: {error.strerror}", "check 'df -h /tmp'") from None
-    if not done.ok:
-        raise CommandFailed(done._replace(out=""), "check that 'openssl version' works")
-    return done.out
+    if not result.ok:
+        raise CommandFailed(result._replace(out=""), "check that 'openssl version' works")
+    return result.out

@@ -1,4 +1,4 @@
-"""Which files of a host belong in a backup. A restore writes to no other paths."""
+"""Determines which of a host's files belong in a backup. A restore writes to no other paths."""
 
 import os
 import re
@@ -14,10 +14,10 @@ from sundog.resource.parts import programs
 from sundog.secret.named import credential_files, settings
 
 CONSOLE_SETTINGS = f"{DIRECTORY}/console.yaml"
-#: The console's self-signed certificate and its key, which are for one host's name.
+#: The console's self-signed certificate and its key, which are valid for only one host name.
 CONSOLE_CERTIFICATE = (f"{DIRECTORY}/console/certificate.pem", f"{DIRECTORY}/console/key.pem")
 
-#: What belongs to the operating system or to Sundog itself, or does not outlast a boot.
+#: Paths that belong to the operating system or to Sundog itself, or that do not survive a reboot.
 _SYSTEM = tuple(
     f"{place}/"
     for place in (
@@ -64,14 +64,16 @@ def is_system(path: str) -> bool:
 
 
 def in_commands(cluster: Cluster) -> dict[str, bool]:
-    """The absolute paths in the configuration's commands -> whether it is certain that the command runs the file."""
-    found: dict[str, bool] = {}
+    """Return the absolute paths in the configuration's commands, each with whether the command certainly runs that
+    file.
+    """
+    result: dict[str, bool] = {}
     for key, text, zone in settings(cluster):
         if zone or not (isinstance(text, Command) or key in ("script", "run")):
             continue
         for path, is_run in _paths_of_command(text):
-            found[path] = is_run or found.get(path, False)
-    return found
+            result[path] = is_run or result.get(path, False)
+    return result
 
 
 def _paths_of_command(command: str) -> Iterator[tuple[str, bool]]:
@@ -84,12 +86,12 @@ def _paths_of_command(command: str) -> Iterator[tuple[str, bool]]:
 
 
 def of_console(text: str) -> list[str]:
-    """The files that a console.yaml names."""
+    """Return the files that a console.yaml references."""
     try:
         pending = [yaml.compose(text, yaml.SafeLoader)]
     except (yaml.YAMLError, RecursionError):
         return []
-    found = []
+    files = []
     seen = set()
     while pending:
         node = pending.pop()
@@ -98,13 +100,13 @@ def of_console(text: str) -> list[str]:
         seen.add(id(node))
         for key, value in node.value:
             if isinstance(value, yaml.ScalarNode) and str(key.value).endswith("file") and value.value.startswith("/"):
-                found.append(os.path.normpath(value.value))
+                files.append(os.path.normpath(value.value))
             pending.append(value)
-    return found
+    return files
 
 
 def named(cluster: Cluster, console_settings: str) -> dict[str, str]:
-    """Path -> kind, of every file that the configuration and the console's settings name."""
+    """Return the kind of every file that the configuration or the console's settings reference, by path."""
     return {
         **dict.fromkeys(in_commands(cluster), SCRIPT),
         **dict.fromkeys((CONSOLE_SETTINGS, *of_console(console_settings), *CONSOLE_CERTIFICATE), CONSOLE),

@@ -1,4 +1,4 @@
-"""Puts the files of a restore on this host: first beside their places, then all by renaming."""
+"""Installs the files of a restore: writes them all as temporary files first, and then renames them into place."""
 
 import contextlib
 import grp
@@ -11,12 +11,15 @@ from sundog.backup.contents import HostFile
 from sundog.config.install import sync_directory, to_look_at
 from sundog.errors import SundogError
 
-#: A file that is replaced is kept under its name with this ending.
+#: A replaced file is kept with this suffix.
 KEPT = ".before-restore"
 
 
 def current_data(path: str) -> Optional[bytes]:
-    """None if there is no such file. Raises SundogError for something else in its place."""
+    """Return the file's contents, or None if it does not exist.
+
+    Raises SundogError if it is not a readable regular file.
+    """
     try:
         if os.path.exists(path) and not os.path.isfile(path):
             raise SundogError(f"{path} exists and is not a regular file", "move it away")
@@ -29,7 +32,7 @@ def current_data(path: str) -> Optional[bytes]:
 
 
 def ids_of(file: HostFile) -> Optional[tuple[int, int]]:
-    """The numbers of its owner and group, or None if this host lacks one of them."""
+    """Return the file's user and group IDs, or None if this host lacks the user or the group."""
     try:
         return (
             int(file.owner) if file.owner.isdecimal() else pwd.getpwnam(file.owner).pw_uid,
@@ -40,12 +43,12 @@ def ids_of(file: HostFile) -> Optional[tuple[int, int]]:
 
 
 def is_in_place(file: HostFile) -> bool:
-    """Raises SundogError."""
+    """Return whether the file already exists with the same contents and mode. Raises SundogError."""
     return current_data(file.path) == file.data and os.stat(file.path).st_mode & 0o777 == file.mode
 
 
 class Staging:
-    """Leaving the `with` block removes whatever was not committed. Every method raises SundogError."""
+    """A set of staged files. Leaving the `with` block removes those not committed. Every method raises SundogError."""
 
     def __init__(self) -> None:
         self._temporary: dict[HostFile, str] = {}
@@ -89,7 +92,7 @@ class Staging:
             os.chmod(folder, 0o755)
 
     def commit(self) -> None:
-        """In the order in which they were added."""
+        """Rename the staged files into place, in the order in which they were added."""
         for file, temporary in list(self._temporary.items()):
             try:
                 if current_data(file.path) not in (None, file.data):

@@ -1,4 +1,4 @@
-"""Plans a restore on this host, and carries it out. Everything that can be refused is refused while it is planned."""
+"""Plans a restore on this host, and carries it out. All checks that can refuse the restore run during planning."""
 
 import asyncio
 import contextlib
@@ -20,7 +20,7 @@ from sundog.resource.parts import restored
 from sundog.secret.store import SecretStore
 from sundog.solaris.run import Run
 
-#: What becomes of the votes. REJOIN keeps them, because another node has the ledger.
+#: What a restore does with the votes. REJOIN keeps them, because another node still has the ledger.
 RESET = "reset"
 KEEP = "keep"
 REJOIN = "rejoin"
@@ -28,7 +28,7 @@ REJOIN = "rejoin"
 
 @dataclass(frozen=True)
 class Options:
-    """`votes`: RESET, KEEP, or "" to decide by what is found."""
+    """The operator's choices. `votes` is RESET, KEEP, or "" to decide from the state that is found."""
 
     votes: str = ""
     force: Collection[str] = ()
@@ -36,7 +36,11 @@ class Options:
 
 @dataclass
 class Plan:
-    """`cluster` is the backup's configuration, or that in force on `survivor`. `files` are those not in place yet."""
+    """The changes that a restore will make.
+
+    `cluster` is the backup's configuration, or the active one on `survivor`. `files` are the files that are not in
+    place yet.
+    """
 
     backup: Backup
     node: str
@@ -59,7 +63,10 @@ def make_plan(
     cleanup: contextlib.ExitStack,
     step: Callable[[str], None],
 ) -> Plan:
-    """`cleanup` closes the connections to vote holders. `step` shows progress. Raises SundogError."""
+    """Plan the restore. `cleanup` closes the connections to quorum devices, and `step` shows progress.
+
+    Raises SundogError.
+    """
     cluster = backup.cluster
     has_key = verify.require_same_cluster(
         backup,
@@ -72,14 +79,14 @@ def make_plan(
     _decide_on_votes(plan, options.votes)
     _plan_files(plan, has_key)
     if plan.votes == RESET and backup.key is not None:
-        step("checking that no cluster uses the vote holders")
+        step("checking that no cluster uses the quorum devices")
         survey = votes.Survey(cluster, plan.node, backup.key, backup.data_by_path(), options.force, cleanup)
         survey.inspect_all()
         plan.holders = survey.stale
         plan.holders_snapshot = votes.require_idle(survey.stale)
         plan.warnings += survey.warnings + _signs_of_age(plan)
     plan.warnings += [
-        rights.describe_missing(one) for one in backup.contents.rights if not rights.has_account(one.user)
+        rights.describe_missing(user_rights) for user_rights in backup.contents.rights if not rights.has_account(user_rights.user)
     ]
     return plan
 
@@ -99,7 +106,7 @@ def _decide_on_votes(plan: Plan, wanted: str) -> None:
         if wanted == RESET:
             raise SundogError(
                 f"the cluster still runs on {plan.survivor}, so its votes cannot be reset",
-                "leave out --reset-votes, or disable the coordinator there",
+                "omit --reset-votes, or disable the coordinator there",
             )
         if plan.node not in plan.cluster.nodes:
             raise SundogError(
@@ -113,7 +120,10 @@ def _decide_on_votes(plan: Plan, wanted: str) -> None:
 
 
 async def _find_survivor(plan: Plan) -> Optional[tuple[str, Cluster]]:
-    """A node whose coordinator has a ledger, and its configuration. Restored nodes that wait for this one have none."""
+    """Return a node whose coordinator has a ledger, with its configuration, or None.
+
+    Restored nodes that are waiting for this one have no ledger yet.
+    """
     assert plan.backup.key is not None
     peers = Peers(lambda: plan.cluster, plan.node, plan.backup.key)
     for node, answer in (await peers.ask_all({"op": "quorum"}, within_s=10.0)).items():
@@ -134,15 +144,15 @@ def _plan_files(plan: Plan, has_key: bool) -> None:
     contents = plan.backup.contents
     same_host = contents.host == os.uname().nodename.split(".")[0]
     files = [
-        one
-        for one in contents.host_files
-        if not (one.kind == KEY and has_key) and (same_host or one.path not in paths.CONSOLE_CERTIFICATE)
+        entry
+        for entry in contents.host_files
+        if not (entry.kind == KEY and has_key) and (same_host or entry.path not in paths.CONSOLE_CERTIFICATE)
     ]
     if not same_host and paths.CONSOLE_SETTINGS in contents.paths(CONSOLE):
         plan.warnings.append(
             f"the console's settings are those of {contents.host}; check them with 'sundog-console --check'"
         )
-    # cluster.yaml is the last of these, so a restore that is cut short leaves a fresh host unconfigured.
+    # cluster.yaml comes last, so that an interrupted restore leaves a fresh host unconfigured.
     for path, text in install.places(plan.cluster.source, plan.cluster.files, install.DIRECTORY).items():
         files.append(
             HostFile(path, "configuration", install.PRIVATE, str(os.geteuid()), str(os.getegid()), text.encode())
@@ -150,17 +160,17 @@ def _plan_files(plan: Plan, has_key: bool) -> None:
     for file in files:
         if paths.is_system(os.path.realpath(os.path.dirname(file.path))):
             raise SundogError(f"{file.path} leads into a system directory on this host", "remove the symbolic link")
-    plan.files = [one for one in files if not placing.is_in_place(one)]
-    plan.replaced = [one.path for one in plan.files if placing.current_data(one.path) not in (None, one.data)]
+    plan.files = [entry for entry in files if not placing.is_in_place(entry)]
+    plan.replaced = [entry.path for entry in plan.files if placing.current_data(entry.path) not in (None, entry.data)]
     plan.warnings += [
-        f"{one.path} belongs to root, because this host lacks its owner {one.owner}:{one.group}"
-        for one in plan.files
-        if placing.ids_of(one) is None
+        f"{entry.path} belongs to root, because this host lacks its owner {entry.owner}:{entry.group}"
+        for entry in plan.files
+        if placing.ids_of(entry) is None
     ]
 
 
 def _signs_of_age(plan: Plan) -> list[str]:
-    """What the old ledger shows to have changed since the backup."""
+    """Return warnings about changes since the backup that the old ledger reveals."""
     ledger = state.newest_ledger((), *(holder.ledger for holder in plan.holders if holder.ledger is not None))
     if ledger is None:
         return []
@@ -176,7 +186,7 @@ def _signs_of_age(plan: Plan) -> list[str]:
 
 
 def carry_out(plan: Plan, run: Run, record_change: Callable[[bool], None]) -> None:
-    """Failures that leave the rest usable are added to the plan's warnings. Raises SundogError."""
+    """Carry out the plan. Failures that leave the rest usable are added to the plan's warnings. Raises SundogError."""
     contents = plan.backup.contents
     with placing.Staging() as staging:
         staging.add(plan.files)

@@ -1,4 +1,4 @@
-"""Users' rights in the cluster, as this host's /etc/user_attr has them."""
+"""Backs up and restores the users' Sundog rights in this host's /etc/user_attr."""
 
 import pwd
 import re
@@ -13,7 +13,7 @@ _AUTHORISATION = re.compile(r"solaris\.(?:sundog\.[a-z*]+|smf\.manage\.sundog(?:
 
 
 def is_valid(rights: UserRights) -> bool:
-    """A restore grants nothing but Sundog's own rights."""
+    """Return whether the entry has only Sundog's own rights. A restore grants no others."""
     return (
         rbac.is_user_name(rights.user)
         and set(rights.profiles) <= set(PROFILES)
@@ -22,17 +22,17 @@ def is_valid(rights: UserRights) -> bool:
 
 
 def of_this_host(path: str = rbac.USER_ATTR) -> tuple[UserRights, ...]:
-    """Raises SundogError."""
-    found = []
+    """Return the Sundog rights of all users of this host. Raises SundogError."""
+    users = []
     for user, attributes in rbac.all_attributes(path).items():
         rights = UserRights(
             user,
             tuple(filter(_AUTHORISATION.fullmatch, rbac.items(attributes, "auths"))),
-            tuple(one for one in rbac.items(attributes, "profiles") if one in PROFILES),
+            tuple(profile for profile in rbac.items(attributes, "profiles") if profile in PROFILES),
         )
         if (rights.authorisations or rights.profiles) and is_valid(rights):
-            found.append(rights)
-    return tuple(found)
+            users.append(rights)
+    return tuple(users)
 
 
 def has_account(user: str) -> bool:
@@ -56,7 +56,7 @@ def describe_missing(rights: UserRights) -> str:
 
 
 def grant(run: Run, users: tuple[UserRights, ...]) -> tuple[bool, list[str]]:
-    """Add the rights of those that have an account. Returns whether that changed any, and what failed."""
+    """Grant the rights of the users who have an account. Return whether anything changed, and the error messages."""
     changed = False
     failures = []
     for rights in users:

@@ -1,4 +1,4 @@
-"""The coordinator's own state on this host: what a backup reads of it, and what a restore sets aside."""
+"""The coordinator's stored state on this host, which a backup reads and a restore moves aside."""
 
 import contextlib
 import os
@@ -12,20 +12,21 @@ from sundog.daemon.store import Store
 from sundog.folders import RUN
 from sundog.secret.store import VAR
 
-#: The votes, and what is numbered by the old ledger.
+#: The votes, and the files whose numbering depends on the old ledger.
 _OF_THE_LEDGER = ("ledger", "ledger.count", "incarnation", "holders", "bundles", "configurations")
-#: With the first, the next vote file would count as the replacement of a lost one, which cannot begin a cluster.
+#: Files of the current boot. If `incarnation` stayed, the next vote file would count as the replacement of a lost one,
+#: which cannot start a new cluster.
 _OF_THIS_BOOT = ("incarnation", "key", "name")
 
 
 def newest_ledger(blocks: Iterable[Block], *more: Ledger) -> Optional[Ledger]:
-    """None if the cluster has never had quorum."""
+    """Return the newest of these ledgers, or None if the cluster has never had quorum."""
     ledgers = [*(block.ledger for block in blocks if block.ledger is not None), *(one for one in more if one.version)]
     return max(ledgers, key=lambda ledger: (ledger.generation, ledger.version), default=None)
 
 
 def stored_ledger(var: str = VAR) -> Optional[Ledger]:
-    """The newest ledger in this host's vote file. Raises SundogError."""
+    """Return the newest ledger in this host's vote file, or None. Raises SundogError."""
     path = os.path.join(var, "ledger")
     if not os.path.exists(path):
         return None
@@ -35,12 +36,15 @@ def stored_ledger(var: str = VAR) -> Optional[Ledger]:
 
 
 def set_aside(var: str = VAR, run: str = RUN) -> bool:
-    """Make this host's next start the first of a new cluster. Returns whether it had votes. Raises OSError."""
+    """Move the stored state aside, so that the next start begins a new cluster.
+
+    Return whether there was any. Raises OSError.
+    """
     names = [name for name in _OF_THE_LEDGER if os.path.lexists(os.path.join(var, name))]
     if names:
-        folder = tempfile.mkdtemp(prefix="before-restore.", dir=var)
+        directory = tempfile.mkdtemp(prefix="before-restore.", dir=var)
         for name in names:
-            os.rename(os.path.join(var, name), os.path.join(folder, name))
+            os.rename(os.path.join(var, name), os.path.join(directory, name))
         sync_directory(var)
     for name in _OF_THIS_BOOT:
         with contextlib.suppress(FileNotFoundError):

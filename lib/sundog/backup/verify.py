@@ -1,4 +1,4 @@
-"""Opens a backup, and checks that it is whole and is for this host. Nothing here changes anything."""
+"""Opens a backup, and checks that it is complete and belongs to this host. This module changes nothing."""
 
 import os
 import re
@@ -20,7 +20,7 @@ from sundog.solaris import smf
 from sundog.solaris.run import Run
 from sundog.text import shorten
 
-#: The word of --force for a host that has none of its node's addresses.
+#: The value of --force that allows a host which has none of its node's addresses.
 ADDRESSES = "addresses"
 _GENUINE = "use a backup that 'sundog backup' has written"
 
@@ -34,7 +34,7 @@ class HostActive(SundogError):
 
 
 class Backup(NamedTuple):
-    """`key` is None for a single host that has never been started."""
+    """An opened backup. `key` is None for a host in single mode that has never been started."""
 
     contents: Contents
     cluster: Cluster
@@ -51,13 +51,13 @@ class Backup(NamedTuple):
 
 
 def open_backup(raw: bytes, passphrase: str, path: str) -> Backup:
-    """`raw` is from envelope.read. Raises WrongPassphrase, BadBackup, SundogError."""
+    """Decrypt and validate the bytes from `envelope.read`. Raises WrongPassphrase, BadBackup, SundogError."""
     contents = from_json(envelope.unseal(raw, passphrase, path), path)
     try:
         for name in contents.files:
             place(DIRECTORY, name)
         cluster = parse(contents.source, name=FILE, types=parameters(), files=contents.files)
-        keys = [parse_key(one.data, one.path) for one in contents.host_files if one.kind == KEY]
+        keys = [parse_key(file.data, file.path) for file in contents.host_files if file.kind == KEY]
     except ConfigProblem as error:
         raise BadBackup(
             f"{path}, written by Sundog {contents.release}, has an invalid configuration: {error.what}", error.remedy
@@ -69,14 +69,14 @@ def open_backup(raw: bytes, passphrase: str, path: str) -> Backup:
 
 
 def _check_entries(contents: Contents, cluster: Cluster, path: str) -> None:
-    """A backup may hold only the files that its own configuration names, and only Sundog's rights."""
-    console = next((one.data for one in contents.host_files if one.path == paths.CONSOLE_SETTINGS), b"")
+    """Check that the backup has only files that its own configuration references, and only Sundog's rights."""
+    console = next((file.data for file in contents.host_files if file.path == paths.CONSOLE_SETTINGS), b"")
     allowed = paths.named(cluster, console.decode("utf-8-sig", "replace"))
     pools = {pool for group in cluster.groups.values() for pool in group.pools}
     strays = [
-        one.path
-        for one in contents.host_files
-        if allowed.pop(one.path, None) != one.kind or paths.is_system(one.path) or "\0" in one.path
+        file.path
+        for file in contents.host_files
+        if allowed.pop(file.path, None) != file.kind or paths.is_system(file.path) or "\0" in file.path
     ]
     strays += sorted(contents.files.keys() - cluster.files.keys()) + sorted(contents.pools.keys() ^ pools)
     if strays:
@@ -86,7 +86,7 @@ def _check_entries(contents: Contents, cluster: Cluster, path: str) -> None:
 
 
 def node_name(cluster: Cluster, force: Collection[str]) -> str:
-    """This host's name in the cluster. Raises OtherCluster."""
+    """Return this host's node name. Raises OtherCluster."""
     if cluster.single:
         return cluster.name
     host = os.uname().nodename.split(".")[0]
@@ -121,18 +121,18 @@ def require_same_cluster(backup: Backup, configuration: Optional[bytes], key_tex
     Returns whether the host has the key already. Raises OtherCluster.
     """
     cluster = backup.cluster
-    found = re.search(rb"""(?m)^['"]?cluster['"]? *: *['"]?([\w-]+)""", configuration or b"")
-    if found and found[1].decode() != cluster.name:
+    match = re.search(rb"""(?m)^['"]?cluster['"]? *: *['"]?([\w-]+)""", configuration or b"")
+    if match and match[1].decode() != cluster.name:
         raise OtherCluster(
-            f"the backup is of another cluster: it is of {cluster.name}, and this host belongs to {found[1].decode()}",
-            f"use a backup of {found[1].decode()}; if the host has left that "
+            f"the backup is of another cluster: it is of {cluster.name}, and this host belongs to {match[1].decode()}",
+            f"use a backup of {match[1].decode()}; if the host has left that "
             f"cluster for good, remove what is in {DIRECTORY} and /var/sundog",
         )
     try:
-        own = parse_key(key_text or b"", cluster.key_file)
+        host_key = parse_key(key_text or b"", cluster.key_file)
     except ConfigProblem:
         return False
-    if backup.key is not None and set(accepted(own)).isdisjoint(accepted(backup.key)):
+    if backup.key is not None and set(accepted(host_key)).isdisjoint(accepted(backup.key)):
         raise OtherCluster(
             "the backup is of another cluster, or older than a change of the key: "
             f"{cluster.key_file} holds another key",
@@ -142,7 +142,7 @@ def require_same_cluster(backup: Backup, configuration: Optional[bytes], key_tex
 
 
 def require_inactive(coordinator_runs: bool, run: Run) -> None:
-    """Raises HostActive, SundogError."""
+    """Raise HostActive if a coordinator or a resource runs on this host. May also raise SundogError."""
     if coordinator_runs:
         raise HostActive(
             "this host is a running member of the cluster",

@@ -1,8 +1,11 @@
-"""What vote holders remember of the old cluster, and how a restore clears it.
+"""Finds the old cluster's votes on the quorum devices, and clears them for a restore.
 
-A restored cluster cannot form while a holder has the old ledger, because that names voters which no longer exist.
-Clearing gives the holder a new life, so it never again counts for a surviving node of the old cluster. A holder that
-is being written to is never cleared. Holders without a ledger are left alone: another restored host may be using them.
+A restored cluster cannot form while a quorum device has the old ledger, because that ledger names voters which no
+longer exist. Clearing gives the device a new store ID, so it never again counts for a surviving node of the old
+cluster.
+
+A device that is being written to is never cleared. A device without a ledger is left alone, because another restored
+host may be using it.
 """
 
 import contextlib
@@ -33,7 +36,7 @@ class ForeignPath(SundogError):
 
 @dataclass(frozen=True)
 class StaleHolder:
-    """`activity` returns something else whenever the holder has been written to."""
+    """A quorum device to clear. The result of `activity` changes whenever the device is written to."""
 
     name: str
     action: str
@@ -44,9 +47,10 @@ class StaleHolder:
 
 @dataclass
 class Survey:
-    """Looks at the holders from `node`, and changes nothing.
+    """Inspects the quorum devices from `node`, without changing them.
 
-    `files`: the backup's, by path. `force`: the kinds of content that a vote disk may lose.
+    `files` are the backup's files, by path. `force` lists the kinds of content that may be overwritten on a quorum
+    disk.
     """
 
     cluster: Cluster
@@ -59,10 +63,10 @@ class Survey:
     warnings: list[str] = field(default_factory=list)
 
     def inspect_all(self) -> None:
-        """Raises SundogError for a vote disk or a path in ZooKeeper that holds something else."""
+        """Inspect all devices. Raises SundogError if a quorum disk or a ZooKeeper path contains foreign data."""
         holders = (*self.cluster.holders.values(), *self.cluster.beating.values())
         # Disks are cleared last, because a witness or an ensemble may still refuse.
-        for holder in sorted(holders, key=lambda one: isinstance(one, DiskHolder)):
+        for holder in sorted(holders, key=lambda device: isinstance(device, DiskHolder)):
             try:
                 if isinstance(holder, DiskHolder):
                     self._inspect_disk(holder)
@@ -73,9 +77,9 @@ class Survey:
             except (DiskUnusable, ForeignPath):
                 raise
             except SundogError as error:
-                # That is safe: a new cluster forms only when every holder has answered that it has no ledger.
+                # This is safe, because a new cluster forms only after every device has reported that it has no ledger.
                 self.warnings.append(
-                    f"vote holder {holder.name} was not checked: {error}. The cluster waits for it; "
+                    f"quorum device {holder.name} was not checked: {error}. The cluster waits for it; "
                     "if it returns with old votes, repeat the restore"
                 )
 
@@ -91,14 +95,14 @@ class Survey:
             return
         if blocks is None and found.kind not in self.force:
             raise DiskUnusable(
-                f"the vote disk {device} holds {found.text}",
+                f"the quorum disk {device} holds {found.text}",
                 f"check that this is the right backup and disk; to overwrite the disk, use --force {found.kind}",
             )
-        # The restore has watched it for writes already.
+        # The restore has already watched the disk for writes.
         relabel = partial(initdisk.initialise, device, name, nodes, self.key, found.kind, idle_s=0.0)
         self.stale.append(
             StaleHolder(
-                holder.name, f"relabel the vote disk {device}", ledger, partial(initdisk.fingerprint, device), relabel
+                holder.name, f"relabel the quorum disk {device}", ledger, partial(initdisk.fingerprint, device), relabel
             )
         )
 
@@ -110,7 +114,7 @@ class Survey:
         ledger = newest_ledger(witness.exchange(None))
 
         def activity() -> object:
-            # On a new connection: an idle one may have timed out while the operator was asked.
+            # Use a new connection, because an idle one may have timed out during the confirmation prompt.
             witness.close()
             return witness.exchange(None)
 
@@ -145,18 +149,20 @@ class Survey:
             )
 
     def _with_credentials(self, holder: ZooKeeperHolder) -> ZooKeeperHolder:
-        """The holder with temporary copies of its password and certificates, which are not restored yet."""
-        folder = self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="sundog-"))
+        """Return the ensemble's settings with temporary copies of the password and certificates, which are not restored
+        yet.
+        """
+        directory = self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="sundog-"))
 
         def copy(path: str, name: str) -> str:
             data = self.files.get(os.path.normpath(path))
             if data is None:
                 return path
             try:
-                write(os.path.join(folder, name), data, 0o600)
+                write(os.path.join(directory, name), data, 0o600)
             except OSError as error:
-                raise HolderFailed(f"{folder}: {error.strerror}") from None
-            return os.path.join(folder, name)
+                raise HolderFailed(f"{directory}: {error.strerror}") from None
+            return os.path.join(directory, name)
 
         return replace(
             holder,
@@ -171,18 +177,21 @@ def snapshot(holders: list[StaleHolder]) -> tuple[object, ...]:
 
 
 def require_unchanged(holders: list[StaleHolder], before: tuple[object, ...]) -> None:
-    """Raises SundogError if a holder has been written to since the snapshot."""
+    """Raise SundogError if a device has been written to since the snapshot."""
     for holder, then, now in zip(holders, before, snapshot(holders)):
         if then != now:
             raise SundogError(
-                f"vote holder {holder.name} is in use: a running cluster writes to it",
+                f"quorum device {holder.name} is in use: a running cluster writes to it",
                 "if that is this cluster, repair the network to its nodes, or use --keep-votes; "
                 "otherwise disable its coordinators first",
             )
 
 
 def require_idle(holders: list[StaleHolder]) -> tuple[object, ...]:
-    """Watch them for longer than a live cluster is ever silent, and return their snapshot. Raises SundogError."""
+    """Watch the devices for longer than a live cluster is ever silent, and return their snapshot.
+
+    Raises SundogError.
+    """
     before = snapshot(holders)
     until = time.monotonic() + initdisk.IDLE_S
     while holders and time.monotonic() < until:

@@ -23,8 +23,8 @@ def without_holder(text: str, name: str) -> str:
     """Return the text without the quorum device `name`. Raises CannotEdit if there is none."""
     if name not in _section(_values(text), *_HOLDERS):
         raise CannotEdit(
-            f"there is no vote holder {name} in the configuration",
-            "sundog quorum status lists them; a node's vote is taken with 'votes: 0'",
+            f"there is no quorum device {name} in the configuration",
+            "'sundog quorum status' lists the voters; to remove a node's vote, set 'votes: 0'",
         )
     return with_value(text, (*_HOLDERS, name), None)
 
@@ -35,7 +35,7 @@ def with_node(text: str, name: str, spec: str, remark: str = "") -> str:
     `spec` is its value in YAML's flow style. `remark` becomes a comment if the node gets its own line.
     """
     if not _node_names(text):
-        raise CannotEdit("the configuration has no nodes", "write the section nodes by hand")
+        raise CannotEdit("the configuration has no nodes", "add the section 'nodes' by hand")
     return with_new_entry(text, ("nodes", name), spec, remark)
 
 
@@ -64,13 +64,13 @@ def without_node(text: str, name: str) -> str:
 def removal_step(before: str, step: str, after: str) -> list[str]:
     """Return the nodes that `after` removes, if `step` is `before` with those nodes `without_work`; else none."""
     staying = _node_names(after)
-    going = [name for name in _node_names(before) if name not in staying]
-    choices = dict.fromkeys((tuple(going), *((name,) for name in going)))
+    removed = [name for name in _node_names(before) if name not in staying]
+    choices = dict.fromkeys((tuple(removed), *((name,) for name in removed)))
     # White space is ignored, because version 0.1.0 wrote `step` with slightly different spacing.
-    words = step.split()
-    if words == before.split():
+    tokens = step.split()
+    if tokens == before.split():
         return []
-    return going if any(reduce(without_work, names, before).split() == words for names in choices) else []
+    return removed if any(reduce(without_work, names, before).split() == tokens for names in choices) else []
 
 
 def _values(text: str) -> dict[str, Any]:

@@ -1,8 +1,10 @@
-"""The kinds of word that a configuration is written in: a name, an address with its prefix, a duration, …
+"""The value types of cluster.yaml, such as a name, an address with a prefix length, or a duration.
 
-Each is a str, kept as it was written, made by `parse`, which raises BadValue with what is wrong and what to write.
-Parameters classes of resource types annotate their fields with them. SMF methods import this page at every start of a
-resource: it imports nothing but the errors, and what one kind alone needs it imports when that kind is parsed.
+Each type is a subclass of str that keeps the text as it was written. `parse` creates a value, or raises BadValue with
+the problem and a remedy. The parameter classes of resource types annotate their fields with these types.
+
+SMF methods import this module at every start of a resource. It therefore imports almost nothing at the top; a module
+that only one type needs is imported when that type is parsed.
 """
 
 from typing import ClassVar, Sequence, TypeVar
@@ -20,46 +22,47 @@ F = TypeVar("F", bound="Field")
 
 
 class BadValue(ConfigProblem):
-    """A value is not of the kind that is asked for; `what` begins with the value, `remedy` shows a right one."""
+    """A value does not have the required type. `what` begins with the value, and `remedy` shows a valid one."""
 
 
 def quoted(text: str) -> str:
-    """`text` as it can be shown in one line of a terminal: cut after 60 characters, nothing unprintable."""
+    """Quote `text` for one line of a terminal: truncate it to 60 characters, and escape unprintable ones."""
     short = text if len(text) <= 60 else shorten(text, 58, "…")
     return "'" + "".join(c if c.isprintable() else ascii(c)[1:-1] for c in short) + "'"
 
 
 class Field(str):
-    """A str of one kind. `kind` is what a message calls it, `example` is a right one."""
+    """The base class of value types. `kind` is the type's name in messages, and `example` is a valid value."""
 
     kind: ClassVar[str] = "text"
     example: ClassVar[str] = "text"
-    #: What only one resource of the whole cluster may hold ("pool", "zone", "address"); empty: anybody may name it.
+    #: The category ("pool", "zone", "address") if only one resource in the cluster may own the value; otherwise empty.
     exclusive: ClassVar[str] = ""
-    #: Two hosts that write to it at once destroy what is on it.
+    #: True if the data is destroyed when two hosts write to it at the same time.
     fragile: ClassVar[bool] = False
-    #: YAML's words for yes and no are values of it, also without quotes.
+    #: True if YAML's unquoted booleans are valid values.
     is_boolean: ClassVar[bool] = False
-    #: Clients that ask for it too early are turned away, so that an address of its group needs it.
+    #: True if clients that connect before the resource is online get an error, so the group's addresses must depend on
+    #: it.
     before_address: ClassVar[bool] = False
 
     @classmethod
     def parse(cls: type[F], text: str) -> F:
-        """`text` as this kind. Raises BadValue."""
-        wrong = cls.objection(text)
-        if wrong:
-            raise BadValue(f"{cls.told(text)} is not {cls.kind}: {wrong}", remedy=f"write {cls.hint()}")
+        """Return `text` as a value of this type. Raises BadValue."""
+        reason = cls.objection(text)
+        if reason:
+            raise BadValue(f"{cls.told(text)} is not {cls.kind}: {reason}", remedy=f"write {cls.hint()}")
         return cls(text)
 
     @classmethod
     def told(cls, text: str) -> str:
-        """`text` as an error names it."""
+        """Return `text` in the form in which error messages show it."""
         return quoted(text)
 
     @classmethod
     def objection(cls, text: str) -> str:
-        """What is wrong with `text` as this kind, or an empty string."""
-        return "" if text.isprintable() and text.strip() else "it is empty or has characters that cannot be printed"
+        """Return the reason why `text` is invalid for this type, or an empty string."""
+        return "" if text.isprintable() and text.strip() else "it is empty or contains unprintable characters"
 
     @classmethod
     def hint(cls) -> str:
@@ -67,22 +70,28 @@ class Field(str):
 
     @property
     def refusal(self) -> str:
-        """Why no host takes this value, though earlier versions did: an error only in a new configuration."""
+        """The reason why no host can use this value, although earlier versions accepted it.
+
+        This is an error only in a new configuration.
+        """
         return ""
 
     @property
     def identity(self) -> str:
-        """What makes two values the same thing, for `exclusive`."""
+        """The canonical form of the value, by which `exclusive` values are compared."""
         return str(self)
 
     @property
     def beneath(self) -> tuple[tuple[str, str], ...]:
-        """What it may lie on, each as `exclusive` and `identity`, the nearest first: who holds that must be needed."""
+        """The objects on which this value may reside, nearest first, each as a pair of `exclusive` and `identity`.
+
+        The value's resource must depend on the resource that owns such an object.
+        """
         return ()
 
 
 class Name(Field):
-    """A name in a cluster: node, link, group, resource. A dot or a comma joins those of a group and a resource."""
+    """The name of a node, link, group or resource. A dot or a comma joins the names of a group and a resource."""
 
     kind = "a name"
     example = "web or n1: a letter, then letters, digits, '-' or '_', at most 32 characters"
@@ -90,16 +99,16 @@ class Name(Field):
     @classmethod
     def objection(cls, text: str) -> str:
         if "." in text:
-            return "it has a dot, which separates group and resource in GROUP.RESOURCE"
+            return "it contains a dot, which separates group and resource in GROUP.RESOURCE"
         if not text or text[0] not in LETTERS:
             return "it does not begin with a letter"
         return strangers(text, "-_") or ("it is longer than 32 characters" if len(text) > 32 else "")
 
 
 def strangers(text: str, also: str) -> str:
-    """The first character of `text` that is no ASCII letter or digit nor in `also`, as an objection."""
-    odd = next((c for c in text if c not in LETTERS and c not in DIGITS and c not in also), "")
-    return f"it has {quoted(odd)}" if odd else ""
+    """Return an objection that names the first character that is not an ASCII letter, a digit or in `also`; or ""."""
+    invalid = next((c for c in text if c not in LETTERS and c not in DIGITS and c not in also), "")
+    return f"it contains {quoted(invalid)}" if invalid else ""
 
 
 class Address(Field):
@@ -117,9 +126,9 @@ class Address(Field):
         try:
             address = ipaddress.ip_address(text)
         except ValueError:
-            return "it has a prefix" if "/" in text else "it is neither IPv4 nor IPv6"
+            return "it has a prefix length" if "/" in text else "it is neither IPv4 nor IPv6"
         return (
-            "it is link-local, and reaches nobody without an interface"
+            "it is link-local, and cannot be reached without an interface"
             if address.version == 6 and address.is_link_local
             else ""
         )
@@ -132,7 +141,7 @@ class Address(Field):
 
 
 class Cidr(Field):
-    """An address that a group carries, with the prefix length of its network: 10.0.0.100/24."""
+    """A floating IP address with the prefix length of its network, such as 10.0.0.100/24."""
 
     kind = "an address with prefix"
     example = "10.0.0.100/24 or fd00::100/64"
@@ -153,15 +162,15 @@ class Cidr(Field):
         if not set(text.partition("/")[2]) <= DIGITS or not text.partition("/")[2] or "%" in text:
             return "it has no prefix length"
         try:
-            face = ipaddress.ip_interface(text)
+            interface = ipaddress.ip_interface(text)
         except ValueError:
-            return "it is neither IPv4 nor IPv6 with a prefix length that fits"
-        if face.network.num_addresses > 2 and face.ip == face.network.network_address:
-            return "it is the network itself, not a host in it"
-        if face.version == 4 and face.network.num_addresses > 2 and face.ip == face.network.broadcast_address:
+            return "it is neither IPv4 nor IPv6 with a valid prefix length"
+        if interface.network.num_addresses > 2 and interface.ip == interface.network.network_address:
+            return "it is the network address, not a host address"
+        if interface.version == 4 and interface.network.num_addresses > 2 and interface.ip == interface.network.broadcast_address:
             return "it is the network's broadcast address"
-        if face.ip.is_loopback or face.ip.is_multicast or face.ip.is_unspecified:
-            return "no host can be reached by it"
+        if interface.ip.is_loopback or interface.ip.is_multicast or interface.ip.is_unspecified:
+            return "it is a loopback, multicast or unspecified address"
         return ""
 
     @property
@@ -172,7 +181,7 @@ class Cidr(Field):
 
 
 class Network(Field):
-    """An IPv4 or IPv6 network: 10.0.0.0/24, no host bits."""
+    """An IPv4 or IPv6 network without host bits, such as 10.0.0.0/24."""
 
     kind = "a network"
     example = "10.0.0.0/24 or fd00::/64"
@@ -186,16 +195,18 @@ class Network(Field):
         try:
             network = ipaddress.ip_network(text, strict=False)
         except ValueError:
-            return "it is neither IPv4 nor IPv6 with a prefix length that fits"
+            return "it is neither IPv4 nor IPv6 with a valid prefix length"
         if text.partition("/")[0] != str(network.network_address):
             return f"the network is {network}"
         return ""
 
 
 class PoolName(Field):
-    """The name of a ZFS pool (zpool(8): a letter first, letters, digits, '_', '-', '.', ':'; some words are taken)."""
+    """The name of a ZFS pool: a letter, then letters, digits, '_', '-', '.' or ':'. Some words are reserved
+    (zpool(8)).
+    """
 
-    kind = "a pool's name"
+    kind = "a pool name"
     example = "shopweb"
     exclusive = "pool"
     fragile = True
@@ -205,18 +216,20 @@ class PoolName(Field):
         if not text or text[0] not in LETTERS:
             return "it does not begin with a letter"
         if text.startswith(POOL_WORDS) or text == "log":
-            return "zpool(8) keeps that word for itself"
+            return "zpool(8) reserves that word"
         if text[0] == "c" and text[1:2] in DIGITS:
-            return "zpool(8) takes it for a disk"
+            return "zpool(8) would read it as a disk name"
         if text == "rpool":
             return "it is the host's own root pool"
         return strangers(text, "_-.:") or ("it is longer than 255 characters" if len(text) > 255 else "")
 
 
 class ZoneName(Field):
-    """The name of a non-global zone (zonecfg(8): a letter or digit first, then also '-', '_', '.'; at most 63)."""
+    """The name of a non-global zone: a letter or digit, then also '-', '_' or '.'; at most 63 characters
+    (zonecfg(8)).
+    """
 
-    kind = "a zone's name"
+    kind = "a zone name"
     example = "web1"
     exclusive = "zone"
 
@@ -225,7 +238,7 @@ class ZoneName(Field):
         if not text or text[0] not in LETTERS and text[0] not in DIGITS:
             return "it does not begin with a letter or a digit"
         if text == "global" or text.startswith("SUNW"):
-            return "zonecfg(8) keeps it for itself"
+            return "zonecfg(8) reserves that name"
         return strangers(text, "-_.") or ("it is longer than 63 characters" if len(text) > 63 else "")
 
 
@@ -233,36 +246,36 @@ class AbsPath(Field):
     """An absolute path on the host."""
 
     kind = "an absolute path"
-    example = "/whole/path"
+    example = "/full/path"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if not text.startswith("/"):
             return "it does not begin with '/'"
         if ".." in text.split("/"):
-            return "it has '..' in it"
+            return "it contains '..'"
         return super().objection(text)
 
 
 class TablePath(AbsPath):
-    """A folder as the tables of mounts and shares write it: by another spelling it is not found there."""
+    """A directory in the normalised form of the mount and share tables, where any other spelling would not be found."""
 
     @classmethod
     def objection(cls, text: str) -> str:
         if "//" in text or "/./" in text or text.endswith(("/", "/.")):
-            return "it ends with '/', or has an empty part or '.'"
+            return "it ends with '/', or has an empty or '.' component"
         return super().objection(text)
 
     @property
     def beneath(self) -> tuple[tuple[str, str], ...]:
-        """ZFS mounts a file system under its name, unless it is told otherwise."""
+        """The mount points, datasets and pools above this path. By default, ZFS mounts a file system under its name."""
         parts = self.split("/")
         above = ["/".join(parts[:length]) for length in range(len(parts), 1, -1)]
-        return tuple(one for path in above for one in (("mountpoint", path), ("dataset", path[1:]), ("pool", path[1:])))
+        return tuple(candidate for path in above for candidate in (("mountpoint", path), ("dataset", path[1:]), ("pool", path[1:])))
 
 
 class RawPartition(AbsPath):
-    """A partition that several hosts write, past every cache."""
+    """A partition to which several hosts write, bypassing all caches."""
 
     kind = "a raw partition"
     example = "/dev/rdsk/c0t1d0s6"
@@ -270,39 +283,43 @@ class RawPartition(AbsPath):
     @classmethod
     def objection(cls, text: str) -> str:
         if text.startswith("/dev/dsk/"):
-            return "it is the block device: what another host has written may be read from a cache"
+            return "it is the block device, whose cache can hide the writes of other hosts"
         if "//" in text or "/./" in text or text.endswith("/"):
-            return "its path has an empty part, or '.'"
+            return "it has an empty or '.' component"
         return super().objection(text)
 
 
 class FileName(Field):
-    """A file that travels with the configuration: its path beside cluster.yaml, downwards only.
+    """A file that is distributed with the configuration, as a path at or below the directory of cluster.yaml.
 
-    A class of files of one kind may have `remarks(text)`: what an operator should know of one, and what to do.
+    A subclass for one file format can override `remarks` and `refusals` to validate the contents.
     """
 
-    kind = "a file beside the configuration"
+    kind = "a path relative to cluster.yaml"
     example = "zones/web1.cfg"
 
     @classmethod
     def objection(cls, text: str) -> str:
         parts = text.split("/")
         if text.startswith("/"):
-            return "it is an absolute path, and the file travels to every node with the configuration"
+            return "it is absolute, but the file is copied to every node with the configuration"
         if any(part in ("", ".", "..") for part in parts):
-            return "it has an empty, '.' or '..' part"
+            return "it has an empty, '.' or '..' component"
         if text in ("cluster.yaml", "key"):
-            return "the cluster keeps a file of its own by that name in /etc/sundog"
+            return "that name is reserved for Sundog's own file in /etc/sundog"
         return strangers(text, "-_./+@")
 
     @classmethod
     def remarks(cls, text: str) -> Sequence[tuple[str, str]]:
+        """Return warnings about the file's contents, each with its remedy."""
         return ()
 
     @classmethod
     def refusals(cls, text: str) -> Sequence[tuple[str, str]]:
-        """Why no host can use the file, each with its remedy: errors only in a new configuration."""
+        """Return the reasons why no host can use the file, each with its remedy.
+
+        These are errors only in a new configuration.
+        """
         return ()
 
 
@@ -321,19 +338,19 @@ class Fmri(Field):
         if not colon or not instance or not service:
             return "it names no instance"
         if service.startswith("system/sundog/"):
-            return "it is Sundog's own"
+            return "it is one of Sundog's own services"
         return strangers(service, "-_.,/") or strangers(instance, "-_.,")
 
 
 class Command(Field):
-    """A command line as /sbin/sh -c takes it; its first word is looked up nowhere."""
+    """A command line for /sbin/sh -c. The program must be an absolute path, because no search path is used."""
 
     kind = "a command"
     example = "/opt/app/bin/start --port 80, beginning with an absolute path"
 
     @classmethod
     def told(cls, text: str) -> str:
-        """Only what it begins with: the rest may be secret."""
+        """Return only the program, because the arguments may contain secrets."""
         first, *rest = text.split(None, 1) or [""]
         return quoted(first + (" …" if rest else ""))
 
@@ -372,11 +389,11 @@ class Quantity(Field):
             return f"it has no unit ({', '.join(cls.units)})"
         if unit not in cls.units:
             return f"{quoted(unit)} is not a unit ({', '.join(cls.units)})"
-        return "" if float(number) > 0 else "it is nothing"
+        return "" if float(number) > 0 else "it is zero"
 
 
 class Duration(Quantity):
-    """A duration; `seconds` is its length. A subclass gives its bounds, which its example names."""
+    """A duration, whose length is `seconds`. A subclass sets the bounds, and states them in its `example`."""
 
     kind = "a duration"
     example = "500ms, 2s, 5m, 1h or 1d"
@@ -386,8 +403,8 @@ class Duration(Quantity):
 
     @classmethod
     def objection(cls, text: str) -> str:
-        wrong = super().objection(text)
-        return wrong or ("" if cls.least_s <= cls(text).seconds <= cls.most_s else "it is out of bounds")
+        reason = super().objection(text)
+        return reason or ("" if cls.least_s <= cls(text).seconds <= cls.most_s else "it is out of range")
 
     @property
     def seconds(self) -> float:
@@ -396,7 +413,7 @@ class Duration(Quantity):
 
 
 class Size(Quantity):
-    """An amount of memory or disk, in powers of 1024; `bytes` is how many."""
+    """An amount of memory or disk space. Units are powers of 1024."""
 
     kind = "a size"
     example = "512M or 64G"
@@ -409,9 +426,9 @@ class Size(Quantity):
 
 
 class Word(Field):
-    """One of a few words: a subclass names them in `allowed`."""
+    """An enumeration. A subclass lists the valid values in `allowed`."""
 
-    kind = "one of the words known here"
+    kind = "an allowed value"
     allowed: ClassVar[tuple[str, ...]] = ()
 
     @classmethod
@@ -424,7 +441,7 @@ class Word(Field):
 
 
 class Boolean(Word):
-    """`true` or `false`; YAML's other words for them are taken too."""
+    """`true` or `false`. YAML's other spellings of booleans are also accepted."""
 
     kind = "true or false"
     example = "true or false"

@@ -1,9 +1,11 @@
-"""Put a configuration and the files that it names on this host. Every file is whole at any time, old or new.
+"""Installs a configuration and the files that it references on this host. Each file is replaced atomically.
 
-What travels has a folder of its own, `files`, where resources read it. It also stands beside cluster.yaml, to be edited
-there, but takes the place of nothing else there: a host's own files, such as its secrets, may have the same name.
+The referenced files are distributed to every node. Resources read them from the subdirectory `files`. A second copy is
+placed next to cluster.yaml for editing, unless that would overwrite another file: a host's local files, such as its
+secrets, may have the same name.
 
-A crash between two of them leaves a mixture; its digest is neither the old nor the new one, so the cluster sees it.
+A crash between two replacements leaves a mix of old and new files. The digest of that mix matches neither
+configuration, so the cluster detects it.
 """
 
 import contextlib
@@ -15,18 +17,18 @@ from sundog.errors import ConfigProblem, SundogError
 DIRECTORY = "/etc/sundog"
 FILE = "cluster.yaml"
 TRAVELLING = "files"
-BEFORE = "before"  # the directory below etc with the configuration before the one in force
-ASIDE = "edited"  # that which edited files are put into
+BEFORE = "before"  # the subdirectory that holds the previous configuration
+ASIDE = "edited"  # the subdirectory to which manually edited files are moved
 BESIDE = ".new"
-#: Names the files that are not beside cluster.yaml. No file that travels may have such a name.
+#: Lists the distributed files that have no copy next to cluster.yaml. No distributed file can have this name.
 _APART = f"{TRAVELLING}/apart~"
-PRIVATE = 0o600  # commands and zones' files may say what is nobody else's business
+PRIVATE = 0o600  # commands and zone files may contain confidential data
 
 
 def install(source: str, files: Mapping[str, str], directory: str = DIRECTORY) -> str:
-    """Write the files and then cluster.yaml below `directory`, all or none. The path of cluster.yaml.
+    """Write the files and then cluster.yaml below `directory`, all or none. Return the path of cluster.yaml.
 
-    Raises ConfigProblem for a name that leads out of the directory, SundogError.
+    Raises ConfigProblem for a name that leads out of the directory, and SundogError if a file cannot be written.
     """
     texts = places(source, files, directory)
     try:
@@ -43,22 +45,24 @@ def install(source: str, files: Mapping[str, str], directory: str = DIRECTORY) -
 
 
 def places(source: str, files: Mapping[str, str], directory: str) -> dict[str, str]:
-    """What a configuration writes below `directory`: path -> text, cluster.yaml last. Raises ConfigProblem."""
-    apart = [name for name, text in files.items() if not _is_free(directory, name, text)]
-    texts: dict[str, str] = {place(directory, name): text for name, text in files.items() if name not in apart}
+    """Return the contents to write below `directory`, by path, with cluster.yaml last. Raises ConfigProblem."""
+    shadowed = [name for name, text in files.items() if not _is_free(directory, name, text)]
+    texts: dict[str, str] = {place(directory, name): text for name, text in files.items() if name not in shadowed}
     texts.update((place(directory, f"{TRAVELLING}/{name}"), text) for name, text in files.items())
-    if apart or _apart(directory):
-        texts[os.path.join(directory, _APART)] = "\n".join(apart)
+    if shadowed or _apart(directory):
+        texts[os.path.join(directory, _APART)] = "\n".join(shadowed)
     texts[os.path.join(directory, FILE)] = source
     return texts
 
 
 def _is_free(directory: str, name: str, text: str) -> bool:
-    """Is there nothing beside cluster.yaml by that name but the file that has travelled, as it was or will be?"""
+    """Return whether the path next to cluster.yaml is unused, or holds the old or new version of the
+    distributed file.
+    """
     path = place(directory, name)
-    travelled = place(directory, f"{TRAVELLING}/{name}")
-    there = _bytes(path)
-    return not os.path.lexists(path) or there is not None and there in (text.encode(), _bytes(travelled))
+    distributed = place(directory, f"{TRAVELLING}/{name}")
+    existing = _bytes(path)
+    return not os.path.lexists(path) or existing is not None and existing in (text.encode(), _bytes(distributed))
 
 
 def _bytes(path: str) -> Optional[bytes]:
@@ -68,19 +72,22 @@ def _bytes(path: str) -> Optional[bytes]:
 
 
 def _apart(directory: str) -> Sequence[str]:
-    """Names of files that travel and are in the folder alone."""
+    """Return the names of the distributed files that have no copy next to cluster.yaml."""
     return (_bytes(os.path.join(directory, _APART)) or b"").decode().splitlines()
 
 
 def named(directory: str, name: str) -> str:
-    """The path of what a cluster.yaml in `directory` names: beside it, or where that is another file, in the folder."""
+    """Return the path of a file that the cluster.yaml in `directory` references.
+
+    This is the copy next to cluster.yaml, or the one in `files` if that copy is missing or is an unrelated local file.
+    """
     path = os.path.join(directory, name)
-    travelled = os.path.join(directory, TRAVELLING, name)
-    return travelled if name in _apart(directory) or not os.path.lexists(path) and os.path.exists(travelled) else path
+    distributed = os.path.join(directory, TRAVELLING, name)
+    return distributed if name in _apart(directory) or not os.path.lexists(path) and os.path.exists(distributed) else path
 
 
 def hidden(directory: str, names: Iterable[str]) -> Sequence[str]:
-    """Those that have another file of the same name beside cluster.yaml, which does not count."""
+    """Return the names for which a different, ignored file exists next to cluster.yaml."""
     return [
         name
         for name in names
@@ -90,27 +97,27 @@ def hidden(directory: str, names: Iterable[str]) -> Sequence[str]:
 
 
 def keep_private(directory: str, names: Iterable[str]) -> None:
-    """Earlier versions let every user of the host read a configuration, also the one before and one that was edited.
+    """Make the active, previous and edited configurations private. Earlier versions left them readable by all users.
 
-    `names`: of the files that travel with the one in force.
+    `names` are the files that the active configuration references.
     """
-    below = [
-        os.path.join(folder, file)
+    copies = [
+        os.path.join(parent, file)
         for top in (TRAVELLING, BEFORE, ASIDE)
-        for folder, _, files in os.walk(os.path.join(directory, top))
+        for parent, _, files in os.walk(os.path.join(directory, top))
         for file in files
     ]
-    for path in (os.path.join(directory, FILE), *(named(directory, name) for name in names), *below):
+    for path in (os.path.join(directory, FILE), *(named(directory, name) for name in names), *copies):
         with contextlib.suppress(OSError):
             if os.stat(path).st_mode & 0o077:
                 os.chmod(path, PRIVATE)
 
 
 def place(directory: str, name: str) -> str:
-    """Where a file that a configuration names stands. Raises ConfigProblem."""
+    """Return the path of a referenced file. Raises ConfigProblem if the name leads out of `directory`."""
     parts = [part for part in name.split("/") if part not in ("", ".")]
     if not parts or name.startswith("/") or ".." in parts:
-        raise ConfigProblem(f"file {name!r}: not a path inside {directory}", "name it relative to cluster.yaml")
+        raise ConfigProblem(f"file {name!r}: not a path inside {directory}", "use a path relative to cluster.yaml")
     return os.path.join(directory, *parts)
 
 
@@ -121,18 +128,21 @@ def discard(paths: Iterable[str]) -> None:
 
 
 def write_whole(path: str, text: bytes, mode: int = PRIVATE) -> None:
-    """Replace a file so that after a crash it is either the old one or the new one."""
+    """Replace a file atomically, so that a crash leaves either the old or the new contents."""
     write(beside(path), text, mode)
     put_in_place(path)
 
 
 def beside(path: str) -> str:
-    """Where the new text of a file is until it is whole: a place of this process alone, others may write the same."""
+    """Return the temporary path for a file's new contents.
+
+    It includes the pid, because other processes may write the same file.
+    """
     return f"{path}.{os.getpid()}{BESIDE}"
 
 
 def write(path: str, text: bytes, mode: int) -> None:
-    """A file that is on the disk when this returns."""
+    """Write a file and flush it to disk."""
     with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_CLOEXEC, mode), "wb") as file:
         file.write(text)
         file.flush()
@@ -144,9 +154,9 @@ def put_in_place(path: str) -> None:
     sync_directory(os.path.dirname(path))
 
 
-def to_look_at(folder: str) -> str:
-    """What shows why nothing can be written in a folder."""
-    return f"look at 'df -h {folder}' and 'ls -ld {folder}'"
+def to_look_at(directory: str) -> str:
+    """Return a remedy with the commands that show why a directory is not writable."""
+    return f"check 'df -h {directory}' and 'ls -ld {directory}'"
 
 
 def sync_directory(path: str) -> None:

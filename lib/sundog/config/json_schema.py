@@ -1,6 +1,6 @@
-"""The shape of a configuration as a JSON Schema (draft 7), by which an editor completes keys and marks mistakes.
+"""Generates a JSON Schema (draft 7) for the configuration, with which editors complete keys and mark errors.
 
-It refuses nothing that `sundog check` takes; what values mean to each other only that knows.
+The schema accepts everything that `sundog check` accepts. Only `sundog check` validates the relations between values.
 """
 
 import re
@@ -13,32 +13,33 @@ from sundog.json_types import Plain
 from sundog.kinds import usable
 
 DRAFT = "http://json-schema.org/draft-07/schema#"
-#: What YAML may take for yes or no, with the text of either; some editors make a bool of it, others none.
+#: YAML's spellings of booleans, as text and as bool, because editors differ in which ones they convert.
 SWITCHES = ["on", "off", True, False, "yes", "no", "true", "false"]
-#: A kind that takes one of these texts takes numbers: counts, ports, HTTP statuses, modes, fractions.
+#: Sample counts, ports, HTTP statuses, modes and fractions. A value type that accepts one of them accepts numbers.
 _NUMBERS = ("0", "1", "7", "64", "200", "644", "0644", "4096", "100000", "0.5", "1.2")
 
 
 def document(top: Section, title: str) -> Plain:
-    whole = {"$schema": DRAFT, "title": title, **section(top)}
-    return by_mode(whole) if "mode" in top.keys else whole
+    """Return the complete JSON Schema for a file whose top level is `top`."""
+    schema = {"$schema": DRAFT, "title": title, **section(top)}
+    return by_mode(schema) if "mode" in top.keys else schema
 
 
-def by_mode(whole: Plain) -> Plain:
-    """Nodes and links are required of clusters only."""
+def by_mode(root: Plain) -> Plain:
+    """Return the schema changed so that nodes and links are required only in cluster mode."""
 
-    def taken(schema: Plain) -> Plain:
-        every = schema["required"]
-        schema["required"] = [key for key in every if key not in OF_CLUSTERS]
-        return {"required": [key for key in every if key in OF_CLUSTERS]}
+    def extract_cluster_keys(schema: Plain) -> Plain:
+        required = schema["required"]
+        schema["required"] = [key for key in required if key not in OF_CLUSTERS]
+        return {"required": [key for key in required if key in OF_CLUSTERS]}
 
-    group = taken(whole["properties"]["groups"]["additionalProperties"])
-    of_clusters = {**taken(whole), "properties": {"groups": {"additionalProperties": group}}}
-    return {**whole, "if": {"required": ["mode"], "properties": {"mode": {"const": SINGLE}}}, "else": of_clusters}
+    group = extract_cluster_keys(root["properties"]["groups"]["additionalProperties"])
+    cluster_schema = {**extract_cluster_keys(root), "properties": {"groups": {"additionalProperties": group}}}
+    return {**root, "if": {"required": ["mode"], "properties": {"mode": {"const": SINGLE}}}, "else": cluster_schema}
 
 
 def plain(shape: Shape) -> Plain:
-    """The schema of one shape."""
+    """Return the schema of one shape."""
     if isinstance(shape, Scalar):
         return word(shape.kind)
     if isinstance(shape, Integer):
@@ -60,10 +61,10 @@ def plain(shape: Shape) -> Plain:
 
 
 def word(kind: type[Field]) -> Plain:
-    """The schema of a scalar. To an editor, a word without quotes that looks like a number or a boolean is one."""
+    """Return the schema of a scalar. An editor reads an unquoted value as a number or boolean if it looks like one."""
     if issubclass(kind, Word):
         numbers = [int(text) for text in kind.allowed if text.isdigit()]
-        switches = [one for one in SWITCHES if kind.is_boolean and one not in kind.allowed and _takes(kind, one)]
+        switches = [spelling for spelling in SWITCHES if kind.is_boolean and spelling not in kind.allowed and _takes(kind, spelling)]
         return {"enum": [*kind.allowed, *numbers, *switches]}
     numeric = any(_takes(kind, text) for text in (*_NUMBERS, *re.findall(r"[0-9]+", kind.example)))
     return {"type": ["string", "number"] if numeric else "string", "description": f"{kind.kind}: {kind.example}"}
@@ -78,22 +79,22 @@ def _takes(kind: type[Field], value: object) -> bool:
 
 
 def section(shape: Section) -> Plain:
-    found: Plain = {"type": "object", "properties": properties(shape.keys), "additionalProperties": False}
+    schema: Plain = {"type": "object", "properties": properties(shape.keys), "additionalProperties": False}
     required = [name for name, key in shape.keys.items() if key.required]
-    return {**found, "required": required} if required else found
+    return {**schema, "required": required} if required else schema
 
 
 def properties(keys: Mapping[str, Key]) -> Plain:
-    found: Plain = {}
+    schemas: Plain = {}
     for name, key in keys.items():
         schema = plain(key.shape)
         texts: list[str] = [text for text in (key.what, schema.get("description", "")) if text]
-        found[name] = {**schema, "description": "; ".join(texts)} if texts else schema
-    return found
+        schemas[name] = {**schema, "description": "; ".join(texts)} if texts else schema
+    return schemas
 
 
 def typed(shape: Typed) -> Plain:
-    """By its type: so an editor knows the keys of that one alone."""
+    """Return a schema that depends on `type`, so that an editor offers only the keys of the chosen type."""
     kinds = usable(shape.kinds)
     return {
         "type": "object",

@@ -1,4 +1,4 @@
-"""How large a configuration may be. Everything that reads, accepts or carries one takes its limit from here."""
+"""The size limits of a configuration, used by all code that reads, accepts or transfers one."""
 
 import json
 from typing import Any, Callable, Mapping, Optional
@@ -6,13 +6,13 @@ from typing import Any, Callable, Mapping, Optional
 from sundog.config.install import FILE
 from sundog.errors import ConfigProblem
 
-#: Of cluster.yaml, and of each file that it names.
+#: The limit for cluster.yaml, and for each file that it references.
 MAX_FILE_BYTES = 4 << 20
-#: The same in versions of Sundog that do not know format 3 of the ledger. They do not start with a larger file.
+#: The same limit in versions that do not support ledger format 3. Those versions do not start with a larger file.
 EARLIER_FILE_BYTES = 256 << 10
-#: Of all of them together, as they travel: see `travelling_size`.
+#: The limit for all files together, in their transfer encoding: see `travelling_size`.
 MAX_TOTAL_BYTES = 16 << 20
-#: Of a message that can carry configurations. A merge in the console has three, and a difference has two.
+#: The limit for a message that can contain configurations. A merge in the console contains three, and a diff two.
 MAX_MESSAGE_BYTES = 4 * MAX_TOTAL_BYTES
 SHRINK = "remove comments or groups; see 'Size limits' in docs/reference/configuration.md"
 TOO_LARGE_IN_ALL = f"{FILE} and the files that it names are larger than {MAX_TOTAL_BYTES >> 20} MiB together"
@@ -23,7 +23,7 @@ class TooLarge(ConfigProblem):
 
 
 def size_of(text: str) -> int:
-    """Return the size of the text's file."""
+    """Return the size in bytes of a file with this text."""
     return len(text.encode(errors="replace"))
 
 
@@ -37,18 +37,19 @@ def larger_than_limit(name: str) -> str:
 
 
 def texts(source: str, files: Mapping[str, str]) -> Mapping[str, str]:
+    """Return the contents of cluster.yaml and its referenced files, by name."""
     return {**files, FILE: source}
 
 
 def must_fit(new: Mapping[str, str], old: Mapping[str, str]) -> None:
     """Raise TooLarge if the `texts` grow past the total limit. An earlier version may have accepted more."""
-    new_size, old_size = (sum(travelling_size(*file) for file in one.items()) for one in (new, old))
+    new_size, old_size = (sum(travelling_size(*file) for file in contents.items()) for contents in (new, old))
     if new_size > max(MAX_TOTAL_BYTES, old_size):
         raise TooLarge(TOO_LARGE_IN_ALL, SHRINK)
 
 
 def earlier_refusal(new: Mapping[str, str], old: Mapping[str, str] = {}) -> Optional[TooLarge]:
-    """Return the refusal of `texts` that would keep an earlier version from starting, unless `old` does already."""
+    """Return an error if `new` has a file that would keep an earlier version from starting, unless `old` has it too."""
     for name, text in new.items():
         if size_of(text) > EARLIER_FILE_BYTES >= size_of(old.get(name, "")):
             return TooLarge(
@@ -60,9 +61,10 @@ def earlier_refusal(new: Mapping[str, str], old: Mapping[str, str] = {}) -> Opti
 
 
 def must_suit_coordinator(source: str, files: Mapping[str, str], quorum: Callable[[], Mapping[str, Any]]) -> None:
-    """Raise TooLarge in place of a coordinator of an earlier version, which would accept the file and not restart.
+    """Raise TooLarge on behalf of a coordinator of an earlier version, which would accept the file and then fail to
+    restart.
 
-    `quorum` asks the coordinator. Only one that checks sizes itself reports the ledger's `format`.
+    `quorum` queries the coordinator. Only a coordinator that checks sizes itself reports the ledger's `format`.
     """
     refusal = earlier_refusal(texts(source, files))
     if refusal is not None and "format" not in quorum():

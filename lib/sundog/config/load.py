@@ -1,7 +1,10 @@
-"""From cluster.yaml to a Cluster: `load` a file, `parse` a text, or `examine` either for all that is to be said of it.
+"""Loads and validates cluster.yaml, and builds the `Cluster` model.
 
-Resource types come as `types`: name -> parameters class (schema.py says what such a class looks like). A file that the
-configuration names is read from beside it, and becomes a part of the Cluster.
+`load` reads a file and `parse` reads a text; both raise on errors. `examine_file` and `examine` return all problems
+instead.
+
+The argument `types` maps the name of each resource type to its parameter class (see config/schema.py). Files that the
+configuration references are read from its directory and become part of the `Cluster`.
 """
 
 from functools import lru_cache
@@ -35,33 +38,33 @@ DEFAULT_KEY_FILE = "/etc/sundog/key"
 
 
 class Reading(NamedTuple):
-    """What came of reading a configuration. `cluster` is None exactly if one of `problems` is an error."""
+    """The result of validating a configuration. `cluster` is None exactly if `problems` contains an error."""
 
     cluster: Optional[Cluster]
     problems: tuple[Problem, ...]
 
 
 def load(path: str, types: Mapping[str, type]) -> Cluster:
-    """The cluster that the file at `path` describes, which is in force. Raises ConfigError with all problems."""
+    """Load the active configuration from `path`. Raises ConfigError with all problems."""
     return required(examine_file(path, types, in_force=True))
 
 
 def parse(text: str, *, name: str, types: Mapping[str, type], files: Mapping[str, str]) -> Cluster:
-    """The cluster that `text` describes, as it came with `files` from another node. Raises ConfigError.
+    """Parse a configuration that was received with `files` from another node. Raises ConfigError.
 
-    `name` is what messages call the text.
+    `name` is the file name to use in messages.
     """
 
     def fetch(file: str) -> str:
         if file not in files:
-            raise BadValue(f"file {quoted(file)} did not come with the configuration", "apply both together")
+            raise BadValue(f"file {quoted(file)} was not sent with the configuration", "apply both together")
         return files[file]
 
     return required(examine(text, name=name, types=types, fetch=fetch, in_force=True))
 
 
 def examine_file(path: str, types: Mapping[str, type], in_force: bool = False) -> Reading:
-    """Everything that is to be said of the file at `path`. Never raises for what is in it or for its absence."""
+    """Validate the file at `path`. A missing or invalid file is reported in the result, and never raises."""
     try:
         text = text_of(Path(path))
     except BadValue as error:
@@ -70,20 +73,20 @@ def examine_file(path: str, types: Mapping[str, type], in_force: bool = False) -
     def fetch(file: str) -> str:
         return text_of(Path(named(str(Path(path).parent), file)))
 
-    reading = examine(text, name=path, types=types, fetch=fetch, in_force=in_force)
-    folder = str(Path(path).parent)
-    others = hidden(folder, reading.cluster.files) if reading.cluster else ()
-    return reading._replace(
-        problems=reading.problems
+    result = examine(text, name=path, types=types, fetch=fetch, in_force=in_force)
+    directory = str(Path(path).parent)
+    shadowed = hidden(directory, result.cluster.files) if result.cluster else ()
+    return result._replace(
+        problems=result.problems
         + tuple(
             Problem(
                 WARNING,
                 path,
                 Mark(1, 1),
-                f"{folder}/{name} is a file of this host's own: the cluster's is {folder}/files/{name}",
-                "edit that one; or remove this one, if it is only left over",
+                f"{directory}/{name} is a local file and is ignored: the cluster uses {directory}/files/{name}",
+                "edit the cluster's file; remove the local one if it is a leftover",
             )
-            for name in others
+            for name in shadowed
         )
     )
 
@@ -91,9 +94,10 @@ def examine_file(path: str, types: Mapping[str, type], in_force: bool = False) -
 def examine(
     text: str, *, name: str, types: Mapping[str, type], fetch: workload.Fetch, in_force: bool = False
 ) -> Reading:
-    """Everything that is to be said of `text`; `fetch` gives the files that it names, or raises BadValue.
+    """Validate `text`, and build the model if there is no error.
 
-    `in_force`: what an earlier version took, and this one refuses, is a warning.
+    `fetch` returns the contents of a referenced file, or raises BadValue. Set `in_force` for the active configuration:
+    settings that only earlier versions accepted are then warnings instead of errors.
     """
     shape = schema.cluster(types)
     report = Report(name, lru_cache(None)(lambda: schema.sections(shape)), in_force)
@@ -130,7 +134,10 @@ def examine(
 
 
 def bounded(fetch: workload.Fetch, source: str, in_force: bool) -> workload.Fetch:
-    """Return a `fetch` that keeps the size limits, wherever the files come from. It also raises TooLarge."""
+    """Wrap `fetch` so that it enforces the size limits, wherever the files come from.
+
+    The wrapper also raises TooLarge.
+    """
     total = limits.travelling_size(FILE, source)
 
     def fetch_bounded(file: str) -> str:
@@ -147,18 +154,19 @@ def bounded(fetch: workload.Fetch, source: str, in_force: bool) -> workload.Fetc
 
 
 def required(reading: Reading) -> Cluster:
+    """Return the cluster of a validation result. Raises ConfigError if there were errors."""
     if reading.cluster is None:
         raise ConfigError(reading.problems)
     return reading.cluster
 
 
 def text_of(path: Path) -> str:
-    """The UTF-8 text of a file. Raises BadValue."""
+    """Return the text of a UTF-8 file. Raises BadValue."""
     try:
-        with open(path, "rb") as file:  # a pipe or a device has no size to look at
+        with open(path, "rb") as file:  # read up to the limit, because a pipe or a device reports no size
             raw = file.read(MAX_FILE_BYTES + 1)
     except OSError as error:
-        raise BadValue(f"{path}: {error.strerror}", "write the file, or correct its name") from error
+        raise BadValue(f"{path}: {error.strerror}", "create the file, or correct its name") from error
     if len(raw) > MAX_FILE_BYTES:
         raise BadValue(limits.larger_than_limit(str(path)), "is it the right file?")
     try:
@@ -166,12 +174,12 @@ def text_of(path: Path) -> str:
     except UnicodeDecodeError as error:
         line = raw.count(b"\n", 0, error.start) + 1
         raise BadValue(
-            f"{path} is not UTF-8: byte 0x{raw[error.start]:02x} on line {line}", "save it as UTF-8, or keep to ASCII"
+            f"{path} is not UTF-8: byte 0x{raw[error.start]:02x} on line {line}", "save it as UTF-8, or use only ASCII"
         ) from error
 
 
 def build(top: Record, types: Mapping[str, type], text: str, files: Mapping[str, str]) -> Cluster:
-    """The model of a file without errors."""
+    """Build the model from a configuration that has no errors."""
     section = top.record("recovery")
     steps = recovery.steps(section, Steps())
     timing = Timing(top.record("timing").value("timeout").seconds) if "timeout" in top.record("timing") else Timing()
@@ -204,8 +212,8 @@ def build(top: Record, types: Mapping[str, type], text: str, files: Mapping[str,
     )
 
 
-def group_of(name: str, spec: Record, types: Mapping[str, type], above: Steps) -> Group:
-    steps = recovery.steps(spec.record("recovery"), above)
+def group_of(name: str, spec: Record, types: Mapping[str, type], inherited: Steps) -> Group:
+    steps = recovery.steps(spec.record("recovery"), inherited)
     resources = tuple(
         resource_of(resource, params, types, steps) for resource, params in spec.record("resources").records()
     )
@@ -219,24 +227,24 @@ def group_of(name: str, spec: Record, types: Mapping[str, type], above: Steps) -
     )
 
 
-def resource_of(name: str, params: Record, types: Mapping[str, type], above: Steps) -> Resource:
+def resource_of(name: str, params: Record, types: Mapping[str, type], inherited: Steps) -> Resource:
     kind = plain(params.value("type"))
-    own = {key: bare(found.value) for key, found in params.items() if key not in schema.OWN}
+    type_params = {key: bare(found.value) for key, found in params.items() if key not in schema.OWN}
     return Resource(
         name,
         kind,
         plain(params.value("needs", ())),
-        types[kind](**own),
+        types[kind](**type_params),
         recovery.watch(params),
-        recovery.steps(params.record("recovery"), above),
+        recovery.steps(params.record("recovery"), inherited),
     )
 
 
 def bare(value: Any) -> Any:
-    """A value of a parameters class: its kinds are kept, places are dropped."""
+    """Return a value for a parameter class, with its value type but without source positions."""
     return tuple(found.value for found in value) if isinstance(value, tuple) else value
 
 
 def plain(value: Any) -> Any:
-    """A value of the model: a plain str, or a tuple of them."""
+    """Return a value for the model: a plain str, or a tuple of them."""
     return tuple(str(found.value) for found in value) if isinstance(value, tuple) else str(value)

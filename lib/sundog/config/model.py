@@ -1,6 +1,6 @@
-"""The cluster as configured: frozen, validated objects. Durations are seconds, sizes are bytes.
+"""The configuration model: immutable, validated objects. Durations are in seconds and sizes in bytes.
 
-Made only by config.load; every name in it is known to exist and every reference to resolve.
+Only config/load.py builds the model, and it guarantees that every name exists and every reference resolves.
 """
 
 from dataclasses import dataclass, field, replace
@@ -12,7 +12,7 @@ from sundog import fmris
 
 @dataclass(frozen=True)
 class Timing:
-    """Everything is derived from `timeout_s` (L): docs/developer/timing.md."""
+    """The cluster's timing, all of which derives from `timing.timeout`. See docs/developer/timing.md."""
 
     timeout_s: float = 2.0
 
@@ -26,27 +26,30 @@ class Timing:
 
     @property
     def promise_s(self) -> float:
-        """How long a vote holder refuses a new ballot after it acknowledged a leader (docs/developer/timing.md)."""
+        """How long a voter rejects a new ballot after it has acknowledged a leader (docs/developer/timing.md)."""
         return self.timeout_s * 0.42
 
     @property
     def authority_s(self) -> float:
-        """How long a leader leads by that: its clock may run 5 % slow where the holder's runs 5 % fast."""
+        """How long a leader may rely on that acknowledgement.
+
+        Its clock may run 5 % slow while the voter's runs 5 % fast.
+        """
         return self.timeout_s * 0.38
 
 
 @dataclass(frozen=True)
 class NodeSpec:
     name: str
-    addresses: tuple[str, ...]  # one per LAN it is on
+    addresses: tuple[str, ...]  # one for each LAN to which the node is connected
     votes: int = 1
-    capacity: Mapping[str, float] = field(default_factory=dict, compare=False)  # a unit not named has no limit
+    capacity: Mapping[str, float] = field(default_factory=dict, compare=False)  # a unit that is not listed has no limit
 
 
 @dataclass(frozen=True)
 class LanLink:
     name: str
-    network: str  # "10.0.0.0/24" or IPv6; a node uses its address inside it
+    network: str  # "10.0.0.0/24" or IPv6; each node uses its address in this network
     port: int = 3121  # UDP
 
 
@@ -55,13 +58,16 @@ class SerialLink:
     """A null-modem line between two nodes."""
 
     name: str
-    devices: Mapping[str, str]  # node -> its port, /dev/cua/a
-    speed: int = 115200  # bits a second, 8N1
+    devices: Mapping[str, str]  # node -> its serial port, such as /dev/cua/a
+    speed: int = 115200  # bits per second, 8N1
 
 
 @dataclass(frozen=True)
 class DiskLink:
-    """A shared raw partition that beats and, unless a holder has it too, does not vote. As DiskHolder."""
+    """A shared raw partition that carries disk heartbeats. It votes only if it is also a quorum disk.
+
+    The fields are those of `DiskHolder`.
+    """
 
     name: str
     device: str
@@ -70,22 +76,23 @@ class DiskLink:
 
 @dataclass(frozen=True)
 class DiskHolder:
-    """A shared raw partition that votes and beats: every node has a slot in it."""
+    """A quorum disk: a shared raw partition that votes and carries disk heartbeats. Every node has a slot on it."""
 
     kind: ClassVar[str] = "disk"
-    idle: ClassVar[str] = "pulse"  # what a node that neither leads nor stands does there: core/vote/watching.py
+    # how a node that is neither leader nor candidate uses the device: core/vote/watching.py
+    idle: ClassVar[str] = "pulse"
     name: str
-    device: str  # on every node; "": as `devices` says
-    devices: Mapping[str, str] = field(default_factory=dict)  # node -> its path, where they differ
+    device: str  # the path on every node; empty if `devices` is used
+    devices: Mapping[str, str] = field(default_factory=dict)  # node -> its path, if the paths differ
 
     def on(self, node: str) -> str:
-        """Its path there."""
+        """Return the partition's path on `node`."""
         return self.devices.get(node, self.device)
 
 
 @dataclass(frozen=True)
 class PingArbiter:
-    """Rule 9: of two nodes the one that reaches `threshold` of the targets carries on without the other."""
+    """The tie-breaker of two nodes: the node that reaches `threshold` of the targets continues alone (rule 9)."""
 
     targets: tuple[str, ...]
     threshold: int = 1
@@ -93,7 +100,7 @@ class PingArbiter:
 
 @dataclass(frozen=True)
 class WitnessHolder:
-    """A witness (sundogd --witness) that votes: it keeps a block of every node."""
+    """A witness (sundogd --witness): a quorum device that stores one block for each node."""
 
     kind: ClassVar[str] = "witness"
     idle: ClassVar[str] = "watch"
@@ -104,17 +111,17 @@ class WitnessHolder:
 
 @dataclass(frozen=True)
 class ZooKeeperHolder:
-    """A ZooKeeper ensemble as the only holder: no node votes beside it."""
+    """A ZooKeeper ensemble as the only voter. No node has a vote in this mode."""
 
     kind: ClassVar[str] = "zookeeper"
     idle: ClassVar[str] = "wait"
     name: str
     servers: tuple[str, ...]  # "10.0.0.5:2181", "[fd00::5]:2181"
-    path: str = "/sundog"  # the znode below which this cluster keeps its own
-    user: str = ""  # of ZooKeeper's digest authentication; "": nobody's
+    path: str = "/sundog"  # the znode below which this cluster stores its data
+    user: str = ""  # for ZooKeeper's digest authentication; empty for no authentication
     password_file: str = ""
-    certificate: str = ""  # of the servers, or who issued them; "": no TLS
-    client_certificate: str = ""  # our own, with its private key
+    certificate: str = ""  # of the servers or their issuer; empty for no TLS
+    client_certificate: str = ""  # the client's certificate, with its private key
 
 
 PassiveHolder = Union[DiskHolder, WitnessHolder, ZooKeeperHolder]
@@ -122,46 +129,46 @@ PassiveHolder = Union[DiskHolder, WitnessHolder, ZooKeeperHolder]
 
 @dataclass(frozen=True)
 class Steps:
-    """What is done about a resource that is ill, in this order: it is restarted, its group moves, the final action."""
+    """The recovery actions for an unhealthy resource, in order: local restarts, failovers, and the final action."""
 
-    restarts: int = 2  # on this host within `restart_window_s`
+    restarts: int = 2  # on this node, within `restart_window_s`
     restart_window_s: float = 600.0
-    moves: int = 1  # of the group within Recovery.window_s
+    moves: int = 1  # failovers of the group within `Recovery.window_s`
     final: str = "nothing"  # or "stop-group", "reset-host"
-    script: str = ""  # run before each step
+    script: str = ""  # runs before each recovery action
 
 
 @dataclass(frozen=True)
 class Watch:
-    """How a resource of an online group is looked at."""
+    """The health check settings of a resource in an online group."""
 
     on: bool = True
     every_s: float = 10.0
     within_s: float = 30.0
-    standby: bool = True  # it is also checked where it is stopped
+    standby: bool = True  # also check the resource on nodes where it is stopped
 
 
 @dataclass(frozen=True)
 class Recovery:
     window_s: float = 3600.0  # rule 13
     on_stop_failed: str = "fence"  # or "block"
-    fencing: str = "required"  # or "tried": take over though no device confirms that the node is off
+    fencing: str = "required"  # or "tried": fail over even if no device confirms that the node is off
 
 
 @dataclass(frozen=True)
 class FenceLevel:
-    """One way to switch a node off; the levels of a node are tried in turn."""
+    """One way to fence a node. The levels of a node are tried in order."""
 
     type: str
-    params: Any  # the Params of its type, in sundog/fence/
-    timeout_s: float = 20.0  # for the whole of it, until the device reads back "off"
-    delay_s: float = 0.0  # waited before it is tried
-    after: str = "start"  # or "stay-off": what becomes of a node that was switched off
+    params: Any  # the `Params` of its type, in sundog/fence/
+    timeout_s: float = 20.0  # for the whole operation, until the device reports "off"
+    delay_s: float = 0.0  # the delay before this level is tried
+    after: str = "start"  # or "stay-off": whether a fenced node is powered on again
 
 
 @dataclass(frozen=True)
 class Probe:
-    """`action` reset, report or ignore, once the trouble has lasted `within_s`."""
+    """A self-check of the host. `action` (reset, report or ignore) is taken once a failure has lasted `within_s`."""
 
     action: str
     within_s: float
@@ -169,11 +176,14 @@ class Probe:
 
 @dataclass(frozen=True)
 class Watchdog:
-    """A controller's watchdog, stroked by failfast. `addresses`: node -> controller, for lanplus alone."""
+    """The watchdog of a management controller, to which failfast sends keepalives.
+
+    `addresses` maps each node to its controller, and is used only with the interface lanplus.
+    """
 
     timeout_s: float
     interface: str = "bmc"
-    interrupt: str = "none"  # a second before: or "nmi", "message"
+    interrupt: str = "none"  # or "nmi", "message": raised one second before the watchdog expires
     addresses: Mapping[str, str] = field(default_factory=dict)
     user: str = ""
     password_file: str = ""
@@ -189,7 +199,8 @@ class Protection:
     reserve_bytes: int = 16 << 20
     root_disk: Probe = Probe("reset", 60.0)
     shutdown_s: float = 300.0
-    is_shutdown_given: bool = field(default=False, compare=False)  # otherwise long stops add to it (time_limits.py)
+    # if False, long stop timeouts extend `shutdown_s` (config/time_limits.py)
+    is_shutdown_given: bool = field(default=False, compare=False)
 
 
 @dataclass(frozen=True)
@@ -197,34 +208,38 @@ class Resource:
     name: str
     type: str
     needs: tuple[str, ...]  # other resources of the group
-    params: Any  # the type's own frozen parameters class
-    # Neither changes what runs: they take effect while the group is online.
+    params: Any  # an instance of the type's frozen parameter class
+    # These two fields do not affect what runs, so changes take effect while the group is online.
     watch: Watch = field(default=Watch(), compare=False)
     steps: Steps = field(default=Steps(), compare=False)
-    separator: str = field(default=fmris.COMMA, compare=False)  # in the name of its instance on this host
+    # between group and resource in the name of the SMF instance on this host
+    separator: str = field(default=fmris.COMMA, compare=False)
 
     @property
     def words(self) -> tuple[Any, ...]:
-        """The values of the parameters that it has, those of a list one by one."""
+        """The values of the parameters that are set, with lists flattened."""
         values = self.params if isinstance(self.params, tuple) else vars(self.params).values()
         return tuple(
-            word for value in values for word in (value if isinstance(value, tuple) else (value,)) if word is not None
+            item for value in values for item in (value if isinstance(value, tuple) else (value,)) if item is not None
         )
 
     @property
     def settles_s(self) -> float:
-        """So long after its start, and a few looks, it may yet be about to come up, if its type knows `timeout`."""
+        """The resource's `timeout`, or 0 if it has none.
+
+        For this long after its start, plus a few health checks, the resource may still be coming up.
+        """
         timeout = getattr(self.params, "timeout", None)
         return float(timeout.seconds) if timeout is not None else 0.0
 
     @property
     def holds(self) -> tuple[str, ...]:
-        """As Group.holds, of this one alone."""
-        return tuple(f"{word.exclusive} {word.identity}" for word in self.words if getattr(word, "exclusive", ""))
+        """The exclusive resources of this resource, in the form of `Group.holds`."""
+        return tuple(f"{value.exclusive} {value.identity}" for value in self.words if getattr(value, "exclusive", ""))
 
     def held_names(self, kind: str) -> tuple[str, ...]:
-        """The names of the exclusive things of one kind, such as "pool", that this resource holds."""
-        return tuple(str(word) for word in self.words if getattr(word, "exclusive", "") == kind)
+        """Return the names of this resource's exclusive values of one category, such as "pool"."""
+        return tuple(str(value) for value in self.words if getattr(value, "exclusive", "") == kind)
 
     def instance(self, group: str) -> str:
         return fmris.of_resource(self.type, group, self.name, self.separator)
@@ -232,28 +247,28 @@ class Resource:
 
 @dataclass(frozen=True)
 class Monitor:
-    """A question to what runs on a group's resources; `resource` is the one that is ill when the answer is bad."""
+    """A configured health check of an application. A bad check result makes `resource` unhealthy."""
 
     name: str
     type: str
-    params: Any  # the type's own parameters class
+    params: Any  # an instance of the type's parameter class
     resource: str
     watch: Watch = Watch(within_s=5.0)
-    tries: int = 2  # so many bad answers in a row count
-    start_wait_s: float = 30.0  # so long after a start a bad answer is none
-    zone: str = ""  # from inside which it asks
+    tries: int = 2  # the number of consecutive bad results that confirm a failure
+    start_wait_s: float = 30.0  # bad results are ignored for this long after a start
+    zone: str = ""  # the zone in which the check runs
     steps: Steps = Steps()
-    compared: bool = False  # a bad answer counts only if another host fares better
+    compared: bool = False  # a bad result counts only if another node gets a better one
 
     @property
     def members(self) -> tuple[str, ...]:
-        """The monitors that it combines."""
+        """The names of the monitors that this monitor combines."""
         return tuple(getattr(self.params, "of", ()))
 
 
 @dataclass(frozen=True)
 class Rules:
-    """Where and when a group runs. Relations and priority include what other groups' rules imply."""
+    """The placement rules of a group. Relations and priority include the effects of other groups' rules."""
 
     place: str = "order"  # or "spread", "ready"
     uses: Mapping[str, float] = field(default_factory=dict)  # unit -> amount
@@ -267,7 +282,7 @@ class Rules:
 
     @property
     def independent(self) -> bool:
-        """Can it start wherever other groups are?"""
+        """Whether the group can start regardless of where other groups run."""
         return not (self.uses or self.together or self.apart or self.after)
 
 
@@ -276,8 +291,8 @@ class Group:
     name: str
     nodes: tuple[str, ...]  # in order of preference
     resources: tuple[Resource, ...]  # in the file's order
-    failback: str = "manual"  # or "automatic", or a window of the day: "02:00-04:00"
-    # As Resource.watch: they change nothing of what runs.
+    failback: str = "manual"  # or "automatic", or a daily time window such as "02:00-04:00"
+    # Like `Resource.watch`, these fields do not affect what runs.
     monitors: tuple[Monitor, ...] = field(default=(), compare=False)
     rules: Rules = field(default_factory=Rules, compare=False)
 
@@ -287,8 +302,10 @@ class Group:
 
     @cached_property
     def holds(self) -> tuple[str, ...]:
-        """What no other group may have at the same time, whatever either is called: "pool tank", "address 10.0.0.9"."""
-        return tuple(sorted(thing for resource in self.resources for thing in resource.holds))
+        """The exclusive resources, such as "pool tank" or "address 10.0.0.9". No other group may use them at the same
+        time.
+        """
+        return tuple(sorted(held for resource in self.resources for held in resource.holds))
 
     @property
     def pools(self) -> tuple[str, ...]:
@@ -298,19 +315,19 @@ class Group:
 
 @dataclass(frozen=True)
 class Alert:
-    """Somebody who is told of incidents."""
+    """A recipient of notifications about incidents."""
 
     name: str
     type: str
-    params: Any  # the type's own parameters class
-    when: tuple[str, ...] = ()  # it has come to this (alerts.News); empty: of all
-    groups: tuple[str, ...] = ()  # of which groups; empty: of all, and of hosts
-    ping_s: float = 0.0  # it gets a ping so often, and nothing else; 0: no ping
+    params: Any  # an instance of the type's parameter class
+    when: tuple[str, ...] = ()  # the conditions to report (`News`); empty for all
+    groups: tuple[str, ...] = ()  # the groups to report on; empty for all groups and the hosts
+    ping_s: float = 0.0  # if not 0, the recipient gets only a ping at this interval
 
 
 @dataclass(frozen=True)
 class Trigger:
-    """When an event is sent to another cluster."""
+    """The group state change that sends an event to a remote cluster."""
 
     group: str
     when: str  # "online" or "offline"
@@ -318,7 +335,7 @@ class Trigger:
 
 @dataclass(frozen=True)
 class Reaction:
-    """What an event of another cluster does for each of `groups`: a resource is restarted, or a command run."""
+    """The response to a remote cluster's event: for each of `groups`, restart a resource or run a command."""
 
     groups: tuple[str, ...]
     restart: str
@@ -327,7 +344,7 @@ class Reaction:
 
 @dataclass(frozen=True)
 class ClusterLink:
-    name: str  # of the other cluster
+    name: str  # the name of the remote cluster
     key_file: str
     addresses: tuple[str, ...]
     port: int
@@ -350,57 +367,64 @@ class Cluster:
     on_double_owner: str = "stop-both"  # or "yield"
     protection: Protection = Protection()
     fence: Mapping[str, tuple[FenceLevel, ...]] = field(default_factory=dict)  # by node
-    networks: Mapping[str, str] = field(default_factory=dict)  # those without a link: name -> "10.1.0.0/24"
+    # networks without a heartbeat link: name -> "10.1.0.0/24"
+    networks: Mapping[str, str] = field(default_factory=dict)
     alerts: Mapping[str, Alert] = field(default_factory=dict)
     cluster_links: Mapping[str, ClusterLink] = field(default_factory=dict)
-    source: str = ""  # the file's text, as it travels to the other nodes
-    files: Mapping[str, str] = field(default_factory=dict)  # files it names (zones/web1.cfg) -> their text
-    retired: Mapping[str, PassiveHolder] = field(default_factory=dict)  # of configurations before this
-    monitors: tuple[Monitor, ...] = ()  # each host's own; they have no resource
-    single: bool = False  # one host, which no lease ever resets
-    separator: str = fmris.COMMA  # as Resource.separator
+    source: str = ""  # the text of cluster.yaml, as it is sent to the other nodes
+    files: Mapping[str, str] = field(default_factory=dict)  # referenced files, such as zones/web1.cfg -> their contents
+    retired: Mapping[str, PassiveHolder] = field(default_factory=dict)  # quorum devices of earlier configurations
+    monitors: tuple[Monitor, ...] = ()  # host monitors, which have no resource
+    single: bool = False  # single mode: one host, which is never reset by an expired lease
+    separator: str = fmris.COMMA  # see `Resource.separator`
 
     def with_separator(self, separator: str) -> "Cluster":
-        """The same configuration for a host whose instance names have this separator."""
+        """Return the same configuration for a host whose SMF instance names use `separator`."""
         if separator == self.separator:
             return self
         groups = {
-            name: replace(group, resources=tuple(replace(one, separator=separator) for one in group.resources))
+            name: replace(group, resources=tuple(replace(resource, separator=separator) for resource in group.resources))
             for name, group in self.groups.items()
         }
         return replace(self, groups=groups, separator=separator)
 
     @cached_property
     def parts(self) -> "frozenset[str]":
-        """GROUP.NAME of every resource and monitor; .NAME of a host's own monitors."""
+        """GROUP.NAME for every resource and monitor, and .NAME for every host monitor."""
         return frozenset(
             [
                 *(
-                    f"{group.name}.{one.name}"
+                    f"{group.name}.{part.name}"
                     for group in self.groups.values()
-                    for some in (group.resources, group.monitors)
-                    for one in some
+                    for members in (group.resources, group.monitors)
+                    for part in members
                 ),
-                *(f".{one.name}" for one in self.monitors),
+                *(f".{part.name}" for part in self.monitors),
             ]
         )
 
     @property
     def beating(self) -> Mapping[str, DiskHolder]:
-        """The partitions that are links and no holders: written and read like these, without a vote."""
-        taken = [(holder.device, holder.devices) for holder in self.holders.values() if isinstance(holder, DiskHolder)]
+        """The partitions that are heartbeat links but not quorum disks.
+
+        They are read and written alike, but do not vote.
+        """
+        quorum_disks = [(holder.device, holder.devices) for holder in self.holders.values() if isinstance(holder, DiskHolder)]
         return {
             name: DiskHolder(name, link.device, link.devices)
             for name, link in self.links.items()
-            if isinstance(link, DiskLink) and (link.device, link.devices) not in taken
+            if isinstance(link, DiskLink) and (link.device, link.devices) not in quorum_disks
         }
 
     @cached_property
     def digest(self) -> str:
-        """SHA-256 over the text and the files, in hex: two nodes with the same digest run the same configuration."""
+        """The SHA-256 of the text and the referenced files, in hex.
+
+        Nodes with equal digests run the same configuration.
+        """
         import hashlib
 
-        whole = hashlib.sha256(self.source.encode())
+        checksum = hashlib.sha256(self.source.encode())
         for name in sorted(self.files):
-            whole.update(f"\0{name}\0{self.files[name]}".encode())
-        return whole.hexdigest()
+            checksum.update(f"\0{name}\0{self.files[name]}".encode())
+        return checksum.hexdigest()

@@ -1,6 +1,6 @@
-"""An overlay turns one cluster's configuration into the next one's: other names and addresses, all else as written.
+"""Applies an overlay, which adapts one cluster's configuration to another cluster by replacing names and addresses.
 
-All replacements are made in one pass, so two names may be exchanged. Comments and layout stay.
+All replacements are made in one pass, so two names can be swapped. Comments and layout are preserved.
 """
 
 import re
@@ -19,7 +19,7 @@ Network = Union[IPv4Network, IPv6Network]
 
 
 class Result(NamedTuple):
-    """`kept`: the addresses that the overlay does not cover, but for those in lines of comment."""
+    """The adapted configuration. `kept` lists the addresses, outside comment lines, that the overlay does not cover."""
 
     source: str
     files: dict[str, str]
@@ -27,7 +27,7 @@ class Result(NamedTuple):
 
 
 class Overlay:
-    """Everything raises ConfigProblem, with the line of the overlay `name`."""
+    """A parsed overlay file. All methods raise ConfigProblem with the file name and line."""
 
     def __init__(self, text: str, name: str) -> None:
         self._name = name
@@ -46,11 +46,11 @@ class Overlay:
                     (self._add_name if key.value == "names" else self._add_network)(old, new)
 
     def over(self, source: str, files: Mapping[str, str]) -> Result:
-        """`source` is a valid configuration."""
+        """Apply the overlay to a valid configuration and its referenced files."""
         text = self._replaced(source)
         others = {self._replaced(name): self._replaced(content) for name, content in files.items()}
         for unused in self._unused.values():
-            raise self._wrong(unused, f"the configuration has no {unused.value}", "correct it, or remove the line")
+            raise self._wrong(unused, f"the configuration does not contain {unused.value}", "correct it, or remove the line")
         for key, value in compose(text, "cluster.yaml").value:
             if key.value == "cluster" and self._cluster:
                 text = text[: value.start_mark.index] + self._cluster + text[value.end_mark.index :]
@@ -73,7 +73,7 @@ class Overlay:
 
     def _replaced(self, text: str) -> str:
         names = (rf"(?<![\w-]){re.escape(name)}(?![\w-])" for name in sorted(self._names, key=len, reverse=True))
-        return re.sub("|".join((*names, _ADDRESS)), lambda found: self._counterpart(found[0]), text)
+        return re.sub("|".join((*names, _ADDRESS)), lambda match: self._counterpart(match[0]), text)
 
     def _counterpart(self, word: str) -> str:
         if word in self._names:
@@ -82,7 +82,7 @@ class Overlay:
         address = _address(word)
         if address is None:
             return word
-        network = max((one for one in self._networks if address in one), key=lambda one: one.prefixlen, default=None)
+        network = max((candidate for candidate in self._networks if address in candidate), key=lambda candidate: candidate.prefixlen, default=None)
         if network is None:
             self._kept.update(() if address.is_loopback or address.is_unspecified else (word,))
             return word
@@ -101,7 +101,7 @@ class Overlay:
 
     def _word(self, node: Node) -> str:
         if not isinstance(node, ScalarNode) or not re.fullmatch(r"[\w./:@+-]+", node.value):
-            raise self._wrong(node, "one word is expected", "use letters, digits and . / : @ + - _")
+            raise self._wrong(node, "a single word is expected", "use letters, digits and . / : @ + - _")
         return str(node.value)
 
     def _wrong(self, node: Node, what: str, remedy: str) -> ConfigProblem:
@@ -109,7 +109,7 @@ class Overlay:
 
 
 def _address(word: str) -> Optional[Union[IPv4Address, IPv6Address]]:
-    """None for what only looks like one: a time of day, a MAC address."""
+    """Return the IP address, or None for text that only resembles one, such as a time of day or a MAC address."""
     try:
         return ip_address(word)
     except ValueError:

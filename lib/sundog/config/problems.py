@@ -1,4 +1,4 @@
-"""What is wrong with a configuration: one Problem for each mistake, with its place; a ConfigError for all of them."""
+"""Problems found in a configuration, with their positions, and the exception that carries them."""
 
 from typing import Any, NamedTuple, Optional
 
@@ -10,14 +10,14 @@ RISK = "risk"
 
 
 class Mark(NamedTuple):
-    """A place in the file, both counted from 1."""
+    """A position in the file. Lines and columns count from 1."""
 
     line: int
     column: int
 
 
 class Problem(NamedTuple):
-    """One mistake. An ERROR keeps the file from being used; a WARNING or a RISK is for the operator to weigh."""
+    """One finding. An ERROR makes the file unusable; a WARNING or a RISK is left to the operator's judgement."""
 
     severity: str
     file: str
@@ -26,11 +26,11 @@ class Problem(NamedTuple):
     remedy: str = ""
 
     def __str__(self) -> str:
-        said = f"{self.file}:{self.mark.line}:{self.mark.column}: {self.severity}: {self.text}"
-        return f"{said}; {self.remedy}" if self.remedy else said
+        line = f"{self.file}:{self.mark.line}:{self.mark.column}: {self.severity}: {self.text}"
+        return f"{line}; {self.remedy}" if self.remedy else line
 
     def plain(self) -> dict[str, Any]:
-        """As data."""
+        """Return the problem as a dictionary for JSON output."""
         return {
             "severity": self.severity,
             "file": self.file,

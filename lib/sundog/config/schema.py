@@ -1,8 +1,9 @@
-"""What a configuration looks like: the tables of its sections, in the language of shape.py.
+"""The schema of cluster.yaml, built from the shapes in config/shape.py.
 
-A resource type's keys come from its parameters class: a typing.NamedTuple or frozen dataclass whose fields are
-annotated with str, a kind of fields.py, int, tuple[one of these, ...], or Optional of these; a field with a default may
-be left out. Annotated[one of these, "what it is", "what holds without it"] tells a reader.
+The keys of a resource type come from its parameter class, which is a typing.NamedTuple or a frozen dataclass. Each
+field is annotated with str, int, a value type from config/fields.py, a tuple of one of these, or an Optional of one of
+these. A field with a default is optional. `Annotated[type, "description", "default"]` adds text for the reference and
+the console.
 """
 
 import typing
@@ -27,7 +28,7 @@ from sundog.kinds import ALERTS, FENCES, MONITORS, ByType, Family, usable
 
 
 class Timeout(Duration):
-    """timing.timeout: L of the timing argument (docs/developer/timing.md)."""
+    """The value of `timing.timeout` (docs/developer/timing.md)."""
 
     kind = "a timeout"
     example = "500ms, 1s or 2s; from 500ms to 60s"
@@ -43,7 +44,7 @@ NODE = Section(
     {
         "addresses": Key(ListOf(Scalar(Address), least=1), required=True),
         "votes": Key(Integer(0, 1)),
-        "capacity": Key(placement.AMOUNTS, False, "what its groups may use in all: memory, cpu, own units", "no limit"),
+        "capacity": Key(placement.AMOUNTS, False, "the total that groups may use on the node: memory, cpu, custom units", "no limit"),
     }
 )
 QUORUM = Section({"holders": Key(Named(HOLDER)), **arbiter.KEYS})
@@ -55,15 +56,18 @@ RECOVERY = Section(
         **recovery.STEPS,
     }
 )
-#: Keys of a resource that are Sundog's own, whatever its type.
+#: The keys that every resource has, whatever its type.
 OWN = ("type", "needs", "watch", "recovery")
-#: A message names no more places for a misplaced key.
+#: The maximum number of sections that a message suggests for a misplaced key.
 MOST_PLACES = 3
 TIMING = Section({"timeout": Key(Scalar(Timeout))})
 
 
 class Types(ByType[Section]):
-    """The sections of a family's types. A file is imported when its type is named, so a coordinator stays small."""
+    """The sections of the types in a plugin category.
+
+    A type's module is imported only when the configuration uses the type, which keeps the coordinator small.
+    """
 
     def __init__(self, family: Family, common: Callable[[str], Mapping[str, Key]]) -> None:
         def section(name: str) -> Section:
@@ -76,7 +80,7 @@ class Types(ByType[Section]):
 
 
 def cluster(types: Mapping[str, type]) -> Section:
-    """The shape of the whole file, with `types` as its resource types."""
+    """Return the shape of the whole file, with `types` as its resource types."""
     resource = Typed(ByType(types, lambda name: parameters(types[name])))
     monitor = Typed(Types(MONITORS, lambda _: monitors.KEYS))
     group = Section(
@@ -112,21 +116,21 @@ def cluster(types: Mapping[str, type]) -> Section:
 
 
 def parameters(params: type) -> Section:
-    """The keys of a resource type."""
+    """Return the section of a resource type."""
     return section_of(
         params, {"needs": Key(ListOf(Scalar(Name))), "watch": Key(recovery.WATCH), "recovery": Key(recovery.RECOVERY)}
     )
 
 
 def section_of(params: type, own: Mapping[str, Key]) -> Section:
-    """The keys of any type: Sundog's own, and those of its parameters class."""
+    """Return the section of any type: the common keys in `own`, and the fields of its parameter class."""
     keys = {"type": Key(Scalar(Name), required=True), **own}
     defaults = defaults_of(params)
     for name, hint in typing.get_type_hints(params, include_extras=True).items():
         if typing.get_origin(hint) is ClassVar:
             continue
         if name in (*keys, "group", "resource"):
-            raise TypeError(f"{params.__name__}.{name}: the name is taken")
+            raise TypeError(f"{params.__name__}.{name}: the name is reserved")
         keys[name] = Key(
             shape_of(hint, f"{params.__name__}.{name}"), name not in defaults, *getattr(hint, "__metadata__", ())
         )
@@ -147,7 +151,7 @@ def defaults_of(params: Any) -> dict[str, Any]:
 
 
 def shape_of(hint: Any, where: str) -> Shape:
-    """The shape that an annotation stands for. Raises TypeError for one that no configuration can hold."""
+    """Return the shape for a type annotation. Raises TypeError if a configuration cannot express the type."""
     origin = typing.get_origin(hint)
     args = typing.get_args(hint)
     if origin is Annotated:
@@ -162,11 +166,11 @@ def shape_of(hint: Any, where: str) -> Shape:
         return Scalar(Field)
     if isinstance(hint, type) and issubclass(hint, Field):
         return Scalar(hint)
-    raise TypeError(f"{where}: {hint!r} is not a kind of word")
+    raise TypeError(f"{where}: {hint!r} is not a supported value type")
 
 
 def sections(top: Section) -> dict[str, str]:
-    """Every key of the format -> where it belongs, to tell a misplaced key from a misspelt one."""
+    """Return the sections in which each key is valid, so that a misplaced key can be told from a misspelt one."""
     places: dict[str, list[str]] = {}
 
     def visit(shape: Shape, path: str) -> None:

@@ -1,4 +1,6 @@
-"""Secrets where they do not belong: in a command, which every user of the host can read, and in files that travel."""
+"""Detects exposed secrets: passwords in commands, which all users of the host can read, and secret files that would be
+distributed.
+"""
 
 import re
 from typing import Any, Iterator
@@ -10,7 +12,7 @@ from sundog.config.shape import Found, Record, Report
 from sundog.config.workload import Place, words, words_of
 
 _NAMED = r"(?:pass(?:word|wd|phrase)?|pwd|secret|token|api[-_]?key)"
-#: A variable, the output of a command, or a file is none yet.
+#: The start of a literal value. A variable, a command substitution or a file reference is not a secret itself.
 _GIVEN = r"['\"]?(?!['\"$`/<@]|file:|env:)[^\s'\"]"
 _PASSWORD = re.compile(
     rf"{_NAMED}={_GIVEN}|(?:^|\s)--?[\w-]*{_NAMED}\s+(?!-){_GIVEN}|://[^\s/:@]+:(?!\$)[^\s/@]+@", re.IGNORECASE
@@ -18,24 +20,23 @@ _PASSWORD = re.compile(
 
 
 def check(top: Record, report: Report) -> None:
-    kept = {str(found.value): found.mark.line for found in scalars(top) if isinstance(found.value, AbsPath)}
+    """Warn of passwords in commands, and refuse a distributed file that is also used as a host's local file."""
+    local_paths = {str(found.value): found.mark.line for found in scalars(top) if isinstance(found.value, AbsPath)}
     for place in (*words(top), *_of_monitors(top)):
-        here = f"{place.group}.{place.resource}"
+        owner = f"{place.group}.{place.resource}"
         if isinstance(place.word, Command) and _PASSWORD.search(place.word):
             report.say(
                 place.mark,
-                f"{here}: a command seems to hold a password, which every user of the host can read "
-                "with ps and svcprop",
+                f"{owner}: a command seems to contain a password, which every user of the host can read with ps and svcprop",
                 "have the command read it from a file of mode 0600",
                 WARNING,
             )
         path = f"{DIRECTORY}/{place.word}"
-        if isinstance(place.word, FileName) and path in kept:
+        if isinstance(place.word, FileName) and path in local_paths:
             report.refuse(
                 place.mark,
-                f"{here}: {quoted(place.word)} travels to every node, and line {kept[path]} "
-                f"names {path} as a file of each host's own",
-                "give one of them another name",
+                f"{owner}: {quoted(place.word)} is copied to every node, but line {local_paths[path]} uses {path} as a local file of each host",
+                "rename one of the files",
             )
 
 
@@ -46,7 +47,7 @@ def _of_monitors(top: Record) -> Iterator[Place]:
 
 
 def scalars(value: Any) -> Iterator[Found]:
-    """Everything of a record that is neither a record nor a list."""
+    """Yield all scalar values in a record or list, recursively."""
     for found in value.values() if isinstance(value, Record) else value:
         if isinstance(found.value, (Record, tuple)):
             yield from scalars(found.value)

@@ -1,7 +1,7 @@
-"""A small language to say what a configuration looks like, and the one reader that understands it.
+"""Shapes: the building blocks that describe the structure of a configuration, and read it from YAML nodes.
 
-A shape reads a YAML node and returns what it found, with places; what does not fit becomes a Problem and is left out,
-so that one run finds every mistake. What values mean to each other is not known here.
+A shape's `read` returns the values that it finds, with their positions. An invalid value is reported as a `Problem` and
+omitted, so one run finds every error. Shapes do not validate the relations between values.
 """
 
 from dataclasses import dataclass, field
@@ -22,7 +22,7 @@ TEXT = "tag:yaml.org,2002:str"
 
 
 class Found(NamedTuple):
-    """A value that fits its shape. `key` is the place of its key, or its own where it has none."""
+    """A valid value and its position. `key` is the position of its key, or of the value itself if it has no key."""
 
     value: Any
     mark: Mark
@@ -30,7 +30,7 @@ class Found(NamedTuple):
 
 
 class Record(dict[str, Found]):
-    """What a section or a mapping of names held; keys whose values did not fit are in `names` only."""
+    """The values of a section or of a mapping of names. A key whose value is invalid appears only in `names`."""
 
     def __init__(self, mark: Mark) -> None:
         super().__init__()
@@ -41,7 +41,7 @@ class Record(dict[str, Found]):
         return self[key].value if key in self else default
 
     def record(self, key: str) -> "Record":
-        """The record under `key`; an empty one if there is none."""
+        """Return the record under `key`, or an empty record if there is none."""
         found = self.value(key)
         return found if isinstance(found, Record) else Record(self.mark)
 
@@ -54,6 +54,7 @@ def mark_of(node: Node) -> Mark:
 
 
 def kind_of(node: Node) -> str:
+    """Describe a YAML node for an error message."""
     if isinstance(node, MappingNode):
         return "a mapping"
     if isinstance(node, SequenceNode):
@@ -62,36 +63,42 @@ def kind_of(node: Node) -> str:
 
 
 def is_plain(node: Node, *tags: str) -> bool:
-    """Is this a word without quotes that YAML takes for one of `tags`?"""
+    """Return whether the node is an unquoted scalar that YAML resolves to one of `tags`."""
     return isinstance(node, ScalarNode) and node.style is None and node.tag in tags
 
 
 def cut_off(node: Node) -> set[Node]:
     """Return the values whose key is the rest of the value before it, as in {options: noatime,logging}."""
     return {
-        own
-        for (_, before), (key, own) in zip(node.value, node.value[1:])
-        if own.value == ""
+        value
+        for (_, before), (key, value) in zip(node.value, node.value[1:])
+        if value.value == ""
         and isinstance(before, ScalarNode)
         and key.start_mark.line == before.end_mark.line
-        and key.end_mark.index == own.start_mark.index
+        and key.end_mark.index == value.start_mark.index
     }
 
 
 class Report:
-    """Collects the problems of one file. `in_force`: the cluster has it already, perhaps by an earlier version."""
+    """Collects the problems of one file.
+
+    `in_force` means that the configuration is already active, and may have been accepted by an earlier version.
+    """
 
     def __init__(self, file: str, elsewhere: Callable[[], Mapping[str, str]], in_force: bool = False) -> None:
         self.file = file
         self.in_force = in_force
-        self.elsewhere = elsewhere  # key -> the section that has it, to tell misplaced from misspelt
+        self.elsewhere = elsewhere  # maps each key to its sections, to tell a misplaced key from a misspelt one
         self.problems: list[Problem] = []
 
     def say(self, mark: Mark, text: str, remedy: str = "", severity: str = ERROR) -> None:
         self.problems.append(Problem(severity, self.file, mark, text, remedy))
 
     def refuse(self, mark: Mark, text: str, remedy: str = "") -> None:
-        """What earlier versions took: an error for who writes it, and no reason for a coordinator not to start."""
+        """Report a setting that earlier versions accepted.
+
+        It is an error in a new configuration. In the active one it is a warning, so that the coordinator still starts.
+        """
         self.say(mark, text, remedy, WARNING if self.in_force else ERROR)
 
     @property
@@ -101,7 +108,7 @@ class Report:
 
 @dataclass(frozen=True)
 class Scalar:
-    """One word of a kind."""
+    """A single value of a value type."""
 
     kind: type[Field]
 
@@ -112,8 +119,8 @@ class Scalar:
         if is_plain(node, BOOL) and not self.kind.is_boolean:
             report.say(
                 mark_of(node),
-                f"{path} is {kind_of(node)}, which YAML takes for yes or no",
-                "put the word in quotes, if it is one",
+                f"{path} is {kind_of(node)}, which YAML reads as a boolean",
+                "put it in quotes if it is meant as text",
             )
             return None
         try:
@@ -137,7 +144,7 @@ class Integer:
             report.say(mark_of(node), f"{path} is {kind_of(node)}, not a whole number", f"write {self.bounds}")
             return None
         if not self.low <= int(text) <= self.high:
-            report.say(mark_of(node), f"{path} is {text}", f"write {self.bounds}")
+            report.say(mark_of(node), f"{path} is {text}, which is out of range", f"write {self.bounds}")
             return None
         return int(text)
 
@@ -148,7 +155,7 @@ class Integer:
 
 @dataclass(frozen=True)
 class ListOf:
-    """A list of one shape. Its value is a tuple of Found; what did not fit is left out."""
+    """A list of items of one shape. The result is a tuple of `Found`, without the invalid items."""
 
     item: "Shape"
     least: int = 0
@@ -161,19 +168,19 @@ class ListOf:
             report.say(mark_of(node), f"{path} is {kind_of(node)}, not a list", remedy)
             return None
         if len(node.value) < self.least:
-            report.say(mark_of(node), f"{path} is an empty list", "write at least one")
+            report.say(mark_of(node), f"{path} is an empty list", "add at least one item")
             return None
-        found = []
+        items = []
         for child in node.value:
             value = self.item.read(child, report, path)
             if value is not None:
-                found.append(Found(value, mark_of(child), mark_of(child)))
-        return tuple(found)
+                items.append(Found(value, mark_of(child), mark_of(child)))
+        return tuple(items)
 
 
 @dataclass(frozen=True)
 class ListOrWord(ListOf):
-    """A list that is not empty, or one word that stands for all. The word's value is the empty tuple."""
+    """A non-empty list, or one keyword that means "all". The keyword is read as the empty tuple."""
 
     word: str = ""
 
@@ -185,7 +192,7 @@ class ListOrWord(ListOf):
 
 @dataclass(frozen=True)
 class Key:
-    """One key of a section. `what`: what it is, for a reader; `without`: what holds where it is left out."""
+    """One key of a section. `what` is its description, and `without` describes its default."""
 
     shape: "Shape"
     required: bool = False
@@ -193,7 +200,7 @@ class Key:
     without: str = ""
 
 
-#: Usual words for a key, in any section that has that key.
+#: Common synonyms, each with the key to suggest in any section that has that key.
 _ALIKE = {
     "timeout": "within",
     "interval": "every",
@@ -208,7 +215,7 @@ _ALIKE = {
 
 @dataclass(frozen=True)
 class Section:
-    """A mapping whose keys are known. `meant`: words that other products have for them."""
+    """A mapping with fixed keys. `meant` maps the names that other products use to these keys."""
 
     keys: Mapping[str, Key]
     meant: Mapping[str, str] = field(default_factory=dict)
@@ -235,6 +242,7 @@ class Section:
         return record
 
     def remedy(self, key: str, report: Report, path: str) -> str:
+        """Return the remedy for an unknown key, with a suggestion if there is a likely one."""
         if key in self.meant:
             return f"did you mean '{self.meant[key]}'? {allowed(self.keys)}"
         if _ALIKE.get(key) in self.keys:
@@ -249,7 +257,7 @@ class Section:
 
 @dataclass(frozen=True)
 class Named:
-    """A mapping whose keys are names that the operator gives."""
+    """A mapping whose keys are names that the operator chooses."""
 
     item: "Shape"
     least: int = 0
@@ -261,7 +269,7 @@ class Named:
             return None
         record = Record(mark_of(node))
         if len(pairs) < self.least:
-            report.say(record.mark, f"{path} is empty", "write at least one")
+            report.say(record.mark, f"{path} is empty", "add at least one entry")
         for key, key_mark, child in pairs:
             try:
                 self.names.parse(key)
@@ -304,13 +312,13 @@ class Typed:
         report.say(
             mark_of(kind),
             f"{path}: unknown type {kind_of(kind)}",
-            (f"did you mean '{near}'? " if near else "") + f"known are {', '.join(self.kinds)}",
+            (f"did you mean '{near}'? " if near else "") + f"known types are {', '.join(self.kinds)}",
         )
 
 
 @dataclass(frozen=True)
 class Switch:
-    """A section, or a bare word, which YAML takes for yes or no: `off`, whose value is OFF, or `on`, the presets."""
+    """A section, or a YAML boolean: `off` is read as OFF, and `on` as the section with its defaults."""
 
     section: Section
 
@@ -331,7 +339,7 @@ class Switch:
 
 @dataclass(frozen=True)
 class OnOff:
-    """`on` or `off`, in any spelling that YAML has for them. The value is OFF or "on"."""
+    """`on` or `off`, in any of YAML's spellings. The result is OFF or "on"."""
 
     def read(self, node: Node, report: Report, path: str) -> Optional[str]:
         word = node.value.lower() if isinstance(node, ScalarNode) else ""
@@ -344,22 +352,22 @@ class OnOff:
 Shape = Union[Scalar, Integer, ListOf, Section, Named, Typed, Switch, OnOff]
 
 
-def mapping(node: Node, report: Report, path: str, of: str) -> Optional[list[tuple[str, Mark, Node]]]:
-    """The pairs of a mapping, each key once. None, and a problem, if the node is none."""
+def mapping(node: Node, report: Report, path: str, expected: str) -> Optional[list[tuple[str, Mark, Node]]]:
+    """Return the entries of a mapping, each key once. If the node is not a mapping, report that and return None."""
     if not isinstance(node, MappingNode):
-        report.say(mark_of(node), f"{path} is {kind_of(node)}, not a mapping {of}", "write 'key: value' below it")
+        report.say(mark_of(node), f"{path} is {kind_of(node)}, not a mapping {expected}", "write 'key: value' below it")
         return None
     first: dict[str, Mark] = {}
     pairs: list[tuple[str, Mark, Node]] = []
     for key, value in node.value:
         mark = mark_of(key)
         if isinstance(key, ScalarNode) and ":" in key.value and is_plain(key, TEXT) and is_plain(value, NULL):
-            # YAML takes {type:zone} for a key without a value: read on as it was meant.
+            # YAML reads {type:zone} as a key without a value. Report it, and continue with the intended key and value.
             name, _, rest = key.value.partition(":")
             report.say(mark, f"{path}: no space after the colon in {quoted(key.value)}", f"write {name}: {rest}")
             key, value = (ScalarNode(TEXT, text, key.start_mark, key.end_mark) for text in (name, rest))
         if not isinstance(key, ScalarNode) or is_plain(key, BOOL, NULL):
-            report.say(mark, f"{path} has a key that is {kind_of(key)}", "put the key in quotes, if it is a word")
+            report.say(mark, f"{path} has a key that is {kind_of(key)}", "put the key in quotes, if it is meant as text")
         elif key.value in first:
             report.say(
                 mark, f"{path} has {quoted(key.value)} twice, first on line {first[key.value].line}", "keep one of them"
@@ -379,7 +387,7 @@ def allowed(keys: Mapping[str, Key]) -> str:
 
 
 def nearest(word: str, known: Union[Sequence[str], Mapping[str, Any]]) -> str:
-    """The known word that `word` was most likely meant to be, or an empty string."""
+    """Return the known word that is most similar to `word`, or an empty string if none is close."""
     import difflib
 
     close = difflib.get_close_matches(word[:60].lower().replace("-", "_"), [k.replace("-", "_") for k in known], 1, 0.6)

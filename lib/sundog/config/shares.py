@@ -1,4 +1,7 @@
-"""Shares inside one another. NFS refuses a folder above or below any active share of its file system (libshare.c)."""
+"""Warns of nested shares.
+
+NFS refuses to share a directory above or below an active share of the same file system (libshare.c).
+"""
 
 from typing import Callable, Iterable, Iterator, NamedTuple
 
@@ -21,9 +24,10 @@ class SharedPath(NamedTuple):
 
 
 def check_nesting(top: Record, boundaries: set[str], needs: Callable[[str, Record], set[str]], report: Report) -> None:
-    """Only warns: the two folders may be on different file systems, which the configuration need not show.
+    """Warn of shares that lie inside one another.
 
-    `boundaries`: the mount points that it does show. `needs`: all that a resource of a group needs.
+    This is not an error, because the directories may be on different file systems that the configuration does not show.
+    `boundaries` are the mount points that it does show. `needs` returns all dependencies of a resource in a group.
     """
     groups = top.record("groups")
     for pair in nested(list(shared_paths(groups))):
@@ -40,13 +44,13 @@ def check_nesting(top: Record, boundaries: set[str], needs: Callable[[str, Recor
             report.say(
                 inner.mark,
                 f"{what}NFS refuses the one that starts second{where}",
-                f"share only {outer.path}, or make {inner.path} a file system of its own",
+                f"share only {outer.path}, or make {inner.path} a separate file system",
                 WARNING,
             )
             continue
-        nfs, smb = sorted(pair, key=lambda one: one.protocol)
+        nfs, smb = sorted(pair, key=lambda share: share.protocol)
         if nfs.group != smb.group:
-            remedy = f"make {inner.path} a file system of its own"
+            remedy = f"make {inner.path} a separate file system"
         elif nfs.resource not in needs(smb.resource, groups.record(smb.group).record("resources")):
             remedy = f"add {nfs.resource} to the needs of {smb.resource}"
         else:
@@ -60,7 +64,7 @@ def check_nesting(top: Record, boundaries: set[str], needs: Callable[[str, Recor
 
 
 def nested(shares: list[SharedPath]) -> Iterator[tuple[SharedPath, SharedPath]]:
-    """Yield each share with each one inside it."""
+    """Yield each pair of a share and a share inside it."""
     by_path: dict[str, list[SharedPath]] = {}
     for share in shares:
         by_path.setdefault(share.path, []).append(share)
@@ -78,8 +82,8 @@ def shared_paths(groups: Record) -> Iterable[SharedPath]:
                 yield SharedPath(group, resource, protocol, path, params["path"].mark)
 
 
-def is_inside(path: str, folder: str) -> bool:
-    return path.startswith(f"{folder}/")
+def is_inside(path: str, directory: str) -> bool:
+    return path.startswith(f"{directory}/")
 
 
 def nodes(groups: Record, group: str) -> set[str]:

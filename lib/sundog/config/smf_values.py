@@ -1,4 +1,4 @@
-"""A resource's parameters as they are written into its SMF instance, and the limit on their length."""
+"""Encodes a resource's parameters as SMF property values, and checks their length."""
 
 from typing import Any, Optional
 
@@ -11,7 +11,7 @@ MAX_VALUE_BYTES = 1022
 
 
 def written(value: Any) -> str:
-    """A parameter as it stands in its property; a file of the configuration by its path on the host."""
+    """Return a parameter as an SMF property value. A referenced file is given by its path on the host."""
     return encoded(text_of(placed(value)))
 
 
@@ -22,17 +22,17 @@ def placed(value: Any) -> Any:
 
 
 def too_long(key: str, value: Any) -> Optional[tuple[str, str]]:
-    """The problem and its remedy if svccfg cannot read this parameter. `key` names it in the message."""
+    """Return the problem and its remedy if the parameter is too long for svccfg. `key` names it in the message."""
     text = written(value)
     size = len(text.encode(errors="replace")) + text.count('"') + text.count("\\")
     if size <= MAX_VALUE_BYTES:
         return None
-    how = (
+    remedy = (
         "split the list over several resources"
         if isinstance(value, tuple)
         else "shorten it; a long command belongs in a script"
     )
     return (
         f"{key} is too long for SMF: {size} bytes as written, and svccfg accepts {MAX_VALUE_BYTES}",
-        f"{how} (each of {EXPANDED_BY_SHELL} counts 3 bytes, a double quote or backslash 2)",
+        f"{remedy} (each of {EXPANDED_BY_SHELL} counts 3 bytes, a double quote or backslash 2)",
     )

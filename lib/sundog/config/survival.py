@@ -1,6 +1,6 @@
-"""What a cluster's votes survive, what they do not, and what the safety of its data rests on: for an operator to read.
+"""Describes for the operator which failures a cluster's quorum tolerates, and on which assumptions its safety rests.
 
-The rules behind it: docs/reference/quorum.md and docs/safety.md.
+The underlying rules are in docs/reference/quorum.md and docs/safety.md.
 """
 
 from typing import Any, NamedTuple
@@ -10,18 +10,18 @@ from sundog.config.sections import arbiter
 
 STOPS = "every group stops"
 ASSUMED = (
-    "the clocks of two hosts run alike, to within 5 %",
-    "a host's clock runs on while the host is paused, or a fence device makes sure that it is off",
-    "uadmin(2) resets a host whose lease has ended",
-    "a vote holder keeps what it has acknowledged",
+    "the clocks of any two hosts run at the same rate, to within 5 %",
+    "a host's clock keeps running while the host is paused, or a fence device makes sure that it is off",
+    "uadmin(2) resets a host whose lease has expired",
+    "a voter does not lose what it has acknowledged",
     "only hosts of the cluster have its key",
-    "pools and addresses of groups are taken by Sundog only",
+    "only Sundog imports the pools and configures the addresses of groups",
 )
-OF_A_FENCE = "a fence device that says off means it, and a disk that shows no key of a node refuses its writes"
-OF_A_DISK = "a read of a shared partition sees what was written last: no cache without a battery"
-OF_PING = "of two nodes that do not hear each other no more than one reaches the targets"
+OF_A_FENCE = "a host is off when its fence device reports off, and a disk without a node's key refuses that node's writes"
+OF_A_DISK = "a read of a shared partition returns the latest write: no cache without a battery"
+OF_PING = "when two nodes cannot reach each other, at most one of them reaches the targets"
 
-Said = tuple[str, tuple[str, ...], tuple[str, ...]]  # votes, protects, leaves
+Said = tuple[str, tuple[str, ...], tuple[str, ...]]  # the fields `votes`, `protects` and `leaves` of `Survival`
 
 
 class Voter(NamedTuple):
@@ -33,7 +33,10 @@ class Voter(NamedTuple):
 
 
 class Survival(NamedTuple):
-    """`votes`: who votes, as a sentence; the others are what is survived, what is not, and what is assumed."""
+    """The failures that a cluster tolerates (`protects`) and does not tolerate (`leaves`), and the assumptions.
+
+    `votes` is a sentence that lists the voters.
+    """
 
     voters: tuple[Voter, ...]
     votes: str
@@ -50,21 +53,21 @@ class Survival(NamedTuple):
         return len(self.voters) - self.majority
 
     def lines(self) -> tuple[str, ...]:
-        owners = "possible as said, otherwise excluded" if OF_PING in self.assumes else "excluded"
+        owners = "possible as described above, otherwise excluded" if OF_PING in self.assumes else "excluded"
         return (
             f"votes: {self.votes}",
             f"protects from: {'; '.join(self.protects)}",
             f"does not protect from: {'; '.join(self.leaves)}",
-            f"two owners: {owners} while what docs/safety.md assumes is true (--explain lists it)",
+            f"split brain: {owners} while the assumptions in docs/safety.md hold (--explain lists them)",
         )
 
     def assumptions(self) -> tuple[str, ...]:
-        return tuple(f"assumed: {one}" for one in self.assumes)
+        return tuple(f"assumed: {assumption}" for assumption in self.assumes)
 
     def plain(self) -> dict[str, Any]:
-        """As data."""
+        """Return the description as a dictionary for JSON output."""
         return {
-            "voters": [one._asdict() for one in self.voters],
+            "voters": [voter._asdict() for voter in self.voters],
             "majority": self.majority,
             "may_fail": self.may_fail,
             "protects_from": list(self.protects),
@@ -82,60 +85,62 @@ def voters(cluster: Cluster) -> tuple[Voter, ...]:
 
 
 def survival(cluster: Cluster) -> Survival:
-    found = voters(cluster)
+    """Describe the fault tolerance of a cluster's quorum configuration."""
+    all_voters = voters(cluster)
     assumed = (*ASSUMED, OF_A_FENCE) if cluster.fence else ASSUMED
-    ensemble = next((one for one in cluster.holders.values() if isinstance(one, ZooKeeperHolder)), None)
+    ensemble = next((device for device in cluster.holders.values() if isinstance(device, ZooKeeperHolder)), None)
     if ensemble is not None:
-        return Survival(found, *_of_an_ensemble(len(ensemble.servers)), assumed)
+        return Survival(all_voters, *_of_an_ensemble(len(ensemble.servers)), assumed)
     if cluster.arbiter is not None:
-        return Survival(found, *_of_ping(found, cluster.arbiter), (*assumed, OF_PING))
+        return Survival(all_voters, *_of_ping(all_voters, cluster.arbiter), (*assumed, OF_PING))
     disks = any(isinstance(holder, DiskHolder) for holder in cluster.holders.values())
-    return Survival(found, *_of_majorities(cluster, found), (*assumed, OF_A_DISK) if disks else assumed)
+    return Survival(all_voters, *_of_majorities(cluster, all_voters), (*assumed, OF_A_DISK) if disks else assumed)
 
 
 def fragile(cluster: Cluster) -> list[str]:
     """Return a warning if the cluster has several nodes, and its votes tolerate no failure."""
-    found = voters(cluster)
-    if len(cluster.nodes) < 2 or len(found) > 2 or any(one.kind == "zookeeper" for one in found):
+    all_voters = voters(cluster)
+    if len(cluster.nodes) < 2 or len(all_voters) > 2 or any(voter.kind == "zookeeper" for voter in all_voters):
         return []
     return [
-        f"{len(found)} vote{'s' * (len(found) > 1)}: if {listed(list(map(str, found)), 'or')} fails, the cluster "
+        f"{len(all_voters)} vote{'s' * (len(all_voters) > 1)}: if {listed(list(map(str, all_voters)), 'or')} fails, the cluster "
         f"has no quorum and {STOPS}; add a vote with 'sundog quorum add', or another node"
     ]
 
 
-def _of_majorities(cluster: Cluster, found: tuple[Voter, ...]) -> Said:
-    count = len(found)
-    who = list(map(str, found))
+def _of_majorities(cluster: Cluster, all_voters: tuple[Voter, ...]) -> Said:
+    count = len(all_voters)
+    names = list(map(str, all_voters))
     majority = count // 2 + 1
-    without = [node.name for node in cluster.nodes.values() if not node.votes]
+    voteless = [node.name for node in cluster.nodes.values() if not node.votes]
     protects = [f"the loss of {_any(count - majority)} of them"] if count > majority else []
-    if without:
-        protects.append(f"the loss of {listed(without)}, which {'has' if len(without) == 1 else 'have'} no vote")
-    votes = f"{listed(who)}; {majority} of {count} are a majority"
+    if voteless:
+        protects.append(f"the loss of {listed(voteless)}, which {'has' if len(voteless) == 1 else 'have'} no vote")
+    votes = f"{listed(names)}; {majority} of {count} are a majority"
     if count == 1:
-        votes = f"{who[0]}; it is the majority by itself"
-        leaves = f"the loss of {who[0]}, the only vote"
+        votes = f"{names[0]}; it is the majority by itself"
+        leaves = f"the loss of {names[0]}, the only vote"
     elif count == majority:
-        leaves = f"the loss of {listed(who, 'or')}"
+        leaves = f"the loss of {listed(names, 'or')}"
     else:
         leaves = f"the loss of {count - majority + 1} of them at once"
-        outside = [str(one) for one in found if one.kind != "node"]
+        outside = [str(voter) for voter in all_voters if voter.kind != "node"]
         if outside and count - majority == 1:
             leaves += f", such as a node and the path of the other to {listed(outside, 'or')}"
-        leaves += ", or a cut into halves" * (count % 2 == 0)
-    return votes, tuple(protects) or ("no failure of a vote",), (f"{leaves}: {STOPS}", *_alone_with_disks(found))
+        leaves += ", or a split into equal halves" * (count % 2 == 0)
+    return votes, tuple(protects) or ("no failure of a vote",), (f"{leaves}: {STOPS}", *_alone_with_disks(all_voters))
 
 
-def _alone_with_disks(found: tuple[Voter, ...]) -> tuple[str, ...]:
-    """With too many disks a leader that only they hear goes on, against all other nodes."""
-    disks = [str(one) for one in found if one.kind == "disk"]
-    nodes = sum(one.kind == "node" for one in found)
-    if nodes < 3 or 1 + len(disks) <= len(found) // 2:
+def _alone_with_disks(all_voters: tuple[Voter, ...]) -> tuple[str, ...]:
+    """Describe the risk of too many quorum disks: an isolated leader keeps quorum through them, against all other
+    nodes.
+    """
+    disks = [str(voter) for voter in all_voters if voter.kind == "disk"]
+    nodes = sum(voter.kind == "node" for voter in all_voters)
+    if nodes < 3 or 1 + len(disks) <= len(all_voters) // 2:
         return ()
     return (
-        f"a network that fails for the leading node alone: with {listed(disks)} it is a majority, and takes the "
-        "other nodes' groups away from them; fewer disks avoid that",
+        f"a network failure that isolates the leader: with {listed(disks)} it keeps quorum, and takes over the other nodes' groups; fewer disks avoid that",
     )
 
 
@@ -153,20 +158,20 @@ def _of_an_ensemble(servers: int) -> Said:
     return f"ZooKeeper alone, {votes}; no node votes", tuple(protects), (f"the loss of {lost}: {STOPS}",)
 
 
-def _of_ping(found: tuple[Voter, ...], ping: PingArbiter) -> Said:
-    nodes = [one.name for one in found if one.kind == "node"]
+def _of_ping(all_voters: tuple[Voter, ...], ping: PingArbiter) -> Said:
+    nodes = [voter.name for voter in all_voters if voter.kind == "node"]
     targets = f"{len(ping.targets)} target{'s' if len(ping.targets) > 1 else ''}"
     return (
         f"{', '.join(nodes)} and the ping arbiter, for which {ping.threshold} of {targets} must answer; "
-        f"{len(found) // 2 + 1} of {len(found)} are a majority",
+        f"{len(all_voters) // 2 + 1} of {len(all_voters)} are a majority",
         (
-            "the death of either node, or its isolation (it resets itself), while the other reaches the targets",
-            "silent targets, while the nodes hear each other",
+            "the failure of either node, or its isolation (it resets itself), while the other reaches the targets",
+            "unreachable targets, while the nodes reach each other",
         ),
         (
-            "both nodes reaching the targets but not each other: both carry on, and a group may have two owners",
+            "both nodes reaching the targets but not each other: both continue, and a group may run on both",
             f"the loss of a node while the other does not reach the targets: {STOPS}",
-            "the loss of what one node has decided alone, when it dies before the other has heard of it",
+            "the loss of changes that one node made alone, if it fails before the other has received them",
         ),
     )
 

@@ -1,7 +1,8 @@
-"""The difference between two texts, in a time that grows about linearly with their length.
+"""Compares two texts in roughly linear time.
 
-difflib needs quadratic time for the repetitive lines of a large configuration. So a large text is first cut at lines
-that occur exactly once in both versions, such as the names of groups, and difflib compares only the pieces between.
+difflib needs quadratic time for the repetitive lines of a large configuration. A large text is therefore first split at
+lines that occur exactly once in both versions, such as the names of groups, and difflib compares only the pieces in
+between.
 """
 
 from bisect import bisect_left
@@ -9,7 +10,7 @@ from collections import Counter
 from difflib import Match, SequenceMatcher
 from typing import Iterator, Optional, Sequence
 
-#: The product of the line counts that difflib is given: of two whole texts, and of one piece.
+#: The largest product of two line counts that is passed to difflib: for whole texts, and for one piece.
 _SMALL_TEXTS = 1_000_000
 _SMALL_PIECES = 250_000
 
@@ -58,7 +59,7 @@ def _range(begin: int, end: int) -> str:
 
 
 def _equal_lines(old: Sequence[str], new: Sequence[str]) -> Iterator[Pair]:
-    """Yield the indexes of the lines that stay, in order."""
+    """Yield the index pairs of the unchanged lines, in order."""
     left = right = 0
     for end in (*_anchors(old, new), (len(old), len(new))):
         yield from ((left + one, right + other) for one, other in _in_piece(old[left : end[0]], new[right : end[1]]))
@@ -69,7 +70,7 @@ def _equal_lines(old: Sequence[str], new: Sequence[str]) -> Iterator[Pair]:
 
 
 def _in_piece(old: Sequence[str], new: Sequence[str]) -> Iterator[Pair]:
-    """A large piece that differs counts as replaced, except for its equal beginning and end."""
+    """Yield the index pairs of a piece's unchanged lines. In a large piece, only the common prefix and suffix count."""
     shorter = min(len(old), len(new))
     head = next((count for count in range(shorter) if old[count] != new[count]), shorter)
     tail = next((count for count in range(shorter - head) if old[-1 - count] != new[-1 - count]), shorter - head)
@@ -88,8 +89,8 @@ def _anchors(old: Sequence[str], new: Sequence[str]) -> list[Pair]:
     in_new = Counter(new)
     places = {line: index for index, line in enumerate(new) if in_old[line] == 1 == in_new[line]}
     pairs = [(index, places[line]) for index, line in enumerate(old) if line in places]
-    ends: list[int] = []  # for each length of a run, the smallest index in `new` at which one ends
-    lasts: list[int] = []  # and the pair with which it ends
+    ends: list[int] = []  # for each run length, the smallest index in `new` at which such a run ends
+    lasts: list[int] = []  # for each run length, the index of the pair that ends that run
     previous: list[Optional[int]] = []
     for number, (_, place) in enumerate(pairs):
         length = bisect_left(ends, place)

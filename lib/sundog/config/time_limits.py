@@ -1,6 +1,7 @@
-"""How long starts and stops may take by the `timeout` and `stop_timeout` that the configuration gives its resources.
+"""Computes how long starts and stops may take, from the `timeout` and `stop_timeout` of the resources.
 
-Every wait for a start or a stop adds these times to its own default, so that it does not end before the resource's.
+Code that waits for a start or a stop adds these times to its own default, so that it does not time out before the
+resource does.
 """
 
 from typing import Callable, Iterable
@@ -16,22 +17,22 @@ def start_s(resource: Resource) -> float:
 
 
 def stop_s(resource: Resource) -> float:
-    own = getattr(resource.params, "stop_timeout", None)
-    return resource.settles_s if own is None else float(own.seconds)
+    stop_timeout = getattr(resource.params, "stop_timeout", None)
+    return resource.settles_s if stop_timeout is None else float(stop_timeout.seconds)
 
 
 def restart_s(group: Group) -> float:
-    """For a stop and a start of the group."""
+    """Return the time allowed for a stop and a start of the group."""
     return _longest_chain(group, stop_s) + _longest_chain(group, start_s)
 
 
 def in_turn_s(cluster: Cluster, names: Iterable[str]) -> float:
-    """For a stop and a start of these groups, each of which waits for those that it runs `after`."""
+    """Return the time allowed for a stop and a start of these groups, which wait for each other as `after` requires."""
     return _longest_order([cluster.groups[name] for name in names if name in cluster.groups], restart_s)
 
 
 def shutdown_s(cluster: Cluster) -> float:
-    """How long a node that leaves may take to stop its groups: `protection.shutdown`, or its default."""
+    """Return the time that a node may take to stop its groups at shutdown: `protection.shutdown`, or its default."""
     if cluster.protection.is_shutdown_given:
         return cluster.protection.shutdown_s
     stops_s = _longest_order(cluster.groups.values(), lambda group: _longest_chain(group, stop_s))
@@ -40,19 +41,19 @@ def shutdown_s(cluster: Cluster) -> float:
 
 def _longest_order(groups: Iterable[Group], seconds: Callable[[Group], float]) -> float:
     total: dict[str, float] = {}
-    for group in sorted(groups, key=lambda one: one.rules.depth):
+    for group in sorted(groups, key=lambda item: item.rules.depth):
         total[group.name] = seconds(group) + max((total.get(name, 0.0) for name in group.rules.after), default=0.0)
     return max(total.values(), default=0.0)
 
 
 def _longest_chain(group: Group, seconds: Callable[[Resource], float]) -> float:
-    """Resources that need one another take their turns; the others run side by side."""
+    """Return the time of the longest dependency chain. Resources that do not depend on each other run in parallel."""
     if not any(map(seconds, group.resources)):
         return 0.0
     from graphlib import TopologicalSorter
 
-    by_name = {one.name: one for one in group.resources}
+    by_name = {resource.name: resource for resource in group.resources}
     total: dict[str, float] = {}
-    for name in TopologicalSorter({one.name: one.needs for one in group.resources}).static_order():
+    for name in TopologicalSorter({resource.name: resource.needs for resource in group.resources}).static_order():
         total[name] = seconds(by_name[name]) + max((total[need] for need in by_name[name].needs), default=0.0)
     return max(total.values())

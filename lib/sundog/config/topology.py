@@ -1,4 +1,7 @@
-"""Do nodes, links, networks and votes make a cluster? Checks over what the reader found; each says all it finds."""
+"""Validates that the nodes, links, networks and votes form a working cluster.
+
+Each check reports all problems that it finds.
+"""
 
 import ipaddress
 from itertools import combinations
@@ -20,7 +23,7 @@ class NamedNet(NamedTuple):
 
 
 class Topology:
-    """The networks of a file, and which node has which address in which of them."""
+    """The networks of a configuration, and the addresses that each node has in them."""
 
     def __init__(self, top: Record) -> None:
         self.top = top
@@ -31,7 +34,7 @@ class Topology:
                 self.nets.append(NamedNet(name, ipaddress.ip_network(network), mark, True))
         for name, found in top.record("networks").items():
             self.nets.append(NamedNet(name, ipaddress.ip_network(found.value), found.mark, False))
-        #: A network that could not be read may be the one that an address is looked for in.
+        #: False if a network was invalid. An address that matches no network may then belong to the invalid one.
         self.whole = all(
             "network" in link for _, link in top.record("links").records() if link.value("type") == "lan"
         ) and len(top.record("networks")) == len(top.record("networks").names)
@@ -55,7 +58,7 @@ class Topology:
         networks = self.top.record("networks")
         for name, mark in networks.names.items():
             if name in links.names:
-                report.say(mark, f"networks.{name} has the name of a link", "leave it out: a link is a network already")
+                report.say(mark, f"networks.{name} has the same name as a link", "remove it: a link already defines a network")
         for one, other in combinations(self.nets, 2):
             if one.net.overlaps(other.net):
                 report.say(
@@ -65,7 +68,9 @@ class Topology:
                 )
 
     def check_addresses(self, report: Report) -> None:
-        """Every address once, each in a network, one of a node in each network."""
+        """Check that every address is unique and in a network, and that a node has at most one address in
+        each network.
+        """
         owners: dict[str, tuple[str, Mark]] = {}
         for node, spec in self.top.record("nodes").records():
             for address, mark, _ in spec.value("addresses", ()):
@@ -73,7 +78,7 @@ class Topology:
                     other, where = owners[address.identity]
                     report.say(
                         mark,
-                        f"address {address} of node {node} is node {other}'s already, line {where.line}",
+                        f"address {address} of node {node} is already used by node {other} on line {where.line}",
                         "give every node its own addresses",
                     )
                 owners[address.identity] = (node, mark)
@@ -86,25 +91,25 @@ class Topology:
                 report.say(
                     mark,
                     f"address {address} of node {node} is in no link's network ({self.described()})",
-                    "correct it, or name its network under links or networks",
+                    "correct it, or add its network under links or networks",
                 )
             return
-        seats = self.seats.setdefault((node, net.name), [])
-        if seats:
+        addresses = self.seats.setdefault((node, net.name), [])
+        if addresses:
             report.say(
                 mark,
-                f"node {node} has two addresses in network {net.name}, {seats[0]} and {address}",
-                "keep the one that it should be reached by",
+                f"node {node} has two addresses in network {net.name}, {addresses[0]} and {address}",
+                "keep only the address at which the node should be reached",
             )
-        seats.append(address)
+        addresses.append(address)
 
     def check_meetings(self, report: Report) -> None:
-        """Can every two nodes hear each other, and over more than one link?"""
+        """Check that every two nodes share a link, and that there is more than one link."""
         links = [net.name for net in self.nets if net.has_link]
         nodes = {name: spec for name, spec in self.top.record("nodes").records() if "addresses" in spec}
-        heard = {node: {link for link in links if (node, link) in self.seats} for node in nodes}
+        node_links = {node: {link for link in links if (node, link) in self.seats} for node in nodes}
         for one, other in combinations(nodes, 2):
-            if links and self.whole and not heard[one] & heard[other]:
+            if links and self.whole and not node_links[one] & node_links[other]:
                 report.say(
                     nodes[other]["addresses"].mark,
                     f"nodes {one} and {other} have no link in common",
@@ -115,36 +120,36 @@ class Topology:
 
 
 def check_votes(top: Record, report: Report) -> None:
-    """A majority needs voters, best an odd number."""
+    """Check that there are enough votes, and warn of an even number."""
     check_holders(top, report)
     nodes = top.record("nodes")
     votes = votes_of(top) + arbiter.is_asked(top.record("quorum"))
     if not nodes or len(nodes) < len(nodes.names) or by_ensemble(top):
         return
     if votes == 0:
-        report.say(top["nodes"].key, "nobody has a vote", "let a node vote, or add a holder of type disk or witness")
+        report.say(top["nodes"].key, "the cluster has no votes", "give a node a vote, or add a quorum disk or witness")
     elif votes == 1 and len(nodes) > 1:
-        who = [name for name, spec in nodes.records() if spec.value("votes", 1)]
-        who += top.record("quorum").record("holders").names
+        voter_names = [name for name, spec in nodes.records() if spec.value("votes", 1)]
+        voter_names += top.record("quorum").record("holders").names
         report.say(
             top["nodes"].key,
-            f"{who[0]} has the only vote: when it fails, every group stops on every node",
-            "let three nodes vote, or two and a holder of type disk or witness under quorum.holders",
+            f"{voter_names[0]} has the only vote: when it fails, every group stops on every node",
+            "use three voting nodes, or two and a quorum disk or witness under quorum.holders",
             WARNING,
         )
     elif votes == 2:
         report.say(
             top["nodes"].key,
-            "2 votes: when either fails, the other is no majority and resets itself",
+            "2 votes: when either fails, the other has no quorum and resets itself",
             "add a second node"
             if len(nodes) == 1
-            else "add a holder of type disk or witness under quorum.holders, or a third node",
+            else "add a quorum disk or witness under quorum.holders, or a third node",
             WARNING,
         )
     elif votes % 2 == 0:
         report.say(
             top["nodes"].key,
-            f"{votes} votes: no more may fail than of {votes - 1}, and two halves tie",
-            "add a holder of type disk or witness under quorum.holders, or set 'votes: 0' on one node",
+            f"{votes} votes tolerate no more failures than {votes - 1}, and an even split has no quorum",
+            "add a quorum disk or witness under quorum.holders, or set 'votes: 0' on one node",
             WARNING,
         )

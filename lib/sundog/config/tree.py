@@ -1,6 +1,7 @@
-"""From text to a tree of YAML nodes that know their places. Nothing is constructed; only ConfigError comes out.
+"""Parses YAML text into a tree of nodes with source positions. It constructs no Python objects, and raises only
+ConfigError.
 
-What a configuration has no use for is refused here: aliases, tags, several documents, deep nesting.
+YAML features that a configuration does not need are rejected: aliases, tags, multiple documents and deep nesting.
 """
 
 import re
@@ -17,11 +18,11 @@ BEGIN = "begin with 'cluster: NAME'; see docs/reference/configuration.md"
 
 
 class Refusal(yaml.MarkedYAMLError):
-    """YAML that is well formed, but that a configuration may not use."""
+    """Well-formed YAML that a configuration may not use."""
 
 
 class Composer(yaml.SafeLoader):
-    """PyYAML's composer, which refuses what a hand-written file never needs."""
+    """PyYAML's composer, restricted to the features that a hand-written file needs."""
 
     def __init__(self, text: str) -> None:
         super().__init__(text)
@@ -30,11 +31,11 @@ class Composer(yaml.SafeLoader):
     def compose_node(self, parent: Optional[Node], index: Any) -> Node:
         event = self.peek_event()  # type: ignore[no-untyped-call]
         if isinstance(event, yaml.AliasEvent) or getattr(event, "anchor", None):
-            raise Refusal(None, None, "anchors and aliases are not read; write the value out", event.start_mark)
+            raise Refusal(None, None, "anchors and aliases are not supported; write the value out", event.start_mark)
         if getattr(event, "tag", None):
-            raise Refusal(None, None, "tags are not read; leave it out", event.start_mark)
+            raise Refusal(None, None, "tags are not supported; remove the tag", event.start_mark)
         if self.depth >= MAX_DEPTH:
-            raise Refusal(None, None, f"it is nested more than {MAX_DEPTH} deep", event.start_mark)
+            raise Refusal(None, None, f"the file is nested more than {MAX_DEPTH} levels deep", event.start_mark)
         self.depth += 1
         node = super().compose_node(parent, index)
         self.depth -= 1
@@ -42,7 +43,10 @@ class Composer(yaml.SafeLoader):
 
 
 def compose(text: str, name: str, begin: str = BEGIN) -> Node:
-    """The root node of `text`. Raises ConfigError, with `name` as the file's name; `begin` is for who left it empty."""
+    """Parse `text` and return its root node. Raises ConfigError.
+
+    `name` is the file name to use in messages, and `begin` is the remedy for an empty file.
+    """
 
     def fail(mark: Mark, what: str, remedy: str = "") -> ConfigError:
         return ConfigError((Problem(ERROR, name, mark, what, remedy),))
@@ -53,14 +57,14 @@ def compose(text: str, name: str, begin: str = BEGIN) -> Node:
         root = Composer(text).get_single_node()
     except yaml.reader.ReaderError as error:
         raise fail(
-            place(text, error.position), f"character {ascii(text[error.position])[1:-1]} cannot be in YAML", "remove it"
+            place(text, error.position), f"character {ascii(text[error.position])[1:-1]} is not allowed in YAML", "remove it"
         ) from error
     except yaml.MarkedYAMLError as error:
         found = None if isinstance(error, Refusal) else pasted(text)
         mark, what, remedy = found or (mark_of(error), *explained(error))
         raise fail(mark, what, remedy) from error
     except (ValueError, OverflowError) as error:
-        # The scanner hands \U escapes and version numbers to chr() and int() as they come.
+        # The scanner passes \U escapes and version numbers to chr() and int() without checking them.
         raise fail(Mark(1, 1), f"the file is not YAML ({error})", "look for a '\\U' or '%YAML' in it") from error
     if root is None:
         raise fail(Mark(1, 1), "the file is empty", begin)
@@ -77,37 +81,37 @@ def mark_of(error: yaml.MarkedYAMLError) -> Mark:
     return Mark(mark.line + 1, mark.column + 1) if mark else Mark(1, 1)
 
 
-#: What gets into a text from a web page, a word processor or git, and is no YAML.
+#: Text that is not YAML and typically comes from a web page, a word processor or git.
 PASTED = (
     (
         re.compile(r"^(?:<{7}|={7}|>{7})(?= |$)", re.MULTILINE),
-        "git has left both sides of a conflict here",
-        "keep one of them, and remove the lines of <, = and >",
+        "unresolved git merge conflict",
+        "keep one side, and remove the lines of <, = and >",
     ),
     (
         re.compile("^[^#\n]*?([\u00a0\u2000-\u200d\u202f\u2060\u3000])", re.MULTILINE),
-        "a character that looks like a space, or like nothing, and is none",
-        "type the line anew: it was copied",
+        "an invisible character, or one that only looks like a space",
+        "retype the line, which was probably pasted",
     ),
 )
 
 
 def pasted(text: str) -> Optional[tuple[Mark, str, str]]:
-    """What the parser may have stumbled over, though it names another place."""
+    """Return the position, problem and remedy of a paste artifact. The parser often reports such an error elsewhere."""
     for pattern, what, remedy in PASTED:
-        found = pattern.search(text)
-        if found:
-            return place(text, found.start(found.lastindex or 0)), what, remedy
+        match = pattern.search(text)
+        if match:
+            return place(text, match.start(match.lastindex or 0)), what, remedy
     return None
 
 
-#: PyYAML's own words -> ours, with what to do.
+#: A fragment of PyYAML's error message -> a plainer message and its remedy.
 PLAINLY: dict[str, tuple[str, str]] = {
-    "'\\t' that cannot start any token": ("a tab where YAML wants spaces", "indent with spaces only"),
-    "expected <block end>": ("the indentation does not fit what is above", "indent the keys of one section alike"),
+    "'\\t' that cannot start any token": ("a tab where YAML requires spaces", "indent with spaces only"),
+    "expected <block end>": ("the indentation does not match the lines above", "indent all keys of a section equally"),
     "expected '<document start>'": (
-        "the indentation does not fit what is above",
-        "begin every key of the top at the first column",
+        "the indentation does not match the lines above",
+        "start every top-level key in the first column",
     ),
     "could not find expected ':'": ("a key without ':'", "write 'key: value', with a space after the colon"),
     "mapping values are not allowed": (
@@ -122,14 +126,14 @@ PLAINLY: dict[str, tuple[str, str]] = {
 
 
 def explained(error: yaml.MarkedYAMLError) -> tuple[str, str]:
-    """What is wrong, what to do, in words of this trade, as far as the parser's own are known."""
-    said = error.problem or "unknown"
+    """Return the problem and the remedy for a parser error, in plainer words if the error is a known one."""
+    message = error.problem or "unknown"
     if isinstance(error, Refusal):
-        what, _, remedy = said.partition("; ")
+        what, _, remedy = message.partition("; ")
         return what, remedy
-    for theirs, ours in PLAINLY.items():
-        if theirs in said:
-            return ours
-    return f"this is not YAML: {said}" + (
+    for fragment, explanation in PLAINLY.items():
+        if fragment in message:
+            return explanation
+    return f"this is not YAML: {message}" + (
         f" {error.context}" if error.context else ""
     ), "see docs/reference/configuration.md"

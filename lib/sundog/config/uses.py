@@ -1,4 +1,6 @@
-"""What a word of a resource lies on: by itself, by the file of a zone that it names, or as a command line."""
+"""Finds the storage and datalinks that a parameter value uses: directly, through a zone's file, or in a
+command line.
+"""
 
 import posixpath
 import re
@@ -12,15 +14,15 @@ Beneath = tuple[tuple[str, str], ...]
 
 
 class Use(NamedTuple):
-    """`shown` lies on the first of `beneath` (as Field.beneath) that a resource holds."""
+    """One use. `shown` resides on the first entry of `beneath` (see `Field.beneath`) that a resource owns."""
 
     shown: str
     beneath: Beneath
-    sure: bool = True  # else it is only named, and perhaps made or looked for
+    sure: bool = True  # False if the path is only mentioned, so the command may create it or only test for it
 
 
 def uses(word: Field, texts: Mapping[str, str]) -> Iterator[Use]:
-    """`texts`: of the files that the configuration names."""
+    """Yield the uses of one value. `texts` has the contents of the referenced files."""
     yield Use(word, word.beneath)
     if isinstance(word, ZoneDescription):
         text = texts.get(word, "")
@@ -28,10 +30,10 @@ def uses(word: Field, texts: Mapping[str, str]) -> Iterator[Use]:
         yield from (Use(f"{name} in {word}", under_dataset(name)) for name in word.datasets(text))
         yield from (Use(f"{link} in {word}", (("vnic", link),)) for link in word.links(text))
     if isinstance(word, Command):
-        program, *rest = (part for one in shlex.split(word) for part in re.split("[;&|<>=]", one))
+        program, *rest = (part for argument in shlex.split(word) for part in re.split("[;&|<>=]", argument))
         yield Use(program, under_path(program))
         # An argument may be secret.
-        yield from (Use(f"an argument of {program}", under_path(one), False) for one in rest if one.startswith("/"))
+        yield from (Use(f"an argument of {program}", under_path(argument), False) for argument in rest if argument.startswith("/"))
 
 
 def under_path(path: str) -> Beneath:
@@ -39,4 +41,4 @@ def under_path(path: str) -> Beneath:
 
 
 def under_dataset(name: str) -> Beneath:
-    return tuple(one for one in under_path(name) if one[0] != "mountpoint")
+    return tuple(candidate for candidate in under_path(name) if candidate[0] != "mountpoint")

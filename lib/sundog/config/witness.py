@@ -1,9 +1,11 @@
-"""The file of a witness: witness.yaml -> Settings, with every mistake at its place.
+"""Loads and validates witness.yaml, the configuration of a witness.
 
-listen: 10.9.0.9:3122
-directory: /var/sundog/witness
-clusters:
-  shop: {key_file: /etc/sundog/keys/shop}
+An example:
+
+    listen: 10.9.0.9:3122
+    directory: /var/sundog/witness
+    clusters:
+      shop: {key_file: /etc/sundog/keys/shop}
 """
 
 from dataclasses import dataclass, field
@@ -35,12 +37,16 @@ class Settings:
     port: int  # TCP
     directory: str
     key_files: Mapping[str, str]  # by cluster
-    places: Mapping[str, Mark] = field(default_factory=dict, compare=False)  # of these in the file
-    listen_at: Mark = field(default=Mark(1, 1), compare=False)  # place of address and port in it
+    # the position of each key file in witness.yaml
+    places: Mapping[str, Mark] = field(default_factory=dict, compare=False)
+    listen_at: Mark = field(default=Mark(1, 1), compare=False)  # the position of `listen` in witness.yaml
 
 
 def examine(text: str, name: str) -> tuple[Optional[Settings], tuple[Problem, ...]]:
-    """The settings, and everything that is wrong with `text`; None if something is. `name`: what messages call it."""
+    """Return the settings, or None if there are errors, and all problems.
+
+    `name` is the file name to use in messages.
+    """
     report = Report(name, dict)
     try:
         top = SHAPE.read(compose(text, name, BEGIN), report, TOP)
@@ -66,12 +72,12 @@ def settings(top: Record) -> Settings:
 
 
 def load(path: str) -> Settings:
-    """Raises ConfigError with all problems of the file at `path`."""
+    """Load the file at `path`. Raises ConfigError with all problems."""
     try:
         text = text_of(Path(path))
     except BadValue as error:
         raise ConfigError((Problem(ERROR, path, Mark(1, 1), error.what, error.remedy),)) from None
-    found, problems = examine(text, path)
-    if found is None:
+    config, problems = examine(text, path)
+    if config is None:
         raise ConfigError(problems)
-    return found
+    return config

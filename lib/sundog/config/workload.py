@@ -1,4 +1,7 @@
-"""Can the groups run where they are meant to? Checks over what the reader found; each says all it finds."""
+"""Validates groups and their resources: nodes, dependencies, exclusive resources, addresses and referenced files.
+
+Each check reports all problems that it finds.
+"""
 
 import ipaddress
 from typing import Callable, Iterator, NamedTuple, Sequence
@@ -14,12 +17,12 @@ from sundog.config.topology import Topology
 from sundog.config.uses import uses
 from sundog.config.zone_description import ZoneDescription
 
-#: The text of a file that the configuration names; raises BadValue.
+#: Returns the contents of a file that the configuration references. Raises BadValue.
 Fetch = Callable[[str], str]
 
 
 class Place(NamedTuple):
-    """One word of one resource."""
+    """One parameter value of one resource, with its position."""
 
     group: str
     resource: str
@@ -28,7 +31,7 @@ class Place(NamedTuple):
 
 
 def words(top: Record) -> Iterator[Place]:
-    """Every word that a resource's own keys hold, lists included."""
+    """Yield the values of every resource's type-specific keys, with lists flattened."""
     for group, spec in top.record("groups").records():
         for resource, params in spec.record("resources").records():
             yield from words_of(group, resource, params)
@@ -44,7 +47,7 @@ def words_of(group: str, resource: str, params: Record) -> Iterator[Place]:
 
 
 def check(top: Record, topology: Topology, fetch: Fetch, report: Report) -> dict[str, str]:
-    """All checks of the groups. The texts of the files that they name, by name."""
+    """Run all checks of the groups. Return the contents of the referenced files, by name."""
     texts = read_files(top, fetch, report)
     for group, spec in top.record("groups").records():
         check_nodes(group, spec, top.record("nodes"), report)
@@ -71,18 +74,18 @@ def check_nodes(group: str, spec: Record, nodes: Record, report: Report) -> None
             near = nearest(name, nodes.names)
             report.say(
                 mark,
-                f"group {group} names node {quoted(name)}, which there is not",
+                f"group {group} names node {quoted(name)}, which does not exist",
                 (f"did you mean '{near}'? " if near else "") + f"nodes are {', '.join(nodes.names)}",
             )
         elif name in seen:
-            report.say(mark, f"group {group} names node {name} twice", "name it once, in order of preference")
+            report.say(mark, f"group {group} names node {name} twice", "list each node once, in order of preference")
         seen.add(name)
     if len(seen) == 1 and len(nodes.names) > 1:
-        report.say(spec["nodes"].mark, f"group {group} has one node and cannot fail over", "add another", WARNING)
+        report.say(spec["nodes"].mark, f"group {group} has one node and cannot fail over", "add another node", WARNING)
 
 
 def check_lengths(group: str, resources: Record, report: Report) -> None:
-    """Each parameter fits into one token of svccfg."""
+    """Check that each parameter fits into one token of svccfg."""
     for resource, params in resources.records():
         for key, found in params.items():
             if key not in OWN:
@@ -97,13 +100,13 @@ def check_oneshots(group: str, resources: Record, report: Report) -> None:
         if params.value("oneshot") == "true" and params.value("pidfile"):
             report.say(
                 params["pidfile"].mark,
-                f"{group}.{resource} is a one-shot, which leaves no process for a pidfile to name",
-                "leave out oneshot if it starts a server, and pidfile if it does not",
+                f"{group}.{resource} is a one-shot, so it has no process for a pidfile",
+                "remove oneshot if the command starts a server, otherwise remove pidfile",
             )
 
 
 def check_needs(group: str, resources: Record, report: Report) -> None:
-    """Every need names another resource of the group, once, and no chain of needs comes back."""
+    """Check that each dependency names another resource of the group, only once, and that there is no cycle."""
     needs: dict[str, list[Found]] = {}
     for resource, params in resources.records():
         known: list[Found] = []
@@ -115,11 +118,11 @@ def check_needs(group: str, resources: Record, report: Report) -> None:
                 near = nearest(name, resources.names)
                 report.say(
                     found.mark,
-                    f"resource {group}.{resource} needs {quoted(name)}, which group {group} has not",
-                    (f"did you mean '{near}'? " if near else "") + f"it has {', '.join(resources.names)}",
+                    f"resource {group}.{resource} needs {quoted(name)}, which is not in group {group}",
+                    (f"did you mean '{near}'? " if near else "") + f"its resources are {', '.join(resources.names)}",
                 )
             elif any(name == other.value for other in known):
-                report.say(found.mark, f"resource {group}.{resource} needs {name} twice", "name it once")
+                report.say(found.mark, f"resource {group}.{resource} needs {name} twice", "remove the duplicate")
             else:
                 known.append(found)
         needs[resource] = known
@@ -127,7 +130,10 @@ def check_needs(group: str, resources: Record, report: Report) -> None:
 
 
 def check_cycles(group: str, needs: dict[str, list[Found]], report: Report) -> None:
-    """Say every cycle once, at the need that closes it. Depth first, without recursion: chains may be long."""
+    """Report each dependency cycle once, at the entry that closes it.
+
+    The depth-first search is iterative, because chains may be long.
+    """
     done: dict[str, bool] = {}
     for start in needs:
         path: list[str] = []
@@ -141,7 +147,7 @@ def check_cycles(group: str, needs: dict[str, list[Found]], report: Report) -> N
                     path.pop()
             elif found.value in path:
                 cycle = path[path.index(found.value) :] + [found.value]
-                report.say(found.mark, f"group {group}: {' needs '.join(cycle)}", "remove one of these needs")
+                report.say(found.mark, f"group {group}: dependency cycle: {' needs '.join(cycle)}", "remove one of these needs")
             elif found.value not in done:
                 path.append(found.value)
                 stack.append((found.value, iter(needs.get(found.value, ()))))
@@ -155,7 +161,7 @@ def check_refusals(top: Record, report: Report) -> None:
 
 
 def check_exclusive(top: Record, report: Report) -> None:
-    """A pool, a zone or an address belongs to one resource of one group, and an address to no node besides."""
+    """Check that each pool, zone or address belongs to only one resource, and that no floating address is a node's."""
     owners: dict[tuple[str, str], tuple[str, Mark]] = {}
     for node, spec in top.record("nodes").records():
         for address, mark, _ in spec.value("addresses", ()):
@@ -166,18 +172,18 @@ def check_exclusive(top: Record, report: Report) -> None:
         here = f"{place.group}.{place.resource}"
         key = (place.word.exclusive, place.word.identity)
         if key in owners:
-            who, where = owners[key]
+            owner, where = owners[key]
             report.say(
                 place.mark,
-                f"{key[0]} {quoted(place.word)} of {here} is {who}'s already, line {where.line}",
-                "never two owners: give it to one of them",
+                f"{key[0]} {quoted(place.word)} of {here} is already used by {owner} on line {where.line}",
+                "it can have only one owner: remove it from one of them",
             )
         else:
             owners[key] = (here, place.mark)
 
 
 def check_partitions(top: Record, report: Report) -> None:
-    """A partition that holds votes or heartbeats holds no file system."""
+    """Check that no resource uses the partition of a quorum disk or disk link."""
     sections = {"quorum.holders": top.record("quorum").record("holders"), "links": top.record("links")}
     taken = {
         place: f"{section}.{name}"
@@ -192,24 +198,27 @@ def check_partitions(top: Record, report: Report) -> None:
                 report.say(
                     place.mark,
                     f"{place.word} of {place.group}.{place.resource} is the partition of {user}",
-                    "give each a partition of its own",
+                    "use a separate partition for each",
                 )
 
 
 def check_beneath(top: Record, texts: dict[str, str], report: Report) -> None:
-    """Resources start at once unless one needs the other: a mount may hide another, and a stop find its pool busy."""
-    held = {(one.word.exclusive, one.word.identity): one for one in words(top) if one.word.exclusive}
-    said = set()
-    for place, use in ((one, use) for one in words(top) for use in uses(one.word, texts)):
+    """Warn if a resource uses the storage or datalink of another resource without depending on it.
+
+    Independent resources start and stop in parallel, so one mount may hide another, and a stop may find its pool busy.
+    """
+    held = {(value.word.exclusive, value.word.identity): value for value in words(top) if value.word.exclusive}
+    reported = set()
+    for place, use in ((value, use) for value in words(top) for use in uses(value.word, texts)):
         here = place[:2]
         itself = (place.word.exclusive, place.word.identity)
         base = next((held[key] for key in use.beneath if key in held and key != itself and held[key][:2] != here), None)
-        if base is None or (here, base[:2]) in said:
+        if base is None or (here, base[:2]) in reported:
             continue
         resources = top.record("groups").record(place.group).record("resources")
         if not use.sure and (base.group != place.group or place.resource in below(base.resource, resources)):
             continue
-        said.add((here, base[:2]))
+        reported.add((here, base[:2]))
         what = f"{use.shown} of {place.group}.{place.resource} is on {base.group}.{base.resource}"
         if base.group != place.group:
             report.say(place.mark, f"{what}, which may stop or move without it", "put both into one group", WARNING)
@@ -223,126 +232,135 @@ def check_beneath(top: Record, texts: dict[str, str], report: Report) -> None:
 
 
 def mount_points(top: Record) -> set[str]:
-    """Where the resources mount file systems, as far as the configuration shows: ZFS does that under their names."""
-    held = list(words(top))
-    placed = {one[:2] for one in held if one.word.exclusive == "mountpoint"}
+    """Return the mount points that the configuration shows. By default, ZFS mounts a dataset under its name."""
+    values = list(words(top))
+    placed = {value[:2] for value in values if value.word.exclusive == "mountpoint"}
     return {
-        *(str(one.word) for one in held if one.word.exclusive == "mountpoint"),
-        *(f"/{one.word}" for one in held if one.word.exclusive in ("pool", "dataset") and one[:2] not in placed),
+        *(str(value.word) for value in values if value.word.exclusive == "mountpoint"),
+        *(f"/{value.word}" for value in values if value.word.exclusive in ("pool", "dataset") and value[:2] not in placed),
     }
 
 
 def check_floating(top: Record, topology: Topology, texts: dict[str, str], report: Report) -> None:
-    """Every node of a group needs an address in the network of each floating address that it may carry."""
-    alone = {zone for zone, (file, text) in zone_files(list(words(top)), texts).items() if file.own_network(text)}
-    uncarried = {one[:2] for one in words(top) if isinstance(one.word, ZoneName) and one.word in alone}
+    """Check that every node of a group has an address in the network of each of the group's floating addresses."""
+    exclusive_ip_zones = {zone for zone, (file, text) in zone_files(list(words(top)), texts).items() if file.own_network(text)}
+    set_by_zone = {value[:2] for value in words(top) if isinstance(value.word, ZoneName) and value.word in exclusive_ip_zones}
     for place in words(top):
         if not isinstance(place.word, Cidr):
             continue
         net = topology.network_of(place.word.address)
-        carried = place[:2] not in uncarried
+        is_on_host = place[:2] not in set_by_zone
         if net is None:
-            if topology.whole and carried:
+            if topology.whole and is_on_host:
                 report.say(
                     place.mark,
                     f"address {place.word} of {place.group}.{place.resource} is outside every "
                     f"network of the cluster ({topology.described()})",
-                    "correct it, or name its network under networks",
+                    "correct it, or add its network under networks",
                 )
             continue
         if place.word.prefix != net.net.prefixlen and place.word.prefix != net.net.max_prefixlen:
             report.say(
                 place.mark,
-                f"address {place.word} of {place.group}.{place.resource} has another prefix than "
+                f"address {place.word} of {place.group}.{place.resource} has a different prefix length than "
                 f"network {net.name} {net.net}",
                 f"write {place.word.address}/{net.net.prefixlen}",
                 WARNING,
             )
         nodes = top.record("groups").record(place.group).value("nodes", ())
         for node in dict.fromkeys(found.value for found in nodes):
-            if carried and node in top.record("nodes") and (node, net.name) not in topology.seats:
+            if is_on_host and node in top.record("nodes") and (node, net.name) not in topology.seats:
                 report.say(
                     place.mark,
-                    f"node {node} has no address in network {net.name}, so it cannot carry "
+                    f"node {node} has no address in network {net.name}, so it cannot host "
                     f"{place.word} of {place.group}.{place.resource}",
-                    f"give {node} an address in {net.net}, or take it out of groups.{place.group}.nodes",
+                    f"give {node} an address in {net.net}, or remove it from groups.{place.group}.nodes",
                 )
 
 
 def zone_files(places: list[Place], texts: dict[str, str]) -> dict[str, tuple[ZoneDescription, str]]:
-    """Zone -> the file that it is made from, and its text."""
-    files = {one[:2]: (one.word, texts.get(one.word, "")) for one in places if isinstance(one.word, ZoneDescription)}
-    return {str(one.word): files[one[:2]] for one in places if one.word.exclusive == "zone" and one[:2] in files}
+    """Return the configuration file of each zone, and that file's contents."""
+    files = {value[:2]: (value.word, texts.get(value.word, "")) for value in places if isinstance(value.word, ZoneDescription)}
+    return {str(value.word): files[value[:2]] for value in places if value.word.exclusive == "zone" and value[:2] in files}
 
 
 def check_zone_addresses(group: str, resources: Record, texts: dict[str, str], report: Report) -> None:
-    """An address for a zone needs it up; through any other address the zone is not reached."""
+    """Check the addresses of a group with zones.
+
+    An address for a zone must depend on that zone. No other address reaches the zone.
+    """
     held = {name: list(words_of(group, name, params)) for name, params in resources.records()}
     zones = {str(one.word): name for name, places in held.items() for one in places if one.word.exclusive == "zone"}
     files = zone_files([one for places in held.values() for one in places], texts)
-    against = {zone: file.against_address(text) for zone, (file, text) in files.items()}
-    instead = "remove it: the zone sets its address itself, and a monitor of type tcp watches that"
-    # A service, a share or a command of the host itself may be what answers.
+    address_refusals = {zone: file.against_address(text) for zone, (file, text) in files.items()}
+    removal_remedy = "remove it: the zone sets its address itself, and a monitor of type tcp can check it"
+    # A service, share or command in the global zone may be the intended user of the address.
     served = any(
         isinstance(one.word, (Fmri, Command)) or one.word.before_address for places in held.values() for one in places
     )
     for name, places in held.items():
         if not any(isinstance(one.word, Cidr) for one in places):
             continue
-        meant = next((one for one in places if isinstance(one.word, ZoneName)), None)
-        zone = str(meant.word) if meant is not None else ""
+        zone_value = next((one for one in places if isinstance(one.word, ZoneName)), None)
+        zone = str(zone_value.word) if zone_value is not None else ""
         needs = below(name, resources)
-        if meant is not None and zone not in zones:
+        if zone_value is not None and zone not in zones:
             report.say(
-                meant.mark,
-                f"{group}.{name} is for zone {quoted(zone)}, which group {group} has not",
-                f"it has {', '.join(zones)}" if zones else "add a resource of type zone",
+                zone_value.mark,
+                f"{group}.{name} is for zone {quoted(zone)}, which is not in group {group}",
+                f"its zones are {', '.join(zones)}" if zones else "add a resource of type zone",
             )
-        elif meant is not None and zones[zone] not in needs and needs <= set(held):
+        elif zone_value is not None and zones[zone] not in needs and needs <= set(held):
             report.say(
-                meant.mark,
-                f"{group}.{name} is for zone {zone} and does not need it: a zone that does not run takes no address",
+                zone_value.mark,
+                f"{group}.{name} is for zone {zone} and does not need it: an address can be added only to a running zone",
                 f"write needs: [{zones[zone]}]",
             )
-        elif meant is not None and against.get(zone):
-            report.refuse(meant.mark, f"{group}.{name} cannot start: {against[zone]}", instead)
-        elif meant is not None and zone in files:
+        elif zone_value is not None and address_refusals.get(zone):
+            report.refuse(zone_value.mark, f"{group}.{name} cannot start: {address_refusals[zone]}", removal_remedy)
+        elif zone_value is not None and zone in files:
             check_allowed(places, *files[zone], report)
-        elif meant is None and zones and not served:
+        elif zone_value is None and zones and not served:
             one = next(iter(zones))
             report.say(
                 resources.record(name).mark,
-                f"{group}.{name} answers ping, and no request reaches zone {one} by it",
-                instead if against.get(one) else f"write zone: {one}, needs: [{zones[one]}]",
+                f"{group}.{name} answers ping, but requests to it do not reach zone {one}",
+                removal_remedy if address_refusals.get(one) else f"write zone: {one}, needs: [{zones[one]}]",
                 WARNING,
             )
 
 
 def check_allowed(places: list[Place], file: ZoneDescription, text: str, report: Report) -> None:
-    """The address of a zone with a stack of its own is only waited for: its file must let the zone have it."""
-    only = file.only_addresses(text)
-    for one in places:
-        if isinstance(one.word, Cidr) and only and not is_among(one.word.address, only):
+    """Check that an exclusive-IP zone's file allows the address.
+
+    The resource only waits for the zone to configure it.
+    """
+    allowed = file.only_addresses(text)
+    for value in places:
+        if isinstance(value.word, Cidr) and allowed and not is_among(value.word.address, allowed):
             report.refuse(
-                one.mark,
-                f"{one.group}.{one.resource} cannot start: {one.word.address} is no "
-                f"allowed-address of {file}, which has {', '.join(only)}",
+                value.mark,
+                f"{value.group}.{value.resource} cannot start: {value.word.address} is not an"
+                f"allowed-address of {file}, which has {', '.join(allowed)}",
                 "write the same address in both",
             )
 
 
 def is_among(address: str, allowed: Sequence[str]) -> bool:
-    """Each is an address or a whole network. A host's name may stand for any address."""
+    """Return whether the address is one of the allowed addresses or networks. A host name may stand for any address."""
     try:
-        faces = [ipaddress.ip_interface(one) for one in allowed]
+        interfaces = [ipaddress.ip_interface(entry) for entry in allowed]
     except ValueError:
         return True
     wanted = ipaddress.ip_address(address)
-    return any(wanted == one.ip or one.ip == one.network.network_address and wanted in one.network for one in faces)
+    return any(wanted == entry.ip or entry.ip == entry.network.network_address and wanted in entry.network for entry in interfaces)
 
 
 def check_order(group: str, resources: Record, report: Report) -> None:
-    """NFS calls a file stale, and an initiator a disk gone, where the address is up and they are not."""
+    """Warn if an address can come up before a share or iSCSI target.
+
+    NFS clients would then see stale files, and iSCSI initiators a missing disk.
+    """
     held = {name: list(words_of(group, name, params)) for name, params in resources.records()}
     first = [name for name, places in held.items() if any(one.word.before_address for one in places)]
     for name, places in held.items():
@@ -350,47 +368,49 @@ def check_order(group: str, resources: Record, report: Report) -> None:
         if late and any(isinstance(one.word, Cidr) for one in places):
             report.say(
                 resources.record(name).mark,
-                f"{group}.{name} may be up before {' and '.join(late)}, and "
-                "clients would be told that there is nothing",
+                f"{group}.{name} may be up before {' and '.join(late)}, so clients that connect early would get errors",
                 f"write needs: [{', '.join(late)}]",
                 WARNING,
             )
 
 
 def below(name: str, resources: Record) -> set[str]:
-    """All that a resource needs, and what that needs."""
-    found: set[str] = set()
-    left = [name]
-    while left:
-        needs = {str(one.value) for one in resources.record(left.pop()).value("needs", ())} - found
-        found |= needs
-        left += needs
-    return found
+    """Return the direct and indirect dependencies of a resource."""
+    dependencies: set[str] = set()
+    pending = [name]
+    while pending:
+        needs = {str(need.value) for need in resources.record(pending.pop()).value("needs", ())} - dependencies
+        dependencies |= needs
+        pending += needs
+    return dependencies
 
 
 def check_pools(top: Record, report: Report) -> None:
-    """Rule 12: without a fence device, a host that was paused may write to a pool that another one has taken."""
-    sure = top.record("recovery").value("fencing", "required") == "required"
+    """Report the risk that, without fencing, a paused host writes to a pool that another host has imported
+    (rule 12).
+    """
+    is_required = top.record("recovery").value("fencing", "required") == "required"
     for place in words(top):
         if not place.word.fragile:
             continue
-        thing = place.word.exclusive
+        category = place.word.exclusive
         nodes = [str(found.value) for found in top.record("groups").record(place.group).value("nodes", ())]
-        bare = [node for node in dict.fromkeys(nodes) if not sure or node not in top.record("fence").names]
-        if not bare:
+        unfenced = [node for node in dict.fromkeys(nodes) if not is_required or node not in top.record("fence").names]
+        if not unfenced:
             continue
-        which = "nodes" if len(bare) == len(set(nodes)) else ", ".join(bare)
-        lacking = "a fence device" if sure else "a fence that is required (recovery.fencing: tried)"
+        which = "nodes" if len(unfenced) == len(set(nodes)) else ", ".join(unfenced)
+        lacking = "a fence device" if is_required else "required fencing (recovery.fencing: tried)"
         report.say(
             place.mark,
-            f"{thing} {place.word} of {place.group}.{place.resource} is on {which} without "
-            f"{lacking}: a host paused with its clock could write after another took the {thing}",
+            f"{category} {place.word} of {place.group}.{place.resource} is on {which} without "
+            f"{lacking}: a host paused with its clock could write after another took the {category}",
             "do not suspend or pause these hosts while they are in the cluster",
             RISK,
         )
 
 
 def read_files(top: Record, fetch: Fetch, report: Report) -> dict[str, str]:
+    """Read and validate the files that resources reference. Return their contents, by name."""
     texts: dict[str, str] = {}
     for place in words(top):
         if isinstance(place.word, FileName) and str(place.word) not in texts:

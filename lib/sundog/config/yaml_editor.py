@@ -51,7 +51,7 @@ def root_of(text: str) -> Node:
 
 
 def value_of(node: Node) -> Any:
-    """Every scalar as the text that was written."""
+    """Return the node as plain lists and dictionaries, with every scalar as the text that was written."""
     if isinstance(node, MappingNode):
         return {key.value: value_of(child) for key, child in node.value if isinstance(key, ScalarNode)}
     return [value_of(child) for child in node.value] if isinstance(node, SequenceNode) else node.value
@@ -102,7 +102,7 @@ def with_new_entry(text: str, path: Sequence[str], flow_text: str, comment: str 
 
 
 def renamed(text: str, path: Sequence[Step], name: str) -> str:
-    """The text in which the key at `path` is `name`. What refers to the old name is left for the check to point at."""
+    """Return the text with the key at `path` renamed. References to the old name stay, and validation reports them."""
     root = root_of(text)
     parent, depth = _deepest(root, path)
     entry = _entry(parent, path[-1])
@@ -111,13 +111,13 @@ def renamed(text: str, path: Sequence[Step], name: str) -> str:
     if name != path[-1] and _entry(parent, name):
         raise CannotEdit(f"the name {name} is taken", "choose another")
     wanted = value_of(root)
-    holder = _at(wanted, path[:-1])
-    holder[name] = holder.pop(path[-1])
+    container = _at(wanted, path[:-1])
+    container[name] = container.pop(path[-1])
     return _verified(text[: entry[0].start_mark.index] + _flow(name) + text[entry[0].end_mark.index :], wanted, path)
 
 
 def line_of(root: Node, path: Sequence[Step]) -> int:
-    """The line of the entry, or of the nearest one above it that exists; from 1."""
+    """Return the line, counted from 1, of the entry or of its nearest existing ancestor."""
     line = 0
     node = root
     for step in path:
@@ -130,7 +130,7 @@ def line_of(root: Node, path: Sequence[Step]) -> int:
 
 
 def path_at(node: Node, line: int, column: int) -> list[Step]:
-    """The path of the entry that begins last before or at this place; both from 1."""
+    """Return the path of the last entry that begins at or before this position. Lines and columns count from 1."""
 
     def entry(index: int) -> tuple[Node, Node]:
         return tuple(node.value[index]) if isinstance(node, MappingNode) else (node.value[index],) * 2
@@ -188,14 +188,14 @@ def _spliced(text: str, splices: Sequence[_Splice]) -> str:
 
 
 def _entries(node: Node) -> list[tuple[Node, Node]]:
-    """Where each entry begins, and its value: the same node in a list."""
+    """Return each entry as its first node and its value. In a list, both are the same node."""
     if isinstance(node, MappingNode):
         return list(node.value)
     return [(item, item) for item in node.value] if isinstance(node, SequenceNode) else []
 
 
 def _entry(node: Node, step: Step) -> Optional[tuple[Node, Node]]:
-    """Of a key that is written twice the last one, as in `value_of`."""
+    """Return the entry for one step, or None. For a duplicate key this is the last entry, as in `value_of`."""
     if isinstance(node, MappingNode):
         return next((entry for entry in reversed(node.value) if entry[0].value == step), None)
     entries = _entries(node)
@@ -203,7 +203,7 @@ def _entry(node: Node, step: Step) -> Optional[tuple[Node, Node]]:
 
 
 def _deepest(root: Node, path: Sequence[Step]) -> tuple[CollectionNode, int]:
-    """The last filled mapping or list on the path, and the index of the step into it."""
+    """Return the deepest non-empty mapping or list on the path, and the index of the step into it."""
 
     def takes(node: Node, step: Step) -> bool:
         return isinstance(node, SequenceNode if isinstance(step, int) else MappingNode) and bool(node.value)
@@ -297,7 +297,10 @@ def _block(mapping: Any, column: int) -> str:
 
 
 def _end(text: str, node: Node) -> int:
-    """After the last character of a value; the mark of a block lies behind the comments that follow it."""
+    """Return the index after a value's last character.
+
+    PyYAML's end mark of a block lies after its trailing comments.
+    """
     if isinstance(node, CollectionNode) and not node.flow_style:
         return _end(text, _entries(node)[-1][1])
     end = int(node.end_mark.index)
@@ -328,5 +331,5 @@ def _verified(text: str, wanted: Any, path: Sequence[Step]) -> str:
 
 def _refusal(path: Sequence[Step]) -> CannotEdit:
     return CannotEdit(
-        f"{'.'.join(map(str, path))} is written in a way that the form cannot change", "change it in the text"
+        f"{'.'.join(map(str, path))} is written in a way that cannot be edited automatically", "edit the YAML text by hand"
     )

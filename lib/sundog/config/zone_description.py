@@ -1,4 +1,4 @@
-"""The kind of word that names the file which a zone is made from, and what the checks ask of such a file."""
+"""The value type for a zone's configuration file, and the queries that validation makes about such a file."""
 
 from typing import Sequence
 
@@ -6,34 +6,37 @@ from sundog.config.fields import FileName
 
 
 class ZoneDescription(FileName):
-    """A file that makes a zone. The resource type knows its language, and answers in a subclass."""
+    """A file from which a zone is created.
+
+    The resource type knows the format, and implements the queries in a subclass.
+    """
 
     @classmethod
     def own_network(cls, text: str) -> bool:
-        """Has the zone an IP stack of its own?"""
+        """Return whether the zone has an exclusive IP stack."""
         return False
 
     @classmethod
     def against_address(cls, text: str) -> str:
-        """Why no resource can be the address of the zone."""
+        """Return the reason why no resource can provide the zone's address, or an empty string."""
         return ""
 
     @classmethod
     def only_addresses(cls, text: str) -> Sequence[str]:
-        """The zone can have no other ones; empty where it may have any."""
+        """Return the only addresses that the zone may use. The result is empty if it may use any."""
         return ()
 
     @classmethod
     def paths(cls, text: str) -> Sequence[str]:
-        """Those of the host that the zone is at, or is given."""
+        """Return the host's paths that the zone uses: its zone path, and the paths that it is given."""
         return ()
 
     @classmethod
     def datasets(cls, text: str) -> Sequence[str]:
-        """The file systems and volumes of ZFS that it is given."""
+        """Return the ZFS file systems and volumes that the zone is given."""
         return ()
 
     @classmethod
     def links(cls, text: str) -> Sequence[str]:
-        """Those of the host that its network is made on."""
+        """Return the host's datalinks on which the zone's network is built."""
         return ()

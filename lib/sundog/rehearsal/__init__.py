@@ -1,1 +1,1 @@
-"""`sundog rehearse`: the decisions of core/, with a real configuration, on simulated hosts and in simulated time."""
+"""`sundog rehearse`: runs the real core with a real configuration on simulated hosts, in simulated time."""

@@ -1,4 +1,4 @@
-"""The faults that a configuration allows for, and the order in which they are tried."""
+"""The faults that can occur in a configuration, and the order in which a rehearsal injects them."""
 
 from itertools import cycle
 from random import Random
@@ -14,7 +14,9 @@ RESOURCE = "resource"
 
 
 class Fault(NamedTuple):
-    """`part`: a link, network, vote holder or ping target; the group, where a resource fails."""
+    """One fault to inject. `part` names a link, network, quorum device or ping target; for a resource
+    fault, the group.
+    """
 
     text: str
     kind: str
@@ -23,15 +25,15 @@ class Fault(NamedTuple):
 
 
 def singles(cluster: Cluster) -> list[Fault]:
-    """The gravest first, as the time may not suffice for all."""
+    """Return every single fault, the most severe first, because there may not be time for all of them."""
     shared = {
         **{name: f"network {name}" for name in networks_of(cluster)},
         **{name: f"link {name}" for name in (*cluster.links, *cluster.beating)},
         **{name: f"{holder.kind} {name}" for name, holder in cluster.holders.items()},
     }
-    # An ensemble of three or more servers outlasts the loss of one.
+    # An ensemble of three or more servers tolerates the loss of one.
     redundant = [
-        name for name, one in cluster.holders.items() if isinstance(one, ZooKeeperHolder) and len(one.servers) >= 3
+        name for name, device in cluster.holders.items() if isinstance(device, ZooKeeperHolder) and len(device.servers) >= 3
     ]
     return [
         *(Fault(f"{node} crashes", HOST, node) for node in cluster.nodes),
@@ -60,7 +62,7 @@ def singles(cluster: Cluster) -> list[Fault]:
 
 
 def schedule(faults: Sequence[Fault], random: Random) -> Iterator[tuple[Fault, ...]]:
-    """Each fault alone; after that each again and again, alone and followed by a second one."""
+    """Yield each fault alone. Then cycle through them forever, each alone and followed by a random second fault."""
     yield from ((fault,) for fault in faults)
     for fault in cycle(faults):
         yield (fault,)

@@ -1,4 +1,4 @@
-"""A simulated host around the real core: it carries out the core's effects, and knows when its groups served."""
+"""A simulated host that runs the real core, carries out its effects, and reports when its groups serve clients."""
 
 from typing import Any, Callable, Mapping, Optional
 
@@ -17,7 +17,10 @@ _DISK_S = 0.01
 
 
 class Host:
-    """A host that is reset stays off. `serves(group, node, yes)` hears when clients gain or lose a group here."""
+    """One simulated host. After a reset it stays off.
+
+    `serves(group, node, yes)` is called when a group on this host becomes available or unavailable to clients.
+    """
 
     def __init__(
         self, site: Site, name: str, hosts: Mapping[str, "Host"], serves: Callable[[str, str, bool], None]
@@ -29,7 +32,7 @@ class Host:
         self.node: Optional[Node] = None
         self.online: set[str] = set()
         self.starting: dict[str, float] = {}  # group -> when it will be online
-        self._orders: dict[str, object] = {}  # the last one for each active group
+        self._orders: dict[str, object] = {}  # the latest operation for each active group
         self._power = True
         self._incarnation = 0
         self._stored = effects.Stored(life=name)
@@ -71,7 +74,7 @@ class Host:
             self._down(group)
 
     def look_at_network(self) -> None:
-        """As the monitor does when a link changes."""
+        """Report the groups that have lost their network, as the monitor daemon does when a datalink changes."""
         lost = {name: self.site.cut_off(self.name, group) for name, group in self.site.cluster.groups.items()}
         self.happen(events.Preflight({name: "no network" for name, resource in lost.items() if resource}))
         for name in sorted(self.online):
@@ -80,7 +83,7 @@ class Host:
                 self.happen(events.ResourceIll(name, lost[name], failed_check("no network", MOVE)))
 
     def break_resource(self, group: str) -> None:
-        """The next look finds it, and a restart cures it."""
+        """Fail a random resource of the group. The next health check detects the failure, and a restart fixes it."""
         resource = self.site.random.choice(self.site.cluster.groups[group].resources)
         self._serves(group, self.name, False)
         if resource.watch.on:
@@ -97,7 +100,7 @@ class Host:
         if node is None:
             return
         for effect in node.step(now, event):
-            if type(effect) in self._carry:  # the others are for the journal and for operators
+            if type(effect) in self._carry:  # the other effects only inform the journal and operators
                 self._carry[type(effect)](effect)
         at = max(node.wake_at(now), now + _SHORTEST_TICK_S)
         if at < self._tick_at:
@@ -110,7 +113,7 @@ class Host:
             self.happen(events.Tick())
 
     def _later(self, delay_s: float, call: Callable[..., None], *arguments: Any) -> None:
-        """Unless this run of the coordinator ends before."""
+        """Schedule a call, which is dropped if this run of the coordinator ends first."""
         node = self.node
         self.site.later(delay_s, lambda: call(*arguments) if self.node is node else None)
 
@@ -120,7 +123,7 @@ class Host:
         for link in self.site.between(self.name, to):
             heard = events.Heard(link, self.name, self.name, self._incarnation, body)
             self.site.later(_FRAME_S, self._hosts[to].happen, heard)
-            body = None  # a copy on another link only shows that the link works
+            body = None  # on further links, the frame only shows that the link works
 
     def _store(self, store: effects.Store) -> None:
         self._stored = store.stored
@@ -142,13 +145,13 @@ class Host:
         self._later(site.cluster.timing.beat_s, self._ping)
         if sum(site.reaches(self.name, target) for target in arbiter.targets) >= arbiter.threshold:
             answering = {
-                name: thing
+                name: held
                 for other in self._hosts.values()
                 if other is not self
                 for name in other.online
-                for thing in site.cluster.groups[name].holds
-                if thing.startswith("address ")
-                and all(site.reaches(node, thing.split()[1]) for node in (self.name, other.name))
+                for held in site.cluster.groups[name].holds
+                if held.startswith("address ")
+                and all(site.reaches(node, held.split()[1]) for node in (self.name, other.name))
             }
             self.happen(events.Arbitrated(site.now, answering))
 
@@ -202,17 +205,17 @@ class Host:
         return self.site.draw(self.site.times[group].stops or self.site.times[group].starts)
 
     def _method(self, group: str, took_s: float, then: Callable[..., None], *arguments: Any) -> None:
-        """A later order for the group overtakes this one."""
+        """Schedule the completion of a group's operation. A later operation on the same group cancels it."""
         order = self._orders[group] = object()
         self.site.changes(0.0 if group in self.starting else took_s)
         self.site.later(took_s, lambda: then(*arguments) if self._power and self._orders.get(group) is order else None)
 
-    def _up(self, group: str, *told: events.Event) -> None:
+    def _up(self, group: str, *reports: events.Event) -> None:
         del self.starting[group]
         self.site.changes()
         self.online.add(group)
         self._serves(group, self.name, True)
-        for event in told:
+        for event in reports:
             self.happen(event)
         if self.site.cut_off(self.name, self.site.cluster.groups[group]):
             self.look_at_network()

@@ -1,4 +1,4 @@
-"""Runs the trials of a rehearsal and sums them up."""
+"""Runs the simulations of a rehearsal, and summarises their results."""
 
 import time
 from random import Random
@@ -17,6 +17,7 @@ Texts = tuple[str, ...]
 
 
 class Tally:
+    """The accumulated results of a rehearsal's simulation runs."""
     def __init__(self) -> None:
         self.faults = self.trials = 0
         self._outages: dict[str, list[tuple[float, Texts]]] = {}
@@ -40,7 +41,7 @@ class Tally:
             "faults": self.faults,
             "trials": self.trials,
             "assumed_s": ASSUMED_S,
-            "groups": [self._group(name, one) for name, one in times.items()],
+            "groups": [self._group(name, group_times) for name, group_times in times.items()],
             "single_points": _causes(self._lost, 1),
             "pairs": _causes(self._lost, 2),
             "two_owners": _causes(self._doubled, 1) + _causes(self._doubled, 2),
@@ -61,14 +62,17 @@ class Tally:
         }
 
 
-def _causes(found: Mapping[Texts, set[str]], size: int) -> list[Plain]:
-    """Of a pair only what neither fault does alone."""
-    own = {
-        texts: groups.difference(*(found.get((text,), ()) for text in texts if size > 1))
-        for texts, groups in found.items()
+def _causes(affected: Mapping[Texts, set[str]], size: int) -> list[Plain]:
+    """Return the combinations of `size` faults with the groups that they affect.
+
+    For a pair, only the groups that neither fault affects alone are listed.
+    """
+    caused = {
+        texts: groups.difference(*(affected.get((text,), ()) for text in texts if size > 1))
+        for texts, groups in affected.items()
         if len(texts) == size
     }
-    return [{"fault": " + ".join(texts), "groups": sorted(groups)} for texts, groups in sorted(own.items()) if groups]
+    return [{"fault": " + ".join(texts), "groups": sorted(groups)} for texts, groups in sorted(caused.items()) if groups]
 
 
 def rehearse(
@@ -79,21 +83,24 @@ def rehearse(
     seed: int = 1,
     progress: Callable[[int], object] = int,
 ) -> Plain:
-    """Until so many faults are tried, or the time is over. `untried` counts the single faults that were left out."""
+    """Simulate until `faults` faults have been injected or `within_s` has passed, and return the report.
+
+    The report's `untried` counts the single faults that were not reached.
+    """
     random = Random(seed)
     tally = Tally()
-    each = singles(cluster)
+    all_faults = singles(cluster)
     until = time.monotonic() + within_s
-    for drawn in schedule(each, random):
+    for drawn in schedule(all_faults, random):
         trial = Trial(cluster, times, random)
         tally.add(drawn, trial.play(drawn), trial.doubled)
         progress(tally.faults)
         if tally.faults >= faults or time.monotonic() >= until:
             break
-    return {**tally.plain(times), "seed": seed, "untried": max(len(each) - tally.trials, 0)}
+    return {**tally.plain(times), "seed": seed, "untried": max(len(all_faults) - tally.trials, 0)}
 
 
 def of_texts(source: str, files: Mapping[str, str], times: Plain, faults: int, within_s: float) -> Plain:
-    """For the coordinator's child process, which gets JSON."""
+    """Run a rehearsal from JSON arguments, in the coordinator's child process."""
     cluster = parse(source, name="cluster.yaml", types=parameters(), files=files)
     return rehearse(cluster, {name: Times(*samples) for name, samples in times.items()}, faults, within_s)

@@ -1,6 +1,7 @@
-"""What the hosts of a rehearsal share: time, links, vote holders and fence devices, and which of them have failed.
+"""The environment that simulated hosts share: the clock, links, quorum devices and fence devices, and their failures.
 
-A failed part is (node, part), or (ALL, part) where it has failed for every node. Instants are simulated seconds.
+A failed part is recorded as (node, part), or as (ALL, part) if it has failed for every node. Times are simulated
+seconds.
 """
 
 import heapq
@@ -19,7 +20,7 @@ from sundog.kinds import FENCES
 
 ALL = ""
 POWER = "/power"
-#: For a start, a stop or a fencing that the chronicle does not have.
+#: The assumed duration of a start, stop or fencing that the cluster history has no measurement for.
 ASSUMED_S = 5.0
 #: These fence devices are part of their host and lose power with it.
 BUILT_IN = ("ipmi", "redfish")
@@ -30,10 +31,10 @@ class Site:
         self.cluster = cluster
         self.times = times
         self.random = random
-        self.now = self.changed_at = 0.0  # the latter may lie ahead: something is known to come
+        self.now = self.changed_at = 0.0  # `changed_at` can be in the future, if a change is already scheduled
         self.timed = False  # methods take no time while the cluster is set up
         self.failed: set[tuple[str, str]] = set()
-        self.blocks: dict[str, dict[str, Block]] = {}  # by holder and writer
+        self.blocks: dict[str, dict[str, Block]] = {}  # by quorum device and writing node
         self.links = {node: links_of(cluster, node) for node in cluster.nodes}
         self.networks = networks_of(cluster)
         self._due: list[tuple[float, int, Callable[..., None], tuple[Any, ...]]] = []
@@ -53,7 +54,9 @@ class Site:
         self.changed_at = max(self.changed_at, self.now + in_s)
 
     def draw(self, samples: Sequence[float]) -> float:
-        return 0.001 if not self.timed else self.random.choice(samples) if samples else ASSUMED_S
+        if not self.timed:
+            return 0.001
+        return self.random.choice(samples) if samples else ASSUMED_S
 
     def works(self, node: str, part: str) -> bool:
         return (ALL, part) not in self.failed and (node, part) not in self.failed
@@ -66,7 +69,10 @@ class Site:
         ]
 
     def reaches(self, node: str, address: str) -> bool:
-        """An address outside all known networks is taken to be routed over any of them."""
+        """Return whether the node reaches the address.
+
+        An address outside all known networks is routed over any of them.
+        """
         inside = [name for name, network in self.networks.items() if _inside(address, network)]
         return self.works(node, address) and any(self.works(node, name) for name in inside or self.networks)
 
@@ -75,40 +81,40 @@ class Site:
         servers = [holder.address] if isinstance(holder, WitnessHolder) else []
         if isinstance(holder, ZooKeeperHolder):
             servers = [server.rpartition(":")[0].strip("[]") for server in holder.servers]
-        return self.works(node, name) and (not servers or any(self.reaches(node, one) for one in servers))
+        return self.works(node, name) and (not servers or any(self.reaches(node, server_address) for server_address in servers))
 
     def cut_off(self, node: str, group: Group) -> str:
-        """The resource of the group whose address no client reaches on this node; empty: there is none."""
+        """Return the group's resource whose address clients cannot reach on this node, or an empty string."""
         lost = [network for name, network in self.networks.items() if not self.works(node, name)]
         return next(
             (
-                one.name
+                resource.name
                 for network in lost
-                for one in group.resources
-                for word in one.words
-                if isinstance(word, Cidr) and _inside(word.address, network)
+                for resource in group.resources
+                for value in resource.words
+                if isinstance(value, Cidr) and _inside(value.address, network)
             ),
             "",
         )
 
     def fencing(self, asker: str, node: str) -> tuple[float, Optional[FenceLevel]]:
-        """How long the node's devices take, and the one that succeeds. No operator confirms anything."""
+        """Return how long fencing takes, and the level that succeeds, if any. Manual fencing is never confirmed."""
         levels = [level for level in self.cluster.fence.get(node, ()) if not FENCES.trait(level.type, "BY_HAND")]
         took_s = 0.0
         for level in levels:
-            dark = level.type in BUILT_IN and not self.works(node, POWER)
+            is_unpowered = level.type in BUILT_IN and not self.works(node, POWER)
             address = str(getattr(level.params, "address", ""))
             lost = any(_inside(address, net) and not self.works(asker, name) for name, net in self.networks.items())
-            if not dark and not lost:
+            if not is_unpowered and not lost:
                 # A measured fencing includes its delay.
-                measured = [max(one - level.delay_s, 0.0) for times in self.times.values() for one in times.fencings]
+                measured = [max(seconds - level.delay_s, 0.0) for times in self.times.values() for seconds in times.fencings]
                 return took_s + level.delay_s + min(self.draw(measured), level.timeout_s), level
             took_s += level.delay_s + level.timeout_s
         return took_s, None
 
 
 def links_of(cluster: Cluster, node: str) -> list[str]:
-    """Those that carry frames."""
+    """Return the node's links that carry frames."""
     return [
         *paths.seats(cluster, node),
         *(name for name, link in cluster.links.items() if isinstance(link, SerialLink) and node in link.devices),

@@ -1,4 +1,6 @@
-"""One trial: a healthy cluster, a fault or two that are not repaired, and how long each group is away."""
+"""One simulation run: starts a healthy cluster, injects one or two permanent faults, and measures each group's
+downtime.
+"""
 
 from random import Random
 from typing import Mapping, Optional, Sequence
@@ -11,16 +13,17 @@ from sundog.rehearsal.faults import COORDINATOR, HOST, RESOURCE, Fault
 from sundog.rehearsal.host import Host
 from sundog.rehearsal.site import Site
 
-#: In timeouts. Every lease that a fault ends has ended after the first; no decision takes as long as the second.
+#: Multiples of `timing.timeout`. After the first, every lease that a fault ends has expired. No decision takes as long
+#: as the second.
 _CALM = 2.0
 _HOPELESS = 10.0
-#: SMF has a dead coordinator back within this span, in seconds.
+#: The range of seconds within which SMF restarts a dead coordinator.
 _RESTART_S = (0.2, 0.8)
 _LONGEST_S = 7200.0
 
 
 class Trial:
-    """`doubled`: the groups that served on two hosts at once."""
+    """One simulation run. `doubled` collects the groups that were online on two hosts at once."""
 
     def __init__(self, cluster: Cluster, times: Mapping[str, Times], random: Random) -> None:
         self._site = Site(cluster, times, random)
@@ -33,7 +36,9 @@ class Trial:
         self.doubled: set[str] = set()
 
     def play(self, faults: Sequence[Fault]) -> dict[str, Optional[float]]:
-        """Seconds away, for each group that ran before the faults; None: it has not come back."""
+        """Inject the faults. Return the downtime in seconds of each group that ran before, or None if it
+        stayed down.
+        """
         site = self._site
         self._set_up()
         ran = [name for name in self._serving if name not in self._lost_at]
@@ -44,14 +49,15 @@ class Trial:
         while site.now < _LONGEST_S and not self._is_decided():
             site.run(self._timeout_s / 2)
         back_at = self._starting()
-        return {
-            name: self._away_s[name]
-            if name not in self._lost_at
-            else None
-            if name not in back_at
-            else self._away_s[name] + back_at[name] - self._lost_at[name]
-            for name in ran
-        }
+        downtime_s: dict[str, Optional[float]] = {}
+        for name in ran:
+            if name not in self._lost_at:
+                downtime_s[name] = self._away_s[name]
+            elif name in back_at:
+                downtime_s[name] = self._away_s[name] + back_at[name] - self._lost_at[name]
+            else:
+                downtime_s[name] = None
+        return downtime_s
 
     def _set_up(self) -> None:
         site = self._site
@@ -83,7 +89,7 @@ class Trial:
                 host.look_at_network()
 
     def _is_decided(self) -> bool:
-        """A start that nothing else waits for is not played to its end, which is known."""
+        """Return whether the outcome is known. A start that nothing waits for is not simulated to its end."""
         starting = self._starting()
         if self._lost_at.keys() <= starting.keys():
             return self._is_quiet(_CALM)

@@ -1,1 +1,3 @@
-"""`sundog trial`: a pool, a zone and an address of its own go through all steps, by the code that the cluster uses."""
+"""`sundog trial`, the host self-test: runs a temporary pool, zone and address through the cluster's own
+resource code.
+"""

@@ -1,6 +1,6 @@
-"""The trial's address: a free one that the operator names, or one on a network that the trial makes within the host.
+"""The self-test's IP address: a free address that the operator gives, or one on a private network inside the host.
 
-That network is an etherstub with two VNICs: one has the address, the other stands for the rest of the world.
+The private network is an etherstub with two VNICs. One has the address, and the other acts as a client.
 """
 
 import glob
@@ -21,19 +21,19 @@ from sundog.trial.made import NAME, Made, TrialFailed
 
 DLADM = "/usr/sbin/dladm"
 STUB, OWN, WORLD = LINKS = "sdtrial0", "sdtrial1", "sdtrial2"
-#: Networks that are for examples and so nobody's (RFC 5737).
+#: Networks that are reserved for documentation, and therefore unused (RFC 5737).
 NETWORKS = ("192.0.2", "198.51.100", "203.0.113")
-FREE = "name a free address of a network that this host is in: --address ADDRESS/PREFIX"
+FREE = "give a free address in one of this host's networks: --address ADDRESS/PREFIX"
 LOOK_S = 30.0
 HEARD_S = 5.0
 
 
 def free_network(present: Sequence[ipadm.AddressObject]) -> str:
-    """One that this host has no address in. Raises TrialFailed."""
+    """Return a documentation network in which this host has no address. Raises TrialFailed."""
     for network in NETWORKS:
-        if not any(one.address.startswith(f"{network}.") for one in present):
+        if not any(existing.address.startswith(f"{network}.") for existing in present):
             return network
-    raise TrialFailed("this host has an address in each of the networks that are for examples", FREE)
+    raise TrialFailed("this host has an address in every documentation network (RFC 5737)", FREE)
 
 
 class Address:
@@ -50,7 +50,7 @@ class Address:
         return resource.Params(self.cidr)
 
     def make_network(self) -> None:
-        """Within this host, with an address on it that is to come and go. Raises CommandFailed, TrialFailed."""
+        """Create the private network, and choose the test address on it. Raises CommandFailed, TrialFailed."""
         network = free_network(ipadm.addresses(self.host.run))
         self.made.note("network")
         self.dladm("create-etherstub", "-t", STUB)
@@ -68,39 +68,39 @@ class Address:
                 raise TrialFailed(f"address object {name} is not ok after {LOOK_S:g} s", f"ipadm show-addr {name}")
             time.sleep(0.1)
 
-    def dladm(self, *words: str) -> None:
-        done = self.host.run([DLADM, *words], timeout_s=LOOK_S)
-        if not done.ok:
-            raise CommandFailed(done)
+    def dladm(self, *args: str) -> None:
+        result = self.host.run([DLADM, *args], timeout_s=LOOK_S)
+        if not result.ok:
+            raise CommandFailed(result)
 
     def make(self, cidr: str) -> None:
-        """Take it for the trial. Raises TrialFailed."""
+        """Reserve the address for the self-test. Raises TrialFailed."""
         self.refuse_taken(cidr)
         self.made.note("address", cidr)
 
     def refuse_taken(self, cidr: str) -> None:
-        """Can this host have it, and has nobody else? Raises TrialFailed."""
-        holders = self.answers(cidr)
-        if holders:
-            raise TrialFailed(f"{cidr} is not free: {' and '.join(holders)} answers for it", FREE)
+        """Raise TrialFailed unless this host can configure the address and no other machine uses it."""
+        responders = self.answers(cidr)
+        if responders:
+            raise TrialFailed(f"{cidr} is not free: {' and '.join(responders)} answers for it", FREE)
 
     def answers(self, cidr: str) -> list[str]:
-        """The MAC addresses of other machines that answer for it. Raises TrialFailed."""
+        """Return the MAC addresses of the other machines that answer for the address. Raises TrialFailed."""
         address = cidr.partition("/")[0]
         present = ipadm.addresses(self.host.run)
         if "network" in self.made.things:
-            source = next(one.address for one in present if one.name == f"{OWN}/host").rpartition(".")[0] + ".3"
+            source = next(existing.address for existing in present if existing.name == f"{OWN}/host").rpartition(".")[0] + ".3"
             return self.ask(WORLD, address, source)
-        if any(same(one.address, address) for one in present):
+        if any(same(existing.address, address) for existing in present):
             raise TrialFailed(f"this host has {address} itself", FREE)
         try:
             interface = resource.interface_for(resource.Params(Cidr(cidr)), present)
-        except ConfigProblem as wrong:
-            raise TrialFailed(wrong.what, FREE) from None
+        except ConfigProblem as error:
+            raise TrialFailed(error.what, FREE) from None
         source = next(
-            one.address
-            for one in present
-            if one.interface == interface and one.state == "ok" and numeric(one.address)[0] == numeric(address)[0]
+            existing.address
+            for existing in present
+            if existing.interface == interface and existing.state == "ok" and numeric(existing.address)[0] == numeric(address)[0]
         )
         return self.ask(interface, address, source)
 
@@ -109,27 +109,27 @@ class Address:
             return neighbours.answering(self.host.run, interface, address, source=source)
         except OSError as error:
             raise TrialFailed(
-                f"who answers for {address} cannot be asked on {interface}: {error}", "the host needs libdlpi.so.1"
+                f"cannot probe for {address} on {interface}: {error}", "the host needs libdlpi.so.1"
             ) from None
 
     def start(self) -> None:
         resource.start(self.host, self.params, Permit(1, False, "a trial"))
 
     def heard(self) -> str:
-        """On the trial's own network: the one machine that answers for it. Raises TrialFailed."""
+        """Wait until exactly one machine answers for the address, and return its MAC address. Raises TrialFailed."""
         until = time.monotonic() + HEARD_S
         while True:
-            found = self.answers(self.cidr)
-            if len(found) == 1:
-                return found[0]
+            responders = self.answers(self.cidr)
+            if len(responders) == 1:
+                return responders[0]
             if time.monotonic() > until:
                 raise TrialFailed(
-                    f"{len(found)} machines answer for {self.cidr}, which is up",
+                    f"{len(responders)} machines answer for {self.cidr}, which is up",
                     f"ipadm show-addr; snoop -d {WORLD} arp",
                 )
 
     def place(self) -> None:
-        """Have it in the trial's zone."""
+        """Configure the address in the test zone."""
         resource.start(self.host, self.params._replace(zone=InZone(NAME)), Permit(1, False, "a trial"))
 
     def stop(self) -> None:
@@ -139,7 +139,7 @@ class Address:
         return resource.probe(self.host, self.params).condition.value
 
     def remove(self) -> None:
-        """Raises SundogError."""
+        """Remove the address and the private network. Raises SundogError."""
         if self.cidr:
             self.stop()
             name = self.cidr.address.replace(":", ".")
@@ -163,7 +163,7 @@ class Address:
         self.made.gone("network")
 
     def links(self) -> list[str]:
-        done = self.host.run([DLADM, "show-link", "-p", "-o", "link"], timeout_s=LOOK_S)
-        if not done.ok:
-            raise CommandFailed(done)
-        return done.out.split()
+        result = self.host.run([DLADM, "show-link", "-p", "-o", "link"], timeout_s=LOOK_S)
+        if not result.ok:
+            raise CommandFailed(result)
+        return result.out.split()

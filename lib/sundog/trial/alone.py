@@ -1,15 +1,15 @@
-"""The steps of a trial on one host: everything goes, and comes back to it."""
+"""The steps of a self-test on one host, which stops each resource and takes it over again itself."""
 
 from functools import partial
 from typing import NamedTuple
 
 from sundog.trial.course import Host, Step, step
 
-ZONE = "zone pool"  # a zone rests on its pool
+ZONE = "zone pool"  # a zone depends on its pool
 
 
 class Wanted(NamedTuple):
-    """What the operator wants tried. `address`: "" for one on a network within the host."""
+    """The operator's choices for a self-test. If `address` is empty, a private network inside the host is used."""
 
     brand: str  # "" for no zone
     install: str
@@ -28,7 +28,7 @@ def alone(here: Host, wanted: Wanted) -> list[Step]:
             if wanted.brand
             else []
         ),
-        step("pool", "tell who uses the pool, and leave it to them", do("hold")),
+        step("pool", "detect a process that blocks the pool's export", do("hold")),
         step(
             "pool",
             "remount the pool's file systems, and export it",
@@ -52,7 +52,7 @@ def alone(here: Host, wanted: Wanted) -> list[Step]:
         ),
         step(
             "pool",
-            "take over the pool as a crash would leave it, with what was written last",
+            "take over the pool after a simulated crash, with its latest data",
             do("write", thing="pool", text="crash"),
             do("crash", thing="pool"),
             do("stop", thing="pool"),
@@ -79,7 +79,7 @@ def alone(here: Host, wanted: Wanted) -> list[Step]:
 
 
 def under_coordinator(host: Host, wanted: Wanted, where: str = "") -> list[Step]:
-    """Run the stopped resources as a group under the host's coordinator, and leave them stopped."""
+    """Return the steps that run the stopped resources as a group under the host's coordinator, and stop them again."""
     if host.name not in wanted.coordinators:
         return []
     do = partial(partial, host.do)
@@ -111,11 +111,11 @@ def under_coordinator(host: Host, wanted: Wanted, where: str = "") -> list[Step]
 
 
 def beginning(here: Host, wanted: Wanted) -> list[Step]:
-    """Until the pool and the zone are up, as they would be in a cluster."""
+    """Return the steps that create the pool and the zone, and bring them online as a cluster would."""
     do = partial(partial, here.do)
     return [
         step(
-            "pool", "make a pool in a file", do("make_pool", size=wanted.size), do("write", thing="pool", text="made")
+            "pool", "create a pool in a file", do("make_pool", size=wanted.size), do("write", thing="pool", text="made")
         ),
         *(
             [
@@ -155,16 +155,16 @@ def address(here: Host, wanted: Wanted) -> list[Step]:
     place = [step("address zone", "place the address into the zone", do("place"))] if wanted.brand else []
     if wanted.address:
         return [
-            step("address", "see that nobody has the address", do("make_address", cidr=wanted.address)),
+            step("address", "check that the address is unused", do("make_address", cidr=wanted.address)),
             step("address", "bring the address up", do("start", thing="address", twice=True)),
             *place,
-            step("address", "take the address away", do("stop", thing="address", twice=True)),
+            step("address", "remove the address", do("stop", thing="address", twice=True)),
         ]
     return [
-        step("address", "make a network within this host, with a free address", do("make_network")),
+        step("address", "create a network inside this host, with a free address", do("make_network")),
         step(
-            "address", "bring the address up, and hear it answer", do("start", thing="address", twice=True), do("heard")
+            "address", "bring the address up, and check that it answers", do("start", thing="address", twice=True), do("heard")
         ),
         *place,
-        step("address", "take the address away, and hear nobody", do("stop", thing="address", twice=True), do("quiet")),
+        step("address", "remove the address, and check that it no longer answers", do("stop", thing="address", twice=True), do("quiet")),
     ]

@@ -1,7 +1,8 @@
-"""The trial's coordinator: Sundog's own services run the trial's pool, zone and address as a group of SMF instances.
+"""The coordinator part of the self-test: Sundog's own services run the test pool, zone and address as a group.
 
 The host gets a temporary configuration in single mode, which has no lease and so never resets the host. The services
-are enabled until the next boot only. Everything is done by the commands that an operator types, so the report has them.
+are enabled only until the next boot. Every step uses the commands that an operator would type, so that they appear in
+the report.
 """
 
 import contextlib
@@ -85,9 +86,9 @@ def empty_configuration() -> str:
     )
 
 
-def entries(folder: str) -> list[str]:
+def entries(directory: str) -> list[str]:
     try:
-        return [f"{folder}/{name}" for name in os.listdir(folder)]
+        return [f"{directory}/{name}" for name in os.listdir(directory)]
     except FileNotFoundError:
         return []
 
@@ -120,7 +121,7 @@ class TrialCoordinator:
         self._wait("the coordinator does not answer", self._has_leader, SERVICE_TIMEOUT_S)
 
     def add_group(self) -> str:
-        """Apply the group, with those of the zone and the address that have passed so far."""
+        """Apply the group, including the zone and the address if they have passed their steps so far."""
         self._apply(configuration("zone" in self.made.things, self.made.things.get("address", "")))
         self._command(SUNDOG, "group", "online", NAME, "--timeout", f"{GROUP_TIMEOUT_S:.0f}s")
         self._wait_for_group("online")
@@ -210,16 +211,16 @@ class TrialCoordinator:
         self._command(SUNDOG, "apply", DRAFT, "--yes")
 
     def _command(self, *argv: str) -> None:
-        done = self.run(argv, timeout_s=COMMAND_TIMEOUT_S)
-        if not done.ok:
+        result = self.run(argv, timeout_s=COMMAND_TIMEOUT_S)
+        if not result.ok:
             self._collect_evidence()
-            raise CommandFailed(done)
+            raise CommandFailed(result)
 
-    def _json(self, *words: str) -> dict[str, Any]:
+    def _json(self, *args: str) -> dict[str, Any]:
         """Return the output of a `sundog` command as data; empty while the coordinator does not answer."""
-        done = self.run([SUNDOG, *words, "--json"], timeout_s=SERVICE_TIMEOUT_S)
+        result = self.run([SUNDOG, *args, "--json"], timeout_s=SERVICE_TIMEOUT_S)
         try:
-            return dict(json.loads(done.out))
+            return dict(json.loads(result.out))
         except ValueError:
             return {}
 

@@ -1,4 +1,4 @@
-"""The steps of a trial, in their order, and what came of each."""
+"""Runs the steps of a self-test in order, and records the outcome of each."""
 
 import time
 from typing import Any, Callable, NamedTuple, Protocol, Sequence
@@ -10,24 +10,27 @@ from sundog.trial.record import Ended
 PASSED = "passed"
 FAILED = "failed"
 SKIPPED = "skipped"
-#: What is said of the step that control-C has ended.
-ENDED = "it was ended by the operator"
+#: The message for a step that Ctrl-C has interrupted.
+ENDED = "interrupted by the operator"
 
 
 class Host(Protocol):
-    """One that plays along: this one, or another."""
+    """A host that takes part in the self-test, either local or remote."""
 
     name: str
 
     def do(self, name: str, **given: Any) -> Any: ...
 
 
-#: The commands that have run since the last step, in their order, each with the host where it ran.
+#: The commands that have run since the last step, in order, each with its host.
 Log = list[tuple[str, Done]]
 
 
 class Step(NamedTuple):
-    """`things`: what it is about, and what that rests on. If it fails, nothing more is tried of what it is about."""
+    """One step. `things` names the resource under test, followed by the resources that it depends on.
+
+    If the step fails, all later steps that need that resource are skipped.
+    """
 
     things: Sequence[str]
     text: str
@@ -37,42 +40,42 @@ class Step(NamedTuple):
 class Outcome(NamedTuple):
     text: str
     verdict: str
-    said: str  # what was found, or what went wrong
+    said: str  # the step's result or error message
     took_s: float
     commands: Sequence[tuple[str, Done]]
-    is_ended: bool = False  # the operator has ended the trial during this step
+    is_ended: bool = False  # the operator interrupted the self-test during this step
 
 
 def step(things: str, text: str, *acts: Callable[[], Any]) -> Step:
-    """What the last of the acts returns is told, if it is text."""
+    """Build a step from several actions. If the last action returns a string, that is the step's result message."""
     return Step(things.split(), text, lambda: [act() for act in acts][-1])
 
 
 def carry_out(steps: Sequence[Step], hosts: Sequence[Host], log: Log, tell: Callable[[Outcome], None]) -> list[Outcome]:
-    """One after the other. What has failed is taken away, so that the rest can go on without it."""
+    """Run the steps in order. A resource that fails is removed, so that the remaining steps can run without it."""
     outcomes: list[Outcome] = []
     failed: list[str] = []
     ended = False
-    for one in steps:
+    for current in steps:
         begun = time.monotonic()
-        lacking = [thing for thing in one.things if thing in failed]
-        if ended or lacking:
-            said = "the trial was ended" if ended else f"the {lacking[0]} failed before"
-            outcome = Outcome(one.text, SKIPPED, said, 0.0, ())
+        missing = [thing for thing in current.things if thing in failed]
+        if ended or missing:
+            message = "the trial was interrupted" if ended else f"the {missing[0]} failed earlier"
+            outcome = Outcome(current.text, SKIPPED, message, 0.0, ())
         else:
             verdict = PASSED
             try:
-                found = one.act()
-                said = found if isinstance(found, str) else ""
+                result = current.act()
+                message = result if isinstance(result, str) else ""
             except Ended:
                 verdict = FAILED
-                said = ENDED
+                message = ENDED
                 ended = True
             except (SundogError, OSError) as error:
                 verdict = FAILED
-                said = str(error)
-                failed += [one.things[0], *dropped(hosts, one.things)]
-            outcome = Outcome(one.text, verdict, said, time.monotonic() - begun, tuple(log), ended)
+                message = str(error)
+                failed += [current.things[0], *dropped(hosts, current.things)]
+            outcome = Outcome(current.text, verdict, message, time.monotonic() - begun, tuple(log), ended)
             log.clear()
         outcomes.append(outcome)
         tell(outcome)
@@ -80,7 +83,10 @@ def carry_out(steps: Sequence[Step], hosts: Sequence[Host], log: Log, tell: Call
 
 
 def dropped(hosts: Sequence[Host], things: Sequence[str]) -> Sequence[str]:
-    """Take away what has failed; what it rests on has failed as well if that does not work."""
+    """Remove the failed resource from all hosts.
+
+    If that fails, return its dependencies, which then count as failed too.
+    """
     try:
         for host in hosts:
             host.do("drop", thing=things[0])

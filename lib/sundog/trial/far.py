@@ -1,6 +1,6 @@
-"""Another host that plays along: `sundog trial --serve` there, by ssh. Requests and answers are lines of JSON.
+"""The second host of a self-test, which runs `sundog trial --serve` over ssh. Requests and replies are lines of JSON.
 
-It takes away what it has made when the connection ends, whatever ended it.
+The remote side removes everything that it has created when the connection ends, for whatever reason.
 """
 
 import contextlib
@@ -27,7 +27,9 @@ END = "end"
 
 
 class Far:
-    """`ended`: has the operator ended the trial here? What runs there is killed then, too."""
+    """The client side. When `ended` reports that the operator has interrupted the test, the remote command is killed
+    too.
+    """
 
     def __init__(self, host: str, ssh: str, ended: Callable[[], bool], log: Log) -> None:
         self.host = host
@@ -37,14 +39,14 @@ class Far:
         self.log = log
         self.heard = b""
         self.told_end = False
-        # Control-C at the terminal is for all that runs there: ssh leaves it to us if it begins with that ignored.
+        # Ctrl-C goes to every process of the terminal. If ssh starts with SIGINT ignored, only this process handles it.
         before = signal.signal(signal.SIGINT, signal.SIG_IGN)
         try:
             self.process = subprocess.Popen(
                 [*shlex.split(ssh), host, *COMMAND], stdin=subprocess.PIPE, stdout=subprocess.PIPE
             )
         except OSError as error:
-            raise TrialFailed(f"{ssh} cannot be run: {error.strerror}", "name the command: --ssh COMMAND") from None
+            raise TrialFailed(f"{ssh} cannot be run: {error.strerror}", "give the command with --ssh COMMAND") from None
         finally:
             signal.signal(signal.SIGINT, before)
         try:
@@ -54,7 +56,7 @@ class Far:
             raise
 
     def do(self, name: str, **given: Any) -> Any:
-        """Raises Ended, TrialFailed."""
+        """Run an action on the remote host, and return its result. Raises Ended, TrialFailed."""
         self.say({"do": name, "given": given})
         answer = json.loads(self.line())
         self.log += [(self.name, Done(tuple(done[0]), *done[1:])) for done in answer["commands"]]
@@ -89,13 +91,12 @@ class Far:
 
     def lost(self) -> TrialFailed:
         return TrialFailed(
-            f"{self.host} does not answer, or no more",
-            f"'{self.ssh} {self.host} {COMMAND[0]} --version' must work, as root there; '{CLEAN}' "
-            "there takes away what may be left",
+            f"{self.host} does not answer, or the connection was lost",
+            f"'{self.ssh} {self.host} {COMMAND[0]} --version' must work and log in as root; run '{CLEAN}' on that host to remove any leftovers",
         )
 
     def close(self) -> None:
-        """It ends when it has taken away what it has made."""
+        """Close the connection, and wait until the remote side has cleaned up and exited."""
         assert self.process.stdin is not None
         with contextlib.suppress(OSError):
             self.process.stdin.close()
@@ -103,7 +104,7 @@ class Far:
 
 
 class Served:
-    """The other end: does what it is asked for, one after the other."""
+    """The remote side, which runs the requested actions one at a time."""
 
     def __init__(self, run: Recorder, player: Player) -> None:
         self.run = run
@@ -111,7 +112,7 @@ class Served:
         self.requests: "queue.Queue[Optional[dict[str, Any]]]" = queue.Queue()
 
     def serve(self, source: int, target: int) -> None:
-        """Until the connection ends; then nothing of the trial is left."""
+        """Serve requests until the connection ends, then remove everything that the self-test has created."""
         threading.Thread(target=self.listen, args=(source,), daemon=True).start()
         try:
             for request in iter(self.requests.get, None):
@@ -122,7 +123,7 @@ class Served:
                 while text:
                     text = text[os.write(target, text) :]
         except OSError:
-            pass  # nobody listens any more
+            pass  # the client has disconnected
         finally:
             self.run.finish()
             if self.player.begun:
@@ -130,9 +131,9 @@ class Served:
             self.player.made.close()
 
     def listen(self, source: int) -> None:
-        heard = b""
+        buffer = b""
         while part := os.read(source, 1 << 20):
-            *lines, heard = (heard + part).split(b"\n")
+            *lines, buffer = (buffer + part).split(b"\n")
             for request in map(json.loads, lines):
                 if request["do"] == END:
                     self.run.end()

@@ -1,4 +1,4 @@
-"""What a trial has made on this host, noted before it is made: one that was killed can be cleaned up by that."""
+"""Records each object before the self-test creates it, so that the leftovers of a killed test can be removed."""
 
 import contextlib
 import fcntl
@@ -11,18 +11,22 @@ from sundog.resource import zone
 from sundog.solaris.storage import pooldisks
 
 FOLDER = "/var/sundog/trial"
-#: Of the pool and the zone.
+#: The name of the test pool and the test zone.
 NAME = "sundog-trial"
-#: Made by the cluster's code at its first need.
+#: Directories that the resource code creates on first use. They are removed afterwards if they are empty.
 EMPTIED = (pooldisks.FOLDER, zone.CONFIGURED)
 
 
 class TrialFailed(SundogError):
-    """Something did not go as Sundog expects, or the trial cannot be made here."""
+    """A step did not behave as expected, or the self-test cannot run on this host."""
 
 
 class Made:
-    """Kind of thing -> what it is known by: "pool" -> its GUID, "" until that is known."""
+    """The persistent record of created objects.
+
+    `things` maps each kind of object to its identity, such as "pool" to its GUID. The identity is empty until it is
+    known.
+    """
 
     def __init__(self, folder: str = FOLDER) -> None:
         self.folder = folder
@@ -31,7 +35,7 @@ class Made:
         self.things: dict[str, str] = {}
 
     def open(self) -> None:
-        """Read the notes, and keep other trials away until `close`. Raises TrialFailed, OSError."""
+        """Read the record, and lock out other self-tests until `close`. Raises TrialFailed, OSError."""
         for folder in (os.path.dirname(self.folder), self.folder):
             os.makedirs(folder, 0o700, exist_ok=True)
         lock = os.open(f"{self.folder}/lock", os.O_RDWR | os.O_CREAT, 0o600)
@@ -40,9 +44,9 @@ class Made:
         except OSError:
             pid = os.read(lock, 20).decode().strip()
             os.close(lock)
-            raise TrialFailed(f"another trial runs on this host, as process {pid}", "wait for its end") from None
+            raise TrialFailed(f"another trial is running on this host, as process {pid}", "wait until it finishes") from None
         self.lock = lock
-        with contextlib.suppress(OSError):  # a full disk is to be cleaned up all the same
+        with contextlib.suppress(OSError):  # cleanup must also work on a full disk
             os.ftruncate(lock, 0)
             os.write(lock, f"{os.getpid()}\n".encode())
         try:
@@ -50,7 +54,7 @@ class Made:
                 self.things = dict(json.load(file))
         except FileNotFoundError:
             self.things = {}
-        except ValueError:  # the host went down as it was written: each of them is looked for
+        except ValueError:  # the host went down during the write, so look for every kind of object
             self.things = dict.fromkeys(("pool", "zone", "network"), "")
 
     def note(self, kind: str, known_by: str = "") -> None:
@@ -59,7 +63,8 @@ class Made:
 
     def gone(self, kind: str) -> None:
         if self.things.pop(kind, None) is not None:
-            with contextlib.suppress(OSError):  # on a full disk it stays noted, and is looked for in vain
+            # on a full disk the entry stays, and the next cleanup finds nothing to remove
+            with contextlib.suppress(OSError):
                 self._write()
 
     def _write(self) -> None:
@@ -70,7 +75,7 @@ class Made:
         os.replace(f"{self.path}.new", self.path)
 
     def close(self) -> None:
-        """Without a trace if nothing is left."""
+        """Release the lock. If no object is left, also remove the record and its directories."""
         if self.lock is None:
             return
         if not self.things:
@@ -78,7 +83,7 @@ class Made:
                 if os.path.exists(f"{self.folder}/{name}"):
                     os.unlink(f"{self.folder}/{name}")
             for folder in (self.folder, *EMPTIED):
-                with contextlib.suppress(OSError):  # it has something of others
+                with contextlib.suppress(OSError):  # the directory contains other files
                     os.rmdir(folder)
         os.close(self.lock)
         self.lock = None

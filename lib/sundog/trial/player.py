@@ -1,4 +1,4 @@
-"""What one host does in a trial: each thing that it can be asked for, by name, here or from another host."""
+"""The actions that one host performs in a self-test. They are requested by name, locally or from another host."""
 
 import os
 import platform
@@ -18,13 +18,17 @@ from sundog.trial.record import Recorder
 from sundog.version import VERSION
 
 CLEAN = "sundog trial --clean"
-#: So little is free that ZFS writes nothing more.
+#: With less free space than this, ZFS stops writing.
 FULL = 1 << 20
 Thing = Union[pool.Pool, zone.Zone, address.Address]
 
 
 class Player:
-    """Every `do_…` takes and returns what JSON can carry, and raises SundogError."""
+    """The actions of one host.
+
+    The names and arguments of the `do_` methods are the protocol between two hosts. Each method takes and returns JSON
+    values, and raises SundogError on failure.
+    """
 
     def __init__(self, run: Recorder, folder: str = FOLDER) -> None:
         self.run = run
@@ -44,22 +48,25 @@ class Player:
             raise self.stuck() or error from None
 
     def stuck(self) -> Optional[TrialFailed]:
-        """On a full disk the trial's pool stands still, and what is asked of it hangs or fails for other reasons."""
+        """Return an error if the disk is full.
+
+        The test pool is then suspended, and commands hang or fail misleadingly.
+        """
         if "pool" not in self.made.things or self.free() >= FULL:
             return None
         return TrialFailed(
-            f"the file system of {self.made.folder} is full, so the trial's pool stands still",
-            "remove something of yours from it",
+            f"the file system of {self.made.folder} is full, so the trial's pool is suspended",
+            "free some space on it",
         )
 
     def free(self) -> int:
-        there = os.statvfs(self.made.folder)
-        return there.f_bavail * there.f_frsize
+        usage = os.statvfs(self.made.folder)
+        return usage.f_bavail * usage.f_frsize
 
-    # ---- before
+    # ---- preparation
 
     def do_facts(self) -> dict[str, Any]:
-        """What kind of host this is."""
+        """Return a description of this host."""
         return {
             "name": os.uname().nodename,
             "release": release.release(self.run),
@@ -73,12 +80,12 @@ class Player:
         }
 
     def do_open(self) -> None:
-        """Begin, where nothing is in the way. Raises TrialFailed."""
+        """Begin the self-test, unless leftovers or objects with the same names exist. Raises TrialFailed."""
         self.made.open()
         if self.made.things:
             raise TrialFailed(
-                f"an earlier trial has left things on this host: {', '.join(self.made.things)}",
-                f"take them away: {CLEAN}",
+                f"an earlier trial has left objects on this host: {', '.join(self.made.things)}",
+                f"remove them with: {CLEAN}",
             )
         taken = [f"a pool {NAME}"] if NAME in zpool.pools(self.run) else []
         taken += [f"a zone {NAME}"] if NAME in zones.zones(self.run) else []
@@ -86,25 +93,25 @@ class Player:
         taken += [f"a link {link}" for link in self.address.links() if link in address.LINKS]
         if taken:
             raise TrialFailed(
-                f"this host has {' and '.join(taken)}, which no trial has made",
-                "a trial uses these names itself: give yours another one",
+                f"this host has {' and '.join(taken)}, which no trial has created",
+                "the trial needs these names: rename yours",
             )
         self.begun = True
 
     def do_room(self, size: int, zone: bool) -> None:
-        """Raises TrialFailed."""
+        """Raise TrialFailed if fewer than `size` bytes are free."""
         free = self.free()
         if free < size:
             raise TrialFailed(
                 f"{self.made.folder} has {free >> 20} MB free, and the trial may need {size >> 20}",
-                "free some" + (", or leave the zone out: --no-zone" if zone else ""),
+                "free some space" + (", or skip the zone with --no-zone" if zone else ""),
             )
 
     def do_free(self, cidr: str) -> None:
-        """Raises TrialFailed."""
+        """Raise TrialFailed if the address is in use."""
         self.address.refuse_taken(cidr)
 
-    # ---- making
+    # ---- creation
 
     def do_make_pool(self, size: int) -> None:
         self.pool.make(size)
@@ -119,18 +126,18 @@ class Player:
     def do_make_address(self, cidr: str) -> None:
         self.address.make(cidr)
 
-    # ---- moving
+    # ---- start, stop and checks
 
     def do_start(self, thing: str, force: bool = False, twice: bool = False) -> None:
-        """By the code that a cluster runs; then it must be online. `twice`: nothing may go wrong by that."""
-        one = self.things[thing]
+        """Start a resource with the cluster's own code, and check that it is online. `twice` also tests idempotence."""
+        resource = self.things[thing]
         for _ in range(2 if twice else 1):
-            if isinstance(one, address.Address):
-                one.start()
+            if isinstance(resource, address.Address):
+                resource.start()
             else:
-                one.start(force)
-        if twice and isinstance(one, pool.Pool):
-            one.recognise()
+                resource.start(force)
+        if twice and isinstance(resource, pool.Pool):
+            resource.recognise()
         self.do_expect(thing, "online")
 
     def do_stop(self, thing: str, twice: bool = False) -> None:
@@ -139,18 +146,18 @@ class Player:
         self.do_expect(thing, "offline")
 
     def do_expect(self, thing: str, state: str) -> None:
-        found = self.things[thing].probe()
-        if found != state:
-            raise TrialFailed(f"the {thing} is {found} and should be {state}")
+        actual = self.things[thing].probe()
+        if actual != state:
+            raise TrialFailed(f"the {thing} is {actual} and should be {state}")
 
     def do_write(self, thing: str, text: str) -> None:
         self.kept(thing).write(text)
 
     def do_read(self, thing: str, wanted: str) -> None:
-        """Has it all that was written, and the newest? Raises TrialFailed."""
-        found = self.kept(thing).read()
-        if found != wanted:
-            raise TrialFailed(f"the {thing} has not the data that was written: '{found}' in place of '{wanted}'")
+        """Raise TrialFailed unless the resource contains all data that was written, including the latest."""
+        actual = self.kept(thing).read()
+        if actual != wanted:
+            raise TrialFailed(f"the {thing} does not contain the data that was written: found '{actual}', expected '{wanted}'")
 
     def kept(self, thing: str) -> Union[pool.Pool, zone.Zone]:
         return self.zone if thing == "zone" else self.pool
@@ -162,13 +169,13 @@ class Player:
         return f"{self.address.heard()} answers for it"
 
     def do_quiet(self) -> None:
-        """Nobody answers for the address any more. Raises TrialFailed."""
-        found = self.address.answers(self.address.cidr)
-        if found:
-            raise TrialFailed(f"{found[0]} answers for {self.address.cidr}, which is down")
+        """Raise TrialFailed if any machine still answers for the address."""
+        responders = self.address.answers(self.address.cidr)
+        if responders:
+            raise TrialFailed(f"{responders[0]} answers for {self.address.cidr}, which is down")
 
     def do_place(self) -> None:
-        """Raises SundogError."""
+        """Configure the address in the zone. Raises SundogError."""
         self.address.place()
 
     # ---- under the coordinator
@@ -192,7 +199,7 @@ class Player:
     # ---- between two hosts
 
     def do_refuse(self, thing: str) -> str:
-        """The other host has it, so nothing but force may bring it here. Raises TrialFailed."""
+        """Check that a start without force is refused while the other host has the resource. Raises TrialFailed."""
         try:
             self.pool.start() if thing == "pool" else self.address.start()
         except (zpool.PoolInUse, AddressInUse) as refused:
@@ -206,7 +213,7 @@ class Player:
         return self.zone.known()
 
     def do_fit(self, known: dict[str, str]) -> None:
-        """Raises TrialFailed."""
+        """Run the zone's preflight against the other host's prerequisites. Raises TrialFailed."""
         problems = self.zone.preflight(known)
         if problems:
             raise TrialFailed("; ".join(problems))
@@ -226,25 +233,25 @@ class Player:
     def do_give_away(self) -> None:
         self.pool.give_away()
 
-    # ---- after
+    # ---- cleanup
 
     def do_drop(self, thing: str) -> None:
-        """Raises SundogError, OSError."""
+        """Remove one object by name. Raises SundogError, OSError."""
         self.remove(self.coordinator if thing == "coordinator" else self.things[thing])
 
     def remove(self, thing: Union[Thing, coordinator.TrialCoordinator]) -> None:
-        """Raises SundogError, OSError."""
+        """Remove one object, unless a full disk prevents it. Raises SundogError, OSError."""
         stuck = None if thing is self.address else self.stuck()
         if stuck is not None:  # each command would hang for minutes
             raise stuck
         thing.remove()
 
     def do_clean(self) -> list[str]:
-        """Take away what is noted; what could not be, in words. Without a note nothing is touched."""
+        """Remove the recorded objects, and no others. Return the error messages for those that could not be removed."""
         self.begun = False
         if self.made.lock is None:
             self.made.open()
-        wrong = []
+        errors = []
         for kinds, thing in (
             (("coordinator",), self.coordinator),
             (("network", "address"), self.address),
@@ -256,8 +263,8 @@ class Player:
             try:
                 self.remove(thing)
             except (SundogError, OSError) as error:
-                wrong.append(str(error))
+                errors.append(str(error))
                 if thing is self.coordinator:
-                    break  # it may still run the others
+                    break  # the coordinator may still be running the other resources
         self.made.close()
-        return list(dict.fromkeys(wrong))
+        return list(dict.fromkeys(errors))

@@ -1,4 +1,4 @@
-"""The trial's pool, in a file: to ZFS that is as good as a disk. It moves by the code of resource/zpool.py."""
+"""The self-test's pool, which uses a file as its disk. The code of resource/zpool.py imports and exports it."""
 
 import errno
 import glob
@@ -19,17 +19,17 @@ from sundog.solaris.storage import pooldisks, zpool
 from sundog.trial.made import FOLDER, NAME, Made, TrialFailed
 
 DISK = f"{FOLDER}/disk"
-#: The disk as a power cut would have left it.
+#: A copy of the disk in the state that a power cut would have left.
 CRASHED = f"{FOLDER}/crashed"
 PLACE = f"/{NAME}"
-#: A coordinator finds a pool by searching these folders, which may hold links to files (zutil_import.c).
+#: A coordinator finds a pool by searching these directories, which may contain links to files (zutil_import.c).
 DEVICE = "sdtrial0s0"
 DEVICE_LINKS = (f"{pooldisks.DISKS}/{DEVICE}", f"{pooldisks.RAW}/{DEVICE}")
 PARAMS = resource.Params(PoolName(NAME))
 MAKE_S = 120.0
-#: It ends with the trial, also with one that is killed, as its input does then.
+#: cat exits when its input closes, so it ends with the self-test even if that is killed.
 CAT = "/usr/bin/cat"
-#: ZFS keeps two labels at each end of a disk, and in them what it last wrote (vdev_label.c).
+#: ZFS keeps two labels at each end of a disk, which point to its latest writes (vdev_label.c).
 LABELS = 1 << 19
 CHUNK = 1 << 20
 
@@ -44,23 +44,23 @@ class Pool:
         return self.made.things.get("pool", "")
 
     def make(self, size: int) -> None:
-        """Raises CommandFailed."""
+        """Create the pool in a sparse file of `size` bytes. Raises CommandFailed."""
         self.made.note("pool")
         with open(DISK, "wb") as file:
             os.fchmod(file.fileno(), 0o600)
             file.truncate(size)
-        done = self.host.run([zpool.ZPOOL, "create", "-o", "cachefile=none", NAME, DISK], timeout_s=MAKE_S)
-        if not done.ok:
-            raise CommandFailed(done)
+        result = self.host.run([zpool.ZPOOL, "create", "-o", "cachefile=none", NAME, DISK], timeout_s=MAKE_S)
+        if not result.ok:
+            raise CommandFailed(result)
         self.made.note("pool", zpool.pools(self.host.run)[NAME].guid)
 
     def start(self, force: bool = False) -> None:
-        """Import it from the folder of links that hosts keep of a pool's disks, as a file is in no other."""
-        folder = f"{pooldisks.FOLDER}/{self.guid}"
-        os.makedirs(folder, 0o700, exist_ok=True)
-        if not os.path.lexists(f"{folder}/disk"):
-            os.symlink(DISK, f"{folder}/disk")
-        os.utime(folder)
+        """Import the pool through the host's directory of links to its disks, because no other search finds a file."""
+        directory = f"{pooldisks.FOLDER}/{self.guid}"
+        os.makedirs(directory, 0o700, exist_ok=True)
+        if not os.path.lexists(f"{directory}/disk"):
+            os.symlink(DISK, f"{directory}/disk")
+        os.utime(directory)
         resource.start(self.host, PARAMS, Permit(1, force, "a trial", {resource.thing(PARAMS): self.guid}))
 
     def link_as_device(self) -> None:
@@ -70,7 +70,7 @@ class Pool:
                 os.symlink(DISK, path)
 
     def recognise(self) -> None:
-        """Raises TrialFailed."""
+        """Raise TrialFailed unless the resource type identifies the pool by its GUID."""
         if resource.known(self.host, PARAMS) != {resource.thing(PARAMS): self.guid}:
             raise TrialFailed(f"pool {NAME} is not known by its GUID {self.guid}")
 
@@ -81,21 +81,24 @@ class Pool:
         return resource.probe(self.host, PARAMS).condition.value
 
     def hold(self) -> str:
-        """Have somebody use it: who that is must be told, and no export may succeed. Raises TrialFailed."""
+        """Keep the pool busy with a process, and check that the process is reported and the export fails.
+
+        Return the description of the blocking process. Raises TrialFailed.
+        """
         with subprocess.Popen([CAT], cwd=PLACE, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as user:
             try:
-                named = resource.holders(self.host, PARAMS)
-                if not any(f"process {user.pid} " in one for one in named):
+                blockers = resource.holders(self.host, PARAMS)
+                if not any(f"process {user.pid} " in blocker for blocker in blockers):
                     raise TrialFailed(
-                        f"process {user.pid} sits in {PLACE} and is not among those who use it: "
-                        + (", ".join(named) or "nobody"),
-                        "fuser -cu tells them",
+                        f"process {user.pid} uses {PLACE}, but is not among the blocking processes found:"
+                        + (", ".join(blockers) or "none"),
+                        "check the output of 'fuser -cu'",
                     )
                 try:
                     zpool.export_pool(self.host.run, NAME, timeout_s=MAKE_S)
                 except zpool.PoolBusy:
-                    return named[0]
-                raise TrialFailed(f"pool {NAME} was exported under a process that sits in it")
+                    return blockers[0]
+                raise TrialFailed(f"pool {NAME} was exported although a process was using it")
             finally:
                 user.kill()
 
@@ -107,19 +110,19 @@ class Pool:
             return " ".join(file.read().split())
 
     def crash(self) -> None:
-        """Keep the disk as it is with the pool imported, which is as a power cut would leave it."""
+        """Copy the disk while the pool is imported, which gives the state after a power cut."""
         copy(DISK, CRASHED)
 
     def take_crashed(self) -> None:
         os.replace(CRASHED, DISK)
 
-    # ---- to another host
+    # ---- transfer to another host
 
     def disk(self) -> dict[str, Any]:
         return {"size": os.path.getsize(DISK), "guid": self.guid}
 
     def part(self, begin: int, crashed: bool) -> Optional[dict[str, Any]]:
-        """The next part of the disk that has something in it; None after the last."""
+        """Return the next chunk of the disk that contains data, or None after the last."""
         with open(CRASHED if crashed else DISK, "rb") as file:
             for at, end in written(file.fileno(), begin, os.fstat(file.fileno()).st_size):
                 while at < end:
@@ -140,30 +143,30 @@ class Pool:
             os.pwrite(file.fileno(), zlib.decompress(b64decode(data)), at)
 
     def give_away(self) -> None:
-        """Its disk is on the other host now."""
+        """Delete the local disk, which has been transferred to the other host."""
         for path in (DISK, CRASHED):
             if os.path.exists(path):
                 os.unlink(path)
 
     def remove(self) -> None:
-        """Destroy the pool, if it is the trial's, and its traces. Raises TrialFailed, CommandFailed."""
-        here = zpool.pools(self.host.run).get(NAME)
-        if here is not None:
-            done = self.host.run([zpool.ZPOOL, "status", NAME], timeout_s=MAKE_S)
-            if not any(name in done.out for name in (FOLDER, pooldisks.FOLDER, DEVICE)):
+        """Destroy the pool if it belongs to the self-test, and remove its files. Raises TrialFailed, CommandFailed."""
+        imported = zpool.pools(self.host.run).get(NAME)
+        if imported is not None:
+            result = self.host.run([zpool.ZPOOL, "status", NAME], timeout_s=MAKE_S)
+            if not any(name in result.out for name in (FOLDER, pooldisks.FOLDER, DEVICE)):
                 raise TrialFailed(f"pool {NAME} is on other disks than the trial's", f"zpool status {NAME}")
-            if NAME in zpool.suspended(self.host.run):  # its file found no room, and has some again
+            if NAME in zpool.suspended(self.host.run):  # the file system was full, and has space again
                 self.host.run([zpool.ZPOOL, "clear", NAME], timeout_s=MAKE_S)
-            done = self.host.run([zpool.ZPOOL, "destroy", "-f", NAME], timeout_s=MAKE_S)
-            if "busy" in done.said:
+            result = self.host.run([zpool.ZPOOL, "destroy", "-f", NAME], timeout_s=MAKE_S)
+            if "busy" in result.said:
                 raise TrialFailed(
                     f"pool {NAME} is in use{resource.held_by(self.host, PARAMS)}",
-                    "have them let go of it",
-                    done.last_line,
+                    "stop the processes that use it",
+                    result.last_line,
                 )
-            if not done.ok:
-                raise CommandFailed(done)
-        guid = self.guid or (here.guid if here else "")
+            if not result.ok:
+                raise CommandFailed(result)
+        guid = self.guid or (imported.guid if imported else "")
         if guid:
             shutil.rmtree(f"{pooldisks.FOLDER}/{guid}", ignore_errors=True)
         notes = [path for name in (NAME, guid) if name for path in glob.glob(f"{pooldisks.FOLDER}/{name}.*")]
@@ -171,13 +174,13 @@ class Pool:
             if os.path.lexists(path):
                 os.unlink(path)
         if os.path.isdir(PLACE):
-            mounts.clear(PLACE)  # a host that was reset has booted without it
+            mounts.clear(PLACE)  # left behind if the host was reset and booted without the pool
             os.rmdir(PLACE)
         self.made.gone("pool")
 
 
 def synced(path: str, text: str) -> None:
-    """Write as a database does: it is on the disk when this returns."""
+    """Append a line and flush it to disk, as a database would."""
     with open(path, "a", encoding="utf-8") as file:
         file.write(f"{text}\n")
         file.flush()
@@ -185,7 +188,10 @@ def synced(path: str, text: str) -> None:
 
 
 def copy(source: str, target: str) -> None:
-    """The labels first: what they lead to is not overwritten for some transactions more. Holes stay holes."""
+    """Copy a live pool's disk, and preserve its holes.
+
+    The labels are copied first, because the data that they point to is not overwritten for several more transactions.
+    """
     with open(source, "rb") as old, open(target, "wb") as new:
         os.fchmod(new.fileno(), 0o600)
         size = os.fstat(old.fileno()).st_size
@@ -199,12 +205,12 @@ def copy(source: str, target: str) -> None:
 
 
 def written(file: int, begin: int, end: int) -> Iterator[tuple[int, int]]:
-    """The parts of a file that are no holes, between two places."""
+    """Yield the ranges of a file between two offsets that are not holes."""
     while begin < end:
         try:
             begin = os.lseek(file, begin, os.SEEK_DATA)
         except OSError as error:
-            if error.errno != errno.ENXIO:  # its file system knows no holes
+            if error.errno != errno.ENXIO:  # the file system does not support holes
                 yield begin, end
             return
         after = os.lseek(file, begin, os.SEEK_HOLE)

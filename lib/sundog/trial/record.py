@@ -1,4 +1,7 @@
-"""Runs commands for the product's own code and keeps each with all that came of it. Control-C ends what runs."""
+"""Runs commands for the resource code during a self-test, and records their results.
+
+Ctrl-C kills the running command.
+"""
 
 from functools import partial
 from typing import Any, Callable, Optional, Sequence
@@ -10,16 +13,23 @@ NOT_RUN = 127
 
 
 class Ended(KeyboardInterrupt):
-    """The operator has ended the trial. No SundogError: what tries again, or does without, must not go on."""
+    """The operator has interrupted the self-test.
+
+    This is not a SundogError, so that code which retries or ignores errors does not continue.
+    """
 
 
 class Recorder:
-    """A `Run`. `ended`: what runs is killed, and nothing more is begun."""
+    """A `Run` that records every command.
+
+    Once `ended` is set, the running command is killed and no other is started.
+    """
 
     def __init__(self, run: Optional[Run] = None) -> None:
         self.kept: list[Done] = []
         self.ended = self.finishing = False
-        self.hopeless: Callable[[], bool] = never  # can nothing succeed any more? What runs is killed then, too
+        # returns True if nothing can succeed any more, which also kills the running command
+        self.hopeless: Callable[[], bool] = never
         self.run: Run = run or partial(run_command, over=self.gives_up)
 
     def is_over(self) -> bool:
@@ -29,30 +39,30 @@ class Recorder:
         return self.ended or not self.finishing and self.hopeless()
 
     def end(self, *_: Any) -> None:
-        """Also a signal's handler."""
+        """Interrupt the self-test. This method is also used as a signal handler."""
         self.ended = not self.finishing
 
     def finish(self) -> None:
-        """What runs from now on takes things away, and nothing ends it."""
+        """Enter the cleanup phase, in which commands cannot be interrupted."""
         self.finishing = True
         self.ended = False
 
     def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None, **more: Any) -> Done:
-        """Raises Ended, CommandNotRun."""
+        """Run a command and record its result. Raises Ended, CommandNotRun."""
         if self.ended:
             raise Ended
         try:
-            done = self.run(argv, timeout_s=timeout_s, input=input, **more)
+            result = self.run(argv, timeout_s=timeout_s, input=input, **more)
         except CommandNotRun as error:
             self.kept.append(Done(tuple(argv), NOT_RUN, "", error.what, False, 0.0))
             raise
-        self.kept.append(done)
+        self.kept.append(result)
         if self.ended:
             raise Ended
-        return done
+        return result
 
     def take(self) -> list[Done]:
-        """What has run since the last call."""
+        """Return the commands that have run since the last call."""
         taken = self.kept
         self.kept = []
         return taken

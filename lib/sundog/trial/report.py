@@ -1,4 +1,7 @@
-"""The report of a trial: steps, then every command with its status, time and output. Nothing of others' things."""
+"""Renders the self-test's report: the steps, then each command with its status, duration and output.
+
+Output about objects that do not belong to the self-test is omitted or anonymised.
+"""
 
 import re
 import shlex
@@ -11,13 +14,13 @@ from sundog.trial.course import FAILED, PASSED, SKIPPED, Outcome
 from sundog.trial.made import NAME
 from sundog.trial.standins import StandIns
 
-#: What the trial's own things are called.
+#: The name prefixes of the self-test's own objects.
 OURS = (NAME, "sdtrial")
-#: They tell of the host alone.
+#: Commands whose output is not filtered, because it describes only the host itself.
 WHOLE = ("uname", "tail")
 MOST_LINES = 40
 MOST_LETTERS = 300
-#: Listings of all that a host has, the kind of thing that they name, and in which field.
+#: Commands that list all objects of a host, each with the kind of object, the field with its name, and the separator.
 LISTINGS = (
     ("zoneadm list", "zone", 1, ":"),
     ("zpool list", "pool", 0, "\t"),
@@ -28,15 +31,15 @@ LISTINGS = (
 
 
 def learn(standins: StandIns, done: Done) -> None:
-    """Names that a listing has of things which are not the trial's."""
+    """Register for anonymisation the names in a command's output that do not belong to the self-test."""
     command = " ".join([done.argv[0].rpartition("/")[2], *done.argv[1:]])
     if command.startswith("fuser"):
         standins.learn("user", re.findall(r"\(([^)]*)\)", done.err))
-    for beginning, kind, at, mark in LISTINGS:
+    for beginning, kind, at, separator in LISTINGS:
         if command.startswith(beginning) and done.ok:
-            rows = [fields(line) if mark == ":" else line.split(mark) for line in done.out.splitlines()]
-            found = [row[at].partition("/")[0] for row in rows if len(row) > at]
-            standins.learn(kind, [name for name in found if not name.startswith(OURS)])
+            rows = [fields(line) if separator == ":" else line.split(separator) for line in done.out.splitlines()]
+            names = [row[at].partition("/")[0] for row in rows if len(row) > at]
+            standins.learn(kind, [name for name in names if not name.startswith(OURS)])
 
 
 def written(
@@ -46,7 +49,11 @@ def written(
     ours: Sequence[str] = (),
     more: Sequence[str] = (),
 ) -> str:
-    """`facts`: of each host by its name. `ours`: further words that the trial's things go by. `more`: lines to add."""
+    """Return the text of the report.
+
+    `facts` describes each host by name. `ours` has further names of the self-test's objects, and `more` has lines to
+    add.
+    """
     for name in facts:
         standins.learn("host", [name, name.partition(".")[0]])
         standins.learn("domain", [name.partition(".")[2]])
@@ -59,21 +66,21 @@ def written(
             f"{name}: {about['release']} ({about['machine']}), sundog {about['sundog']}, python "
             f"{about['python']}, brands: {' '.join(about['brands']) or 'not known'}"
         )
-    lines += ["", summary(outcomes), "", *(row(number, one) for number, one in enumerate(outcomes, 1)), *more]
-    for number, one in enumerate(outcomes, 1):
-        lines += ["", f"== {number} {one.text}"] if one.commands else []
-        for host, done in one.commands:
+    lines += ["", summary(outcomes), "", *(row(number, step_outcome) for number, step_outcome in enumerate(outcomes, 1)), *more]
+    for number, step_outcome in enumerate(outcomes, 1):
+        lines += ["", f"== {number} {step_outcome.text}"] if step_outcome.commands else []
+        for host, done in step_outcome.commands:
             lines += commanded(f"{host}# " if len(facts) > 1 else "# ", done, [*OURS, *ours])
     return standins.text("\n".join(lines) + "\n")
 
 
 def summary(outcomes: Sequence[Outcome]) -> str:
-    """ "14 steps: 13 passed, 1 failed; 41 s"."""
+    """Return a summary line such as "14 steps: 13 passed, 1 failed; 41 s"."""
     count: dict[str, int] = {
-        verdict: sum(one.verdict == verdict for one in outcomes) for verdict in (PASSED, FAILED, SKIPPED)
+        verdict: sum(outcome.verdict == verdict for outcome in outcomes) for verdict in (PASSED, FAILED, SKIPPED)
     }
-    said = ", ".join(f"{number} {verdict}" for verdict, number in count.items() if number)
-    return f"{len(outcomes)} steps: {said}; {sum(one.took_s for one in outcomes):.0f} s"
+    counts = ", ".join(f"{number} {verdict}" for verdict, number in count.items() if number)
+    return f"{len(outcomes)} steps: {counts}; {sum(outcome.took_s for outcome in outcomes):.0f} s"
 
 
 def row(number: int, one: Outcome) -> str:
@@ -81,17 +88,17 @@ def row(number: int, one: Outcome) -> str:
 
 
 def commanded(prompt: str, done: Done, ours: Sequence[str]) -> list[str]:
-    how = "did not end in time" if done.timed_out else f"status {done.rc}"
+    status = "timed out" if done.timed_out else f"status {done.rc}"
     command = " ".join(map(shlex.quote, done.argv))
     about_us = any(word in command for word in ours) or done.argv[0].rpartition("/")[2] in WHOLE
-    lines = [f"{prompt}{command}    [{how}, {done.took_s:.2f} s]"]
+    lines = [f"{prompt}{command}    [{status}, {done.took_s:.2f} s]"]
     for text in (done.out, done.err):
-        said = [line.rpartition("\r")[2].rstrip() for line in re.split(r"\r?\n", text) if line.strip()]
-        # A command that lists all that a host has is told as far as it concerns the trial.
-        kept = said if about_us or not done.ok else [line for line in said if any(word in line for word in ours)]
+        output = [line.rpartition("\r")[2].rstrip() for line in re.split(r"\r?\n", text) if line.strip()]
+        # Of a listing of all the host's objects, only the lines about the self-test are kept.
+        kept = output if about_us or not done.ok else [line for line in output if any(word in line for word in ours)]
         if len(kept) > MOST_LINES:
             kept = [*kept[: MOST_LINES // 2], f"(left out: {len(kept) - MOST_LINES})", *kept[-MOST_LINES // 2 :]]
         lines += [f"  {shorten(line, MOST_LETTERS)}" for line in kept]
-        if len(said) > len(kept) and not about_us and done.ok:
-            lines.append(f"  (left out, as about other things: {len(said) - len(kept)})")
+        if len(output) > len(kept) and not about_us and done.ok:
+            lines.append(f"  (left out as unrelated: {len(output) - len(kept)})")
     return lines

@@ -1,14 +1,17 @@
-"""Puts stable stand-ins in the place of names and addresses: the same one for the same, all through a report."""
+"""Anonymises a report by replacing names and addresses with placeholders.
+
+The same name always gets the same placeholder.
+"""
 
 import re
 import socket
 from typing import Collection, Iterable, Match, Pattern
 
-#: Words that are the same on every host.
+#: Names that are the same on every host.
 KNOWN = frozenset(("root", "global", "rpool", "lo0", "localhost", "nobody", "daemon"))
-#: Networks within a host, and those that a trial makes.
+#: The prefixes of addresses that are not replaced: host-internal ones, and the networks that the self-test creates.
 OPEN = ("127.", "0.0.0.0", "255.", "192.0.2.", "198.51.100.", "203.0.113.")
-#: Whose name tells nothing about who uses them.
+#: Public servers, whose names reveal nothing about the site.
 PUBLIC = ("pkg.omnios.org", "pkg.openindiana.org", "pkg.oracle.com", "illumos.org", "support.oracle.com")
 
 _HEX = "[0-9a-fA-F]"
@@ -16,7 +19,7 @@ _URL = re.compile(r"\b([a-z][a-z+]*)://([^\s/'\"]+)([^\s'\")]*)")
 
 
 def _both(pattern: str) -> Pattern[str]:
-    """With plain colons, and with escaped ones between plain ones, as ipadm -p prints fields."""
+    """Compile a pattern in which ';' matches a plain colon, or an escaped colon inside a field of `ipadm -p`."""
     plain = pattern.replace(";", ":")
     escaped = pattern.replace(";", r"\\:")
     return re.compile(rf"(?<![\w:\\]){plain}(?![\w:])|(?<![\w\\]){escaped}(?!\w|\\:)")
@@ -24,7 +27,7 @@ def _both(pattern: str) -> Pattern[str]:
 
 _MAC = _both(rf"{_HEX}{{1,2}}(?:;{_HEX}{{1,2}}){{5}}")
 _IPV6 = _both(rf"(?:{_HEX}{{0,4}};){{2,7}}(?:{_HEX}{{1,4}}|\d+\.\d+\.\d+\.\d+)?")
-#: Not a release: 11.4.42.111.0 has one number more.
+#: This does not match a release number such as 11.4.42.111.0, which has a fifth part.
 _IPV4 = re.compile(r"(?<![\w.])\d{1,3}(?:\.\d{1,3}){3}(?!\w|\.\d)")
 _UUID = re.compile(rf"\b{_HEX}{{8}}(?:-{_HEX}{{4}}){{3}}-{_HEX}{{12}}\b")
 _WWN = re.compile(r"\bc\d+t[0-9A-F]{16,}d\d+")
@@ -34,13 +37,13 @@ _HOME = re.compile(r"(/home/)([^/\s'\",:]+)")
 
 class StandIns:
     def __init__(self, published: Collection[str] = ()) -> None:
-        """`published`: what the operator has asked to leave as it is."""
+        """`published` lists the names that the operator has asked not to replace."""
         self.published = frozenset(published)
         self.names: dict[str, str] = {}
         self.counts: dict[str, int] = {}
 
     def learn(self, kind: str, names: Iterable[str]) -> None:
-        """Names of this kind are no longer told."""
+        """Register names of one kind, so that they are replaced from now on."""
         for name in names:
             if name and name not in KNOWN and name not in self.published:
                 self.of(kind, name)
@@ -54,34 +57,34 @@ class StandIns:
         return self.names[name]
 
     def text(self, text: str) -> str:
-        """What may be told of a text."""
+        """Return the text with all sensitive names and addresses replaced."""
         text = _URL.sub(self._url, text)
         for kind, pattern in (("uuid", _UUID), ("mac", _MAC), ("disk", _WWN)):
             text = pattern.sub(lambda found, kind=kind: self.of(kind, found[0]), text)  # type: ignore[misc]
         text = _IPV6.sub(self._address, _IPV4.sub(self._address, text))
         text = _HOSTID.sub(lambda found: found[1] + self.of("hostid", found[2]), text)
         text = _HOME.sub(lambda found: found[1] + self.of("user", found[2]), text)
-        own = [
+        learned = [
             name
             for name, other in self.names.items()
             if re.match(r"(host|zone|pool|link|user|domain|group)-\d+$", other)
         ]
-        if own:
-            words = "|".join(map(re.escape, sorted(own, key=len, reverse=True)))
-            text = re.sub(rf"(?<![\w-])(?:{words})(?![\w-])", lambda found: self.names[found[0]], text)
+        if learned:
+            alternatives = "|".join(map(re.escape, sorted(learned, key=len, reverse=True)))
+            text = re.sub(rf"(?<![\w-])(?:{alternatives})(?![\w-])", lambda found: self.names[found[0]], text)
         return text
 
-    def _address(self, found: Match[str]) -> str:
-        plain = found[0].replace("\\", "")
+    def _address(self, match: Match[str]) -> str:
+        plain = match[0].replace("\\", "")
         family = socket.AF_INET6 if ":" in plain else socket.AF_INET
         try:
             socket.inet_pton(family, plain)
-        except OSError:  # a time of day, a row of empty fields
-            return found[0]
-        return found[0] if plain.startswith(OPEN) or plain in ("::", "::1") else self.of("address", plain)
+        except OSError:  # a time of day, or a row of empty fields
+            return match[0]
+        return match[0] if plain.startswith(OPEN) or plain in ("::", "::1") else self.of("address", plain)
 
-    def _url(self, found: Match[str]) -> str:
-        """A path may have a key in it, and so may what stands before the name of the host."""
-        if found[2] in PUBLIC:
-            return found[0]
-        return f"{found[1]}://{self.of('server', found[2])}{'/…' if len(found[3]) > 1 else found[3]}"
+    def _url(self, match: Match[str]) -> str:
+        """Anonymise a URL. Its path and its user information are dropped, because both may contain credentials."""
+        if match[2] in PUBLIC:
+            return match[0]
+        return f"{match[1]}://{self.of('server', match[2])}{'/…' if len(match[3]) > 1 else match[3]}"

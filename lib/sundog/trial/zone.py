@@ -1,4 +1,7 @@
-"""The trial's zone, on the trial's pool. It is installed once, and moves by the code of resource/zone.py."""
+"""The self-test's zone, which lives on the test pool.
+
+It is installed once, and then moved by the code of resource/zone.py.
+"""
 
 import glob
 import os
@@ -30,13 +33,13 @@ LOGS = (f"/var/tmp/{NAME}.*_log.*", f"/var/log/zones/zoneadm.*.{NAME}.*")
 
 
 class Way(NamedTuple):
-    """How long it takes to install a zone of a brand, and how much it needs."""
+    """The time and space that the installation of a zone of one brand needs."""
 
     takes: str
-    size: int  # of the pool's file, which grows as it is used
+    size: int  # the size of the pool's sparse file
 
 
-#: The quickest first. Those that need an image, or a machine of their own, have to be given that by --zone-install.
+#: The fastest brand comes first. Brands that need an image or a virtual machine require --zone-install.
 WAYS = {
     "sparse": Way("a minute or two, and needs the package repository", 2 << 30),
     "solaris": Way("5 to 20 minutes, and needs the package repository", 8 << 30),
@@ -44,12 +47,12 @@ WAYS = {
     "ipkg": Way("some minutes, and needs the package repository", 8 << 30),
     "pkgsrc": Way("some minutes, and needs the Internet", 8 << 30),
 }
-OTHER = Way("as long as what --zone-install says", 8 << 30)
-BARE = 256 << 20  # of a pool without a zone
+OTHER = Way("a time that depends on --zone-install", 8 << 30)
+BARE = 256 << 20  # the size of a pool without a zone
 
 
 def brands() -> list[str]:
-    """Those that this host has."""
+    """Return the brands that are installed on this host."""
     try:
         return sorted(os.listdir(resource.BRANDS))
     except OSError:
@@ -57,7 +60,7 @@ def brands() -> list[str]:
 
 
 def quickest(known: Sequence[str]) -> str:
-    """ "" for a host that has none of them."""
+    """Return the brand in `known` that installs fastest, or "" if none is suitable."""
     return next((name for name in WAYS if name in known), "")
 
 
@@ -67,7 +70,7 @@ class Zone:
         self.made = made
 
     def configure(self, brand_name: str) -> None:
-        """Write its file, as one of a cluster's configuration."""
+        """Write the zone's configuration file, as a cluster's configuration would contain it."""
         self.made.note("zone")
         with open(FILE, "w", encoding="ascii") as file:
             file.write(
@@ -75,14 +78,17 @@ class Zone:
             )
 
     def make(self, words: Sequence[str]) -> None:
-        """As the manual has it: configured by hand, installed, detached and forgotten. Raises SundogError."""
+        """Create the zone as the manual describes: configure, install, detach and unconfigure it.
+
+        Raises SundogError.
+        """
         zones.configure(self.host.run, NAME, FILE)
         zones.act(self.host.run, NAME, "install", *words, timeout_s=INSTALL_S)
         zones.act(self.host.run, NAME, "detach", timeout_s=UNINSTALL_S)
         zones.forget(self.host.run, NAME)
 
     def start(self, force: bool = False) -> None:
-        """Raises SundogError, TrialFailed."""
+        """Start the zone, and wait until it is online. Raises SundogError, TrialFailed."""
         self.made.note("zone")
         resource.start(self.host, PARAMS, Permit(1, force, "a trial"))
         until = time.monotonic() + ONLINE_S
@@ -100,11 +106,11 @@ class Zone:
         return resource.probe(self.host, PARAMS).condition.value
 
     def known(self) -> dict[str, str]:
-        """What another host must have to take it."""
+        """Return the prerequisites that another host needs to run the zone."""
         return resource.known(self.host, PARAMS)
 
     def preflight(self, known: Mapping[str, str]) -> list[str]:
-        return [str(one) for one in resource.preflight(self.host, PARAMS, known)]
+        return [str(problem) for problem in resource.preflight(self.host, PARAMS, known)]
 
     def write(self, text: str) -> None:
         synced(NOTES, text)
@@ -114,28 +120,28 @@ class Zone:
             return " ".join(file.read().split())
 
     def crash(self) -> None:
-        """Halted and not detached: the host knows of it what it would know after a reset."""
+        """Halt the zone without detaching it, which leaves the host in the same state as after a reset."""
         zones.act(self.host.run, NAME, "halt", timeout_s=resource.HALT_S)
 
     def remove(self) -> None:
-        """Raises TrialFailed, SundogError."""
-        found = zones.zones(self.host.run).get(NAME)
-        if found is not None:
-            if found.path != PATH:
+        """Remove the zone if it belongs to the self-test, and its files. Raises TrialFailed, SundogError."""
+        existing = zones.zones(self.host.run).get(NAME)
+        if existing is not None:
+            if existing.path != PATH:
                 raise TrialFailed(
-                    f"zone {NAME} is at {found.path}, where no trial makes one", f"zonecfg -z {NAME} info"
+                    f"zone {NAME} is at {existing.path}, so no trial has created it", f"zonecfg -z {NAME} info"
                 )
-            if found.state not in (*resource.AT_REST, "incomplete"):
+            if existing.state not in (*resource.AT_REST, "incomplete"):
                 zones.act(self.host.run, NAME, "halt", timeout_s=resource.HALT_S)
-            if found.state != "configured":
+            if existing.state != "configured":
                 try:
                     zones.act(self.host.run, NAME, "uninstall", "-F", timeout_s=UNINSTALL_S)
-                except SundogError:  # its pool goes next, with all that is in it
-                    let_go(self.host, NAME, brand(found.brand))
+                except SundogError:  # the pool is destroyed next, with the zone's files
+                    let_go(self.host, NAME, brand(existing.brand))
             zones.forget(self.host.run, NAME)
-        own = [path for pattern in LOGS for path in glob.glob(pattern) if is_own_file(path)]
+        logs = [path for pattern in LOGS for path in glob.glob(pattern) if is_own_file(path)]
         zoneedits.forget(f"{resource.CONFIGURED}/{NAME}")
-        for path in (FILE, f"{resource.CONFIGURED}/{NAME}", *own):
+        for path in (FILE, f"{resource.CONFIGURED}/{NAME}", *logs):
             if os.path.lexists(path):
                 os.unlink(path)
         self.made.gone("zone")

@@ -1,1 +1,4 @@
-"""The sections of cluster.yaml: the shape of each, its checks, and the model that is read from it."""
+"""The sections of cluster.yaml.
+
+Each module defines a section's shape, validates it, and builds its part of the model.
+"""

@@ -1,6 +1,7 @@
-"""Fence levels of type `agent`: ClusterLabs fence agents, what their "off" proves, and how long they take.
+"""Validates fence levels of type `agent`: which ClusterLabs fence agents prove that a host is off, and how long they
+take.
 
-The tables are from the agents' sources (github.com/ClusterLabs/fence-agents, 4.17).
+The tables are derived from the agents' sources (github.com/ClusterLabs/fence-agents, 4.17).
 """
 
 from typing import Any, Iterable, Mapping, NamedTuple
@@ -9,8 +10,8 @@ from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.config.problems import RISK, WARNING
 from sundog.config.shape import Key, Named, Record, Report, Scalar, nearest
 
-#: They leave the host running: they shut a port of its network or storage, which is opened again later, take silence
-#: for "off", or do something else than to cut power.
+#: Agents that leave the host running. They close a network or storage port that is reopened later, treat silence as
+#: "off", or do something other than cut the power.
 _RUNNING = frozenset(
     "fence_" + name
     for name in (
@@ -32,13 +33,13 @@ _RUNNING = frozenset(
         "watchdog",
     )
 )
-#: Options by which an agent says "off" of a host that may run.
+#: Options that make an agent report "off" for a host that may be running.
 _BLINDING = {
-    "missing_as_off": "of a machine that it does not find, which may run elsewhere",
-    "network_fencing": "of a machine that is only cut off from its network",
+    "missing_as_off": "for a machine that it cannot find, which may be running elsewhere",
+    "network_fencing": "for a machine that is only cut off from its network",
 }
-#: Agents that call a machine "off" that is suspended, paused or asleep and goes on where it was, or whose state they do
-#: not know. One that they find off must be seen on before their "off" counts.
+#: Agents that report "off" for a machine that is suspended, paused or asleep and can resume, or whose state they do not
+#: know. If such an agent finds a machine already off, its "off" counts only after the machine has been seen on.
 RESUMED = frozenset(
     "fence_" + name
     for name in (
@@ -70,7 +71,7 @@ RESUMED = frozenset(
         "xvm",
     )
 )
-#: Agents that switch outlets: a host may have power from others, too.
+#: Agents that switch power outlets. A host may also draw power from other outlets.
 _OUTLETS = frozenset(
     "fence_" + name
     for name in (
@@ -93,7 +94,7 @@ _OUTLETS = frozenset(
         "wti",
     )
 )
-#: All that are known to cut the power of hosts that can run Solaris or illumos.
+#: All agents that are known to cut the power of hosts that can run Solaris or illumos.
 _CUTS_POWER = (
     RESUMED
     | _OUTLETS
@@ -134,7 +135,7 @@ _CUTS_POWER = (
         )
     )
 )
-#: Those that speak with the controller of one host, unless an option names one among several.
+#: Agents that talk to the controller of a single host, unless an option selects one of several hosts.
 _ONE_HOST = frozenset(
     "fence_" + name
     for name in (
@@ -162,9 +163,9 @@ _ONE_HOST = frozenset(
     )
 )
 _AMONG_SEVERAL = ("port", "plug", "module_name", "systems_uri", "ipport")
-#: Those that know the option power_timeout.
+#: Agents that support the option power_timeout.
 TIMED = _CUTS_POWER - {"fence_virt", "fence_xvm"}
-#: What `power_timeout` is when it is not given: seconds until an agent gives up, where that is not the usual time.
+#: The default `power_timeout` in seconds, for agents where it differs from the usual one.
 _TAKES_S = {
     "fence_aliyun": 60,
     "fence_aws": 60,
@@ -178,16 +179,16 @@ _TAKES_S = {
 }
 _USUAL_S = 20
 
-#: Options that stand for password_file, those that Sundog says itself (FenceAgentAPI.md), and other secrets.
+#: Options that password_file replaces, options that Sundog sets itself (FenceAgentAPI.md), and other secret options.
 _PASSWORDS = ("password", "passwd", "password_script", "passwd_script")
 _OURS = ("action", "option")
 _SECRETS = ("api_token", "apikey", "community", "hexadecimal_kg", "secret_key", "snmp_priv_passwd", "token")
-#: These have never been taken as options.
+#: No version of Sundog has accepted these under `options`.
 _NEVER = (*_PASSWORDS, "snmp_priv_passwd")
 
 
 class AgentName(Field):
-    """The name of a ClusterLabs fence agent: a command like /usr/sbin/fence_ipmilan."""
+    """The name of a ClusterLabs fence agent, which is a command such as /usr/sbin/fence_ipmilan."""
 
     kind = "a fence agent"
     example = "fence_ipmilan, by its name without a directory"
@@ -198,9 +199,9 @@ class AgentName(Field):
 
 
 class OptionName(Field):
-    """As `AGENT -o metadata` lists them."""
+    """The name of an agent's option, as `AGENT -o metadata` lists it."""
 
-    kind = "an agent's option"
+    kind = "an agent option"
     example = "port or tls1.0"
 
     @classmethod
@@ -209,91 +210,93 @@ class OptionName(Field):
 
 
 class Trust(Word):
-    """An operator's word for an agent that is not known here: its "off" means that the host has no power."""
+    """The operator's assurance that an unknown agent reports "off" only when the host has no power."""
 
     allowed = ("cuts-power",)
 
 
 class Agent(NamedTuple):
-    """A ClusterLabs fence agent, by its standard input."""
+    """The parameters of a ClusterLabs fence agent, which receives its options on standard input."""
 
     agent: str
     options: tuple[tuple[str, str], ...] = ()
     password_file: str = ""
-    secrets: tuple[tuple[str, str], ...] = ()  # option -> the file that has its value
+    secrets: tuple[tuple[str, str], ...] = ()  # option -> the file that contains its value
     trust: str = ""
 
 
 KEYS: Mapping[str, Key] = {
     "agent": Key(Scalar(AgentName), True, "the ClusterLabs agent"),
-    "options": Key(Named(Scalar(Field), names=OptionName), False, "its own options, without secrets", "none"),
-    "password_file": Key(Scalar(AbsPath), False, "its option `password`, mode 0600", "no password"),
-    "secrets": Key(Named(Scalar(AbsPath), names=OptionName), False, "other options, each from a file", "none"),
-    "trust": Key(Scalar(Trust), False, "your word for an agent that Sundog does not know", "such an agent is refused"),
+    "options": Key(Named(Scalar(Field), names=OptionName), False, "the agent's options, without secrets", "none"),
+    "password_file": Key(Scalar(AbsPath), False, "a file of mode 0600 with the agent's `password`", "no password"),
+    "secrets": Key(Named(Scalar(AbsPath), names=OptionName), False, "other secret options, each read from a file", "none"),
+    "trust": Key(Scalar(Trust), False, "confirms that an agent unknown to Sundog cuts the power", "such an agent is refused"),
 }
 
 
 def plain(option: str) -> str:
-    """An option as the agents know it, which take a dash for an underscore."""
+    """Return the option's canonical name. The agents treat a dash as an underscore."""
     return option.replace("-", "_")
 
 
 def objection(agent: str, options: Iterable[str]) -> str:
-    """Why "off" by this agent proves nothing; "": nothing is known against it."""
+    """Return the reason why this agent's "off" proves nothing, or "" if none is known."""
     if agent in _RUNNING:
-        return f"{agent} proves nothing: it does not cut the host's power, so what it has stopped may go on"
-    blinding = next((option for option in options if plain(option) in _BLINDING), None)
-    return f"with {blinding}, whatever its value, {agent} says 'off' {_BLINDING[plain(blinding)]}" if blinding else ""
+        return f"{agent} is not safe for fencing: it does not cut the host's power, so the host may resume"
+    unsafe = next((option for option in options if plain(option) in _BLINDING), None)
+    return f"with {unsafe}, whatever its value, {agent} reports 'off' {_BLINDING[plain(unsafe)]}" if unsafe else ""
 
 
 def controller(agent: str, options: Mapping[str, Any]) -> str:
-    """The address of the one controller that an agent speaks with; "": it may be a device for several hosts."""
-    own = {plain(name): str(value) for name, value in options.items()}
-    return own.get("ip", own.get("ipaddr", "")) if agent in _ONE_HOST and not own.keys() & {*_AMONG_SEVERAL} else ""
+    """Return the address of the agent's single-host controller, or "" if the device may serve several hosts."""
+    values = {plain(name): str(value) for name, value in options.items()}
+    return values.get("ip", values.get("ipaddr", "")) if agent in _ONE_HOST and not values.keys() & {*_AMONG_SEVERAL} else ""
 
 
 def time_of(agent: str, options: Mapping[str, Any]) -> int:
-    """Seconds that an agent gives the power to go off or on before it fails, with what it waits by its options."""
-    own = {
+    """Return the seconds that an agent waits for a power change before it fails, plus the delays that its
+    options set.
+    """
+    numbers = {
         plain(name): int(str(value))
         for name, value in options.items()
         if str(value).isdecimal() and str(value).isascii()
     }
-    return own.get("power_timeout", _TAKES_S.get(agent, _USUAL_S)) + own.get("delay", 0) + own.get("power_wait", 0)
+    return numbers.get("power_timeout", _TAKES_S.get(agent, _USUAL_S)) + numbers.get("delay", 0) + numbers.get("power_wait", 0)
 
 
 def check(node: str, level: Record, report: Report) -> None:
-    """Does the agent prove what it is there for, has it the time, and does it keep its secrets?"""
+    """Check that the agent proves a power-off, has enough time, and exposes no secrets."""
     if "agent" not in level:
         return
     agent = str(level.value("agent"))
     options = level.record("options")
     _check_secrets(node, level, report)
-    why = objection(agent, options)
-    if why:
-        report.refuse(level["agent"].mark, f"fence.{node}: {why}", "use a device that cuts the power")
+    reason = objection(agent, options)
+    if reason:
+        report.refuse(level["agent"].mark, f"fence.{node}: {reason}", "use a device that cuts the power")
     elif agent not in _CUTS_POWER and "trust" not in level.names:
         near = nearest(agent.partition("_")[2], [name.partition("_")[2] for name in sorted(_CUTS_POWER)])
         report.refuse(
             level["agent"].mark,
-            f"fence.{node}: {agent} is none of the agents that are known to cut a host's power",
+            f"fence.{node}: {agent} is not among the agents that are known to cut a host's power",
             (f"did you mean fence_{near}? " if near else "")
-            + "if it does, and its 'off' means that there is none, add 'trust: cuts-power'",
+            + "if its 'off' does mean that the host has no power, add 'trust: cuts-power'",
         )
     plugs = next((found for name, found in options.items() if plain(name) in ("port", "plug")), None)
     if agent in _OUTLETS and plugs and "," not in plugs.value and "plug_separator" not in map(plain, options):
         report.say(
             plugs.mark,
-            f"fence.{node}: {agent} switches one outlet: a host that has a second power supply goes on",
-            f"name all its outlets, '{plugs.value},…', or use the host's own controller",
+            f"fence.{node}: {agent} switches only one outlet: a host with a second power supply keeps running",
+            f"list all of the host's outlets, '{plugs.value},…', or use the host's own controller",
             RISK,
         )
     takes_s = time_of(agent, {name: found.value for name, found in options.items()})
     if "timeout" in level and level.value("timeout").seconds < takes_s:
         report.say(
             level["timeout"].mark,
-            f"fence.{node}: {agent} may take {takes_s} s, and is killed after {level.value('timeout')} and begun anew",
-            f"timeout: {takes_s}s, or leave it out",
+            f"fence.{node}: {agent} may take {takes_s} s, but is killed and restarted after {level.value('timeout')}",
+            f"set 'timeout: {takes_s}s', or remove the key",
             WARNING,
         )
 
@@ -303,17 +306,16 @@ def _check_secrets(node: str, level: Record, report: Report) -> None:
     secrets = level.record("secrets")
     for name, mark in (*options.names.items(), *secrets.names.items()):
         if plain(name) in _OURS:
-            report.say(mark, f"fence.{node}: option {name} is said by Sundog itself", "leave it out")
+            report.say(mark, f"fence.{node}: option {name} is set by Sundog itself", "remove it")
     for name, found in options.items():
-        remedy = "leave it out; put the secret into a file of mode 0600 and name that "
-        remedy += "as password_file" if plain(name) in _PASSWORDS else f"so: 'secrets: {{{name}: /etc/sundog/FILE}}'"
+        remedy = "remove it; put the secret into a file of mode 0600 and name that file "
+        remedy += "as password_file" if plain(name) in _PASSWORDS else f"in 'secrets: {{{name}: /etc/sundog/FILE}}'"
         if name in _NEVER:
             report.say(found.key, f"fence.{node}: option {name} would put a secret into the configuration", remedy)
         elif plain(name) in (*_PASSWORDS, *_SECRETS):
             report.say(
                 found.key,
-                f"fence.{node}: option {name} puts a secret into the configuration, which travels "
-                "and is kept in copies",
+                f"fence.{node}: option {name} puts a secret into the configuration, which is copied to every node and archived",
                 remedy,
                 WARNING,
             )
@@ -323,7 +325,7 @@ def _check_secrets(node: str, level: Record, report: Report) -> None:
 
 
 def build(spec: Record) -> Agent:
-    """The parameters of a level without errors."""
+    """Build the parameters of a fence level that has no errors."""
     options, secrets = (
         tuple(sorted((name, str(found.value)) for name, found in spec.record(key).items()))
         for key in ("options", "secrets")

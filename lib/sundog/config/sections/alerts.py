@@ -1,4 +1,4 @@
-"""Alerts: who is told of incidents, and how. What each type has besides is in sundog/alert/."""
+"""The section `alerts`: who is notified of incidents, and how. The keys of each type are defined in sundog/alert/."""
 
 from typing import Iterator, Mapping
 
@@ -9,9 +9,9 @@ from sundog.kinds import ALERTS
 
 
 class News(Word):
-    """What an incident can come to, and the kinds of problems."""
+    """A value of `when`: the outcome of an incident, or a category of problem."""
 
-    kind = "something that an alert tells of"
+    kind = "an alert condition"
     allowed = ("moved", "down", "well", "host-lost", "no-host", "warning", "degraded", "unknown")
 
 
@@ -23,7 +23,7 @@ class PingInterval(Duration):
     most_s = 86400.0
 
 
-#: What every alert has.
+#: The keys that every alert has.
 KEYS: Mapping[str, Key] = {
     "when": Key(ListOf(Scalar(News), least=1)),
     "groups": Key(ListOf(Scalar(Name), least=1)),
@@ -32,19 +32,19 @@ KEYS: Mapping[str, Key] = {
 
 
 def check(top: Record, report: Report) -> None:
-    """Is each group there that an alert is for, and do its keys go together?"""
+    """Check that each alert's groups exist and that its keys do not conflict."""
     groups = top.record("groups").names
     for alert, params in top.record("alerts").records():
         conflict = ALERTS.hook(str(params.value("type")), "conflict") if "type" in params else None
-        wrong = conflict({key: params.value(key) for key in params.names}) if conflict else ""
-        if wrong:
-            report.say(params.mark, f"alert {alert}: {wrong}", "see docs/reference/alerts.md")
+        reason = conflict({key: params.value(key) for key in params.names}) if conflict else ""
+        if reason:
+            report.say(params.mark, f"alert {alert}: {reason}", "see docs/reference/alerts.md")
         for found in params.value("groups", ()):
             if found.value not in groups:
                 near = nearest(found.value, groups)
                 report.say(
                     found.mark,
-                    f"alert {alert} is for group {quoted(found.value)}, which there is not",
+                    f"alert {alert} is for group {quoted(found.value)}, which does not exist",
                     f"did you mean '{near}'?" if near else f"groups are {', '.join(groups)}",
                 )
         if "ping" in params:
@@ -56,15 +56,15 @@ def _check_ping(alert: str, params: Record, report: Report) -> None:
     if filters:
         report.say(
             params.mark,
-            f"alert {alert} gets only pings, so it takes no {filters[0]}",
+            f"alert {alert} gets only pings, so it cannot have '{filters[0]}'",
             "write a second alert, without ping, for incidents and problems",
         )
     elif "type" in params and ALERTS.hook(str(params.value("type")), "SHOWS_STATE"):
-        report.say(params.mark, f"alert {alert} is a light, which takes no ping", "ping a webhook, a mail or a command")
+        report.say(params.mark, f"alert {alert} is a signal light, which cannot be pinged", "use ping with a webhook, mail or command alert")
 
 
 def newer_keys(alerts: Mapping[str, Alert]) -> Iterator[str]:
-    """What a version that does not know format 3 of the ledger cannot read."""
+    """Yield the settings that a version without ledger format 3 cannot read."""
     for name, alert in alerts.items():
         if alert.ping_s:
             yield f"alerts.{name}.ping"
@@ -76,8 +76,8 @@ def build(given: Record) -> dict[str, Alert]:
 
 
 def _alert(name: str, params: Record) -> Alert:
-    own: dict[str, object] = {
-        key: tuple(one.value for one in found.value) if isinstance(found.value, tuple) else found.value
+    type_params: dict[str, object] = {
+        key: tuple(item.value for item in found.value) if isinstance(found.value, tuple) else found.value
         for key, found in params.items()
         if key != "type" and key not in KEYS
     }
@@ -85,7 +85,7 @@ def _alert(name: str, params: Record) -> Alert:
     return Alert(
         name,
         kind,
-        ALERTS.module(kind).Params(**own),
+        ALERTS.module(kind).Params(**type_params),
         _words(params, "when"),
         _words(params, "groups"),
         params.value("ping").seconds if "ping" in params else 0.0,
@@ -93,4 +93,4 @@ def _alert(name: str, params: Record) -> Alert:
 
 
 def _words(params: Record, key: str) -> tuple[str, ...]:
-    return tuple(str(one.value) for one in params.value(key, ()))
+    return tuple(str(item.value) for item in params.value(key, ()))

@@ -1,4 +1,4 @@
-"""`quorum.arbiter`, its targets, and `on_double_owner`: their shapes, what must hold, and what they leave open."""
+"""The ping tie-breaker: the shapes, validation and risks of `quorum.arbiter`, its targets, and `on_double_owner`."""
 
 import ipaddress
 from typing import Iterator, Optional
@@ -8,7 +8,7 @@ from sundog.config.model import PingArbiter
 from sundog.config.problems import RISK, WARNING
 from sundog.config.shape import Integer, Key, ListOf, Record, Report, Scalar
 
-NAME = "arbiter"  # of its vote, among the holders
+NAME = "arbiter"  # the tie-breaker's name among the voters
 _MOST_TARGETS = 16
 
 
@@ -26,35 +26,35 @@ KEYS = {
     "threshold": Key(Integer(1, _MOST_TARGETS)),
 }
 RISKS = (
-    "arbiter ping: if both nodes reach the targets but not each other, both carry on; a group is then started twice "
-    "unless its floating IP answers the other node's probe",
-    "arbiter ping keeps no memory: what one node decided alone is forgotten if it dies before the other has heard of "
-    "it",
+    "arbiter ping risks a split brain: if both nodes reach the targets but not each other, both continue; a group is then started twice unless its floating IP answers the other node's probe",
+    "arbiter ping stores nothing: changes that one node makes alone are lost if it fails before the other node has received them",
 )
 SHOOTS = (
-    "arbiter ping beside fence devices: if both nodes reach the targets but not each other, each has the other "
-    "switched off, the second by name first; once booted it does the same to the other: 'after: stay-off' ends that"
+    "arbiter ping with fence devices: if both nodes reach the targets but not each other, each tries to fence the other, and the second by name is fenced first; after it boots it fences the other in turn, which 'after: stay-off' prevents"
 )
 
 
 def is_asked(quorum: Record) -> bool:
-    """Do ping targets break the tie of two nodes?"""
+    """Return whether ping targets are the tie-breaker."""
     return bool(quorum.value("arbiter", "none") == "ping")
 
 
 def check(top: Record, report: Report) -> None:
-    """Targets belong to ping, and ping to two nodes that vote and nobody else; no target is of this cluster itself."""
+    """Check the tie-breaker.
+
+    Targets require `arbiter: ping`, which requires two voting nodes and no other voter. No target may be an address of
+    this cluster.
+    """
     quorum = top.record("quorum")
     pings = is_asked(quorum)
     for key in ("targets", "threshold"):
         if key in quorum and not pings:
-            report.say(quorum[key].key, f"quorum.{key} without 'arbiter: ping'", "add it, or leave the key out")
+            report.say(quorum[key].key, f"quorum.{key} requires 'arbiter: ping'", "add that, or remove the key")
     if "on_double_owner" in top and not pings:
         report.say(
             top["on_double_owner"].key,
-            "on_double_owner has an effect with 'arbiter: ping' only: majorities of "
-            "nodes, disks or witnesses do not come to two owners",
-            "leave it out",
+            "on_double_owner has an effect only with 'arbiter: ping': a majority of nodes, disks or witnesses cannot cause a split brain",
+            "remove it",
             WARNING,
         )
     if pings:
@@ -69,21 +69,21 @@ def _check_cluster(top: Record, quorum: Record, report: Report) -> None:
     if holders.names:
         report.say(
             mark,
-            f"arbiter ping beside {', '.join(holders.names)}: a vote with a memory breaks the tie better",
-            "leave the arbiter out, or the holders",
+            f"arbiter ping cannot be combined with {', '.join(holders.names)}: a quorum device is the better tie-breaker",
+            "remove either the arbiter or the quorum devices",
         )
     voting = [name for name, spec in nodes.records() if spec.value("votes", 1)]
     if len(nodes.names) != 2 or len(nodes) == 2 and len(voting) != 2:
         report.say(
             mark,
-            f"arbiter ping is for two nodes that vote; here are {len(nodes.names)} nodes, {len(voting)} with a vote",
-            "leave it out: the nodes' own majority is safer",
+            f"arbiter ping needs exactly two voting nodes, but there are {len(nodes.names)} nodes, {len(voting)} with a vote",
+            "remove it: a majority of nodes is safer",
         )
     for section in (nodes, holders):
         if NAME in section.names:
-            report.say(section.names[NAME], f"{NAME} is the name of the arbiter's vote", "choose another name")
+            report.say(section.names[NAME], f"the name {NAME} is reserved for the tie-breaker", "choose another name")
     for text in (*RISKS, *((SHOOTS,) if top.record("fence").names else ())):
-        report.say(mark, text, "a holder of type disk, or a third node, protects from that", RISK)
+        report.say(mark, text, "a quorum disk or a third node removes this risk", RISK)
 
 
 def _check_targets(top: Record, quorum: Record, report: Report) -> None:
@@ -91,40 +91,40 @@ def _check_targets(top: Record, quorum: Record, report: Report) -> None:
         report.say(
             quorum["arbiter"].mark,
             "arbiter ping has no targets",
-            "name addresses that both nodes reach over the network that clients use: targets: [10.0.0.254]",
+            "list addresses that both nodes reach over the network that clients use: targets: [10.0.0.254]",
         )
         return
-    own = {
-        address.value.identity: f"node {node}'s own"
+    cluster_addresses = {
+        address.value.identity: f"an address of node {node}"
         for node, spec in top.record("nodes").records()
         for address in spec.value("addresses", ())
     }
-    own.update({address: f"an address of group {group}" for group, address in _floating(top)})
+    cluster_addresses.update({address: f"an address of group {group}" for group, address in _floating(top)})
     seen = set()
     targets = quorum.value("targets", ())
     for address, mark, _ in targets:
-        whose = own.get(address.identity)
-        if whose is not None:
+        owner = cluster_addresses.get(address.identity)
+        if owner is not None:
             report.say(
                 mark,
-                f"target {address} is {whose}: it says nothing about the network",
-                "name a gateway or a switch that is on neither node",
+                f"target {address} is {owner}, so it does not test the network",
+                "use a gateway or a switch that is on neither node",
             )
         if address.identity in seen:
-            report.say(mark, f"target {address} is there twice", "name each once")
+            report.say(mark, f"target {address} is listed twice", "remove the duplicate")
         seen.add(address.identity)
     threshold = quorum.value("threshold", 1)
     if threshold > len(targets) > 0:
         report.say(
             quorum["threshold"].mark,
-            f"quorum.threshold is {threshold}, of {len(targets)} targets",
-            "name more targets, or ask for fewer",
+            f"quorum.threshold is {threshold}, but there are only {len(targets)} targets",
+            "add targets, or lower the threshold",
         )
     if len(targets) == 1:
         report.say(
             quorum["targets"].mark,
-            f"{targets[0].value} is the only target: when it is down, the death of either node stops the other",
-            "name a second one",
+            f"{targets[0].value} is the only target: while it is down, the failure of either node stops the other",
+            "add a second target",
             RISK,
         )
 
@@ -141,7 +141,7 @@ def _floating(top: Record) -> Iterator[tuple[str, str]]:
 
 
 def build(quorum: Record) -> Optional[PingArbiter]:
-    """The model of a quorum section without errors; None: no arbiter."""
+    """Build the tie-breaker from a quorum section that has no errors. Return None if there is no tie-breaker."""
     if not is_asked(quorum):
         return None
     return PingArbiter(tuple(str(found.value) for found in quorum.value("targets")), quorum.value("threshold", 1))

@@ -1,4 +1,4 @@
-"""`cluster_links`: the events that this cluster sends to others, and what it does about theirs."""
+"""The section `cluster_links`: the events that this cluster sends to remote clusters, and its responses to theirs."""
 
 from typing import Any, Iterable
 
@@ -10,7 +10,7 @@ PORT = 3125
 
 
 class Change(Word):
-    """Of a group."""
+    """The state change of a group that triggers an event."""
 
     allowed = ("online", "offline")
 
@@ -19,9 +19,9 @@ SECTION = Named(
     Section(
         {
             "key_file": Key(Scalar(AbsPath), True, "the key that both clusters share"),
-            "addresses": Key(ListOf(Scalar(Address), least=1), False, "hosts of the other cluster"),
+            "addresses": Key(ListOf(Scalar(Address), least=1), False, "the addresses of the remote cluster's nodes"),
             "port": Key(Integer(1, 65535), False, "the TCP port on both sides"),
-            "listen": Key(ListOf(Scalar(Address), least=1), False, "where this cluster takes events"),
+            "listen": Key(ListOf(Scalar(Address), least=1), False, "the addresses on which this cluster receives events"),
             "send": Key(Named(Section({"group": Key(Scalar(Name), True), "when": Key(Scalar(Change))}))),
             "receive": Key(
                 Named(
@@ -40,16 +40,16 @@ SECTION = Named(
 
 
 def check(top: Record, report: Report, cluster_key: str) -> None:
-    """`cluster_key`: the cluster's own key file, where the configuration names none."""
+    """Validate the remote clusters. `cluster_key` is the cluster's key file if the configuration sets none."""
     groups = top.record("groups")
     for name, link in top.record("cluster_links").records():
         if name == top.value("cluster"):
-            report.say(link.mark, f"cluster link {name} has this cluster's own name", "name it as the other cluster")
+            report.say(link.mark, f"cluster link {name} has this cluster's own name", "use the name of the remote cluster")
         if link.value("key_file") == top.value("key_file", cluster_key):
             report.say(
                 link["key_file"].mark,
-                f"cluster link {name} has the cluster's own key, which would give the other cluster root's rights here",
-                "make a key for the link alone",
+                f"cluster link {name} uses the cluster's own key, which would give the remote cluster root access here",
+                "create a separate key for the link",
             )
         if "addresses" not in link.names and ("send" in link.names or "receive" not in link.names):
             report.say(link.mark, f"cluster link {name} has no addresses to send to", f"list the hosts of {name}")
@@ -62,7 +62,7 @@ def check(top: Record, report: Report, cluster_key: str) -> None:
 
 def _check_reaction(event: str, reaction: Record, groups: Record, report: Report) -> None:
     if ("restart" in reaction.names) == ("run" in reaction.names):
-        report.say(reaction.mark, f"event {event} needs one of restart and run", "name a resource, or a command")
+        report.say(reaction.mark, f"event {event} needs exactly one of restart and run", "name a resource, or a command")
     for group in reaction.value("groups", ()):
         if _exists(group, groups.names, f"event {event}: there is no group", report) and "restart" in reaction:
             _exists(
@@ -74,6 +74,7 @@ def _check_reaction(event: str, reaction: Record, groups: Record, report: Report
 
 
 def _exists(found: Found, names: Iterable[str], what: str, report: Report) -> bool:
+    """Report an error unless the value is one of `names`. Return whether it is."""
     known = list(names)
     if found.value not in known:
         near = nearest(found.value, known)
@@ -94,17 +95,17 @@ def build(given: Record) -> dict[str, ClusterLink]:
             link.value("port", PORT),
             _texts(link.value("listen", ())),
             {
-                event: Trigger(str(one.value("group")), str(one.value("when", "online")))
-                for event, one in link.record("send").records()
+                event: Trigger(str(spec.value("group")), str(spec.value("when", "online")))
+                for event, spec in link.record("send").records()
             },
             {
-                event: Reaction(_texts(one.value("groups")), str(one.value("restart", "")), str(one.value("run", "")))
-                for event, one in link.record("receive").records()
+                event: Reaction(_texts(spec.value("groups")), str(spec.value("restart", "")), str(spec.value("run", "")))
+                for event, spec in link.record("receive").records()
             },
         )
         for name, link in given.records()
     }
 
 
-def _texts(found: Iterable[Any]) -> tuple[str, ...]:
-    return tuple(dict.fromkeys(str(one.value) for one in found))
+def _texts(items: Iterable[Any]) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(str(item.value) for item in items))

@@ -1,6 +1,7 @@
-"""Where the nodes have a shared disk: `device`, one path for all, or `devices`, one for each.
+"""The paths of a shared disk: `device` gives one path for all nodes, and `devices` gives one for each node.
 
-Each host numbers its controllers by itself, as it finds them (illumos: devfsadm/disk_link.c).
+Paths can differ because each host numbers its controllers in the order in which it finds them (illumos:
+devfsadm/disk_link.c).
 """
 
 from typing import Any, Mapping
@@ -8,25 +9,28 @@ from typing import Any, Mapping
 from sundog.config.fields import RawPartition, quoted
 from sundog.config.shape import Found, Key, Named, Record, Report, Scalar
 
-#: A node, and the path of a device there.
+#: A node, and the path of a device on that node.
 Place = tuple[str, str]
 
 KEYS: Mapping[str, Key] = {"device": Key(Scalar(RawPartition)), "devices": Key(Named(Scalar(RawPartition), least=1))}
 
 
 def check(what: str, spec: Record, nodes: Mapping[str, Any], report: Report, one: str = "device") -> None:
-    """Is it one of both, and has every node a path? `one`: the key with what all nodes have."""
+    """Check that exactly one of the two keys is set, and that every node has a path.
+
+    `what` names the section in messages. `one` is the key whose value applies to all nodes.
+    """
     if one in spec.names and "devices" in spec.names:
         report.say(
             spec.names["devices"],
             f"{what} has both {one} and devices",
-            f"keep {one} if all nodes have the same path, else devices",
+            f"keep {one} if all nodes have the same path, otherwise devices",
         )
     elif not {one, "devices"} & set(spec.names):
         report.say(
             spec.mark,
             f"{what} has no {quoted(one)}",
-            f"add '{one}: …', or 'devices: {{NODE: …}}' where the nodes have other paths",
+            f"add '{one}: …', or 'devices: {{NODE: …}}' if the paths differ between nodes",
         )
     elif "devices" in spec:
         named = spec.record("devices").names
@@ -38,26 +42,26 @@ def check(what: str, spec: Record, nodes: Mapping[str, Any], report: Report, one
             report.say(
                 spec["devices"].key,
                 f"{what} has no device on {', '.join(absent)}",
-                f"add '{absent[0]}: …': 'format' lists the disks there",
+                f"add '{absent[0]}: …': 'format' lists the disks on that node",
             )
 
 
 def places(spec: Record, nodes: Mapping[str, Any]) -> dict[Place, Found]:
-    """Where it is, on each node."""
+    """Return the disk's path on each node, with the value that sets it."""
     if "device" in spec:
         return {(node, str(spec.value("device"))): spec["device"] for node in nodes}
     return {(node, str(found.value)): found for node, found in spec.record("devices").items()}
 
 
 def told(spec: Record) -> str:
-    """As messages call it."""
+    """Return the disk's path or paths for a message."""
     return str(spec.value("device", "")) or ", ".join(
-        f"{found.value} of {node}" for node, found in spec.record("devices").items()
+        f"{found.value} on {node}" for node, found in spec.record("devices").items()
     )
 
 
 def of(spec: Record) -> tuple[str, Mapping[str, str]]:
-    """For the model, of a file without errors: the path of all nodes, or "" and that of each."""
-    own = {node: str(found.value) for node, found in spec.record("devices").items()}
-    same = set(own.values())
-    return (str(spec.value("device", "")) or same.pop(), {}) if len(same) < 2 else ("", own)
+    """Return the model's `device` and `devices`: the common path and {}, or "" and the path of each node."""
+    by_node = {node: str(found.value) for node, found in spec.record("devices").items()}
+    distinct = set(by_node.values())
+    return (str(spec.value("device", "")) or distinct.pop(), {}) if len(distinct) < 2 else ("", by_node)

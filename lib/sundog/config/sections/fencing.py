@@ -1,6 +1,7 @@
-"""The section `fence`: for each node an ordered list of devices that can end or bar it, and what it protects from.
+"""The section `fence`: for each node, an ordered list of devices that can power it off or block its disk access.
 
-What all types share: keys, checks, and the way into the model. The types are in sundog/fence/.
+This module has the keys, validation and model building that all device types share, and describes the protection that
+results. The types are in sundog/fence/.
 """
 
 from dataclasses import replace
@@ -15,12 +16,12 @@ from sundog.kinds import FENCES
 
 #: Keys that every type of device has.
 COMMON = ("type", "timeout", "delay", "after")
-#: Two nodes with a ping arbiter may each have the other switched off: the first by name is asked for so much later.
+#: With a ping tie-breaker, two nodes may fence each other. Fencing of the first node by name is delayed by this time.
 HEAD_START_S = 5.0
 
 
 class Patience(Duration):
-    """How long a device may take until it reads back "off"."""
+    """The time that a device may take until it reports "off"."""
 
     kind = "a timeout"
     example = "5s, 20s or 1m; from 1s to 10m"
@@ -39,13 +40,13 @@ class After(Word):
 
 
 class Fencing(Word):
-    """recovery.fencing: does a takeover need the device's word?"""
+    """The value of `recovery.fencing`: whether a failover requires confirmation from a fence device."""
 
     allowed = ("required", "tried")
 
 
 def common(kind: str) -> dict[str, Key]:
-    """The keys that a type of device has besides its own."""
+    """Return the keys that a device type has in addition to its own."""
     if FENCES.trait(kind, "BY_HAND"):
         return {}
     keys = {"timeout": Key(Scalar(Patience)), "delay": Key(Scalar(Delay))}
@@ -53,30 +54,30 @@ def common(kind: str) -> dict[str, Key]:
 
 
 def check(top: Record, report: Report) -> None:
-    """Do devices belong to nodes, each to one; does an order make sense?"""
+    """Check that devices belong to existing nodes, that no two nodes share one, and that all levels can be reached."""
     nodes = top.record("nodes")
     owners: dict[tuple[str, ...], str] = {}
-    hosts = {one.value.identity: name for name, spec in nodes.records() for one in spec.value("addresses", ())}
+    hosts = {address.value.identity: name for name, spec in nodes.records() for address in spec.value("addresses", ())}
     for node, mark in top.record("fence").names.items():
         if nodes.names and node not in nodes.names:
             near = nearest(node, nodes.names)
             report.say(
                 mark,
-                f"fence names node {quoted(node)}, which there is not",
+                f"fence names node {quoted(node)}, which does not exist",
                 (f"did you mean '{near}'? " if near else "") + f"nodes are {', '.join(nodes.names)}",
             )
     for node, found in top.record("fence").items():
         levels = [level.value for level in found.value]
         for position, level in enumerate(levels):
             kind = level.value("type")
-            own = FENCES.hook(kind, "check")
-            if own:
-                own(node, level, report)
+            type_check = FENCES.hook(kind, "check")
+            if type_check:
+                type_check(node, level, report)
             if FENCES.trait(kind, "BY_HAND") and position < len(levels) - 1:
                 report.say(
                     level.mark,
-                    f"fence.{node}: {kind} is not the last, and nothing after it is tried",
-                    "write it as the last of the list",
+                    f"fence.{node}: {kind} is not the last level, so the levels after it are never tried",
+                    "move it to the end of the list",
                 )
             device = _identity(level)
             other = owners.setdefault(device, node) if device else node
@@ -84,41 +85,43 @@ def check(top: Record, report: Report) -> None:
             if other != node:
                 report.refuse(
                     mark,
-                    f"device {device[0]} of node {node} is node {other}'s already",
-                    "give every node its own, or it switches off the wrong host",
+                    f"device {device[0]} of node {node} is already used by node {other}",
+                    "give every node its own device, or the wrong host is powered off",
                 )
             if device and device[0] in hosts:
                 report.refuse(
                     mark,
-                    f"fence.{node}: {device[0]} is an address of node {hosts[device[0]]} itself, which "
-                    "does not answer when that is dead",
-                    "write the address of its controller: ipmitool lan print, on that host",
+                    f"fence.{node}: {device[0]} is an address of node {hosts[device[0]]} itself, which does not answer when that node is down",
+                    "use the address of its controller, which 'ipmitool lan print' shows on that host",
                 )
         if len(levels) == 1 and FENCES.trait(levels[0].value("type"), "BY_HAND"):
             report.say(
                 levels[0].mark,
-                f"node {node} has no device but an operator: its groups wait for 'sundog fence confirm {node}'",
-                "add a device before it",
+                f"node {node} has only manual fencing: its groups wait for 'sundog fence confirm {node}'",
+                "add a fence device before it",
                 WARNING,
             )
     scsi.check(top, report)
 
 
 def _identity(level: Record) -> tuple[str, ...]:
-    """What a device is known by, whatever way it is spoken to; empty: it is no device for one host alone."""
-    own = FENCES.hook(level.value("type"), "identity")
-    if own:
-        return tuple(own(level))
+    """Return the device's identity, independent of the protocol.
+
+    It is empty if the device is not specific to one host.
+    """
+    hook = FENCES.hook(level.value("type"), "identity")
+    if hook:
+        return tuple(hook(level))
     return (level.value("address").identity, str(level.value("system", ""))) if "address" in level else ()
 
 
 def levels_of(top: Record) -> dict[str, tuple[FenceLevel, ...]]:
-    """The model of a section without errors."""
+    """Build each node's fence levels from a section that has no errors."""
     cluster = str(top.value("cluster"))
     levels = {
         node: tuple(_level(item.value, cluster) for item in found.value) for node, found in top.record("fence").items()
     }
-    delayed = any(level.delay_s for own in levels.values() for level in own)
+    delayed = any(level.delay_s for node_levels in levels.values() for level in node_levels)
     if delayed or len(levels) < 2 or not arbiter.is_asked(top.record("quorum")):
         return levels
     first = min(levels)
@@ -149,7 +152,9 @@ def _own(spec: Record) -> dict[str, Any]:
 
 
 def name_of(level: FenceLevel) -> str:
-    """What messages call a level: "ipmi 10.9.0.1", "fence_ipmilan", "scsi c0t3d0, c0t4d0", "manual"."""
+    """Return a level's name in messages, such as "ipmi 10.9.0.1", "fence_ipmilan", "scsi c0t3d0, c0t4d0" or
+    "manual".
+    """
     label = FENCES.hook(level.type, "label")
     return str(label(level.params) if label else f"{level.type} {getattr(level.params, 'address', '')}").rstrip()
 
@@ -159,29 +164,28 @@ def cuts_power(level: FenceLevel) -> bool:
 
 
 def protection(cluster: Cluster) -> list[str]:
-    """One sentence for each node: what makes sure that it is off, and what that protects from."""
-    told = []
+    """Return one sentence for each node that says how it is fenced and what that protects against."""
+    lines = []
     for node in cluster.nodes:
         levels = cluster.fence.get(node)
         if not levels:
-            told.append(
-                f"node {node}: no fence device; it resets itself at the end of its lease, but a host that is "
-                "paused with its clock may write when it wakes up"
+            lines.append(
+                f"node {node}: no fence device; it resets itself when its lease expires, but a host that is paused with its clock may write when it resumes"
             )
             continue
         names = ", then ".join(map(name_of, levels))
-        told.append(f"node {node}: {names}; {_how(cluster, levels)}")
-    return told
+        lines.append(f"node {node}: {names}; {_how(cluster, levels)}")
+    return lines
 
 
 def _how(cluster: Cluster, levels: tuple[FenceLevel, ...]) -> str:
     if cluster.recovery.fencing != "required":
-        return "its groups start elsewhere at the end of its lease all the same (recovery.fencing: tried)"
+        return "its groups fail over when its lease expires, even if fencing fails (recovery.fencing: tried)"
     barred = next((level.params for level in levels if isinstance(level.params, scsi.Scsi)), None)
     if barred is None:
-        return "its groups start elsewhere only when it is known to be off: a paused or hanging host cannot write"
+        return "its groups fail over only when it is known to be off: a paused or hung host cannot write"
     others = any(map(cuts_power, levels))
     return (
-        f"its groups start elsewhere only when its lease is over and its key is off these disks"
+        f"its groups fail over only when its lease has expired and its key is removed from these disks"
         f"{', or it is known to be off' if others else ''}: {scsi.protection(barred)}"
     )

@@ -1,4 +1,4 @@
-"""Vote holders beyond nodes: the shapes of quorum.holders and of the ensemble, their checks, and their objects."""
+"""Quorum devices and the ZooKeeper ensemble: the shapes, validation and model of `quorum.holders` and `zookeeper`."""
 
 import ipaddress
 from typing import Any, Mapping
@@ -16,12 +16,12 @@ _FOR_A_WITNESS_S = 1.0
 
 
 class LedgerKeeper(Word):
-    kind = "who keeps the ledger"
+    kind = "a ledger backend"
     allowed = ("holders", ENSEMBLE)
 
 
 class Server(Field):
-    """ADDRESS:PORT of a server; an IPv6 address in brackets."""
+    """A server as ADDRESS:PORT. An IPv6 address is written in brackets."""
 
     kind = "a server"
     example = "10.0.0.5:2181 or [fd00::5]:2181"
@@ -34,7 +34,7 @@ class Server(Field):
         if host.startswith("[") and host.endswith("]"):
             host = host[1:-1]
         elif ":" in host:
-            return "an IPv6 address wants brackets before the port"
+            return "an IPv6 address must be in brackets before the port"
         return Address.objection(host)
 
     @property
@@ -49,13 +49,13 @@ class Server(Field):
 class ZnodePath(AbsPath):
     """The path of a znode."""
 
-    kind = "a znode's path"
+    kind = "a znode path"
     example = "/sundog"
 
     @classmethod
     def objection(cls, text: str) -> str:
         if text == "/" or text.endswith("/") or "//" in text or "/./" in text or text.startswith("/zookeeper"):
-            return "no cluster can keep its own there"
+            return "it is the root, is reserved by ZooKeeper, or has an empty or '.' component"
         return super().objection(text) or strangers(text, "/-_.")
 
 
@@ -83,18 +83,18 @@ ZOOKEEPER = Section(
 
 
 def by_ensemble(top: Record) -> bool:
-    """Does an ensemble keep the ledger, and nobody else vote?"""
+    """Return whether a ZooKeeper ensemble stores the ledger, and is therefore the only voter."""
     return bool(top.value("ledger") == ENSEMBLE)
 
 
 def nodes_of(top: Record) -> dict[str, NodeSpec]:
-    """The nodes; beside an ensemble none of them votes."""
-    usual = 0 if by_ensemble(top) else 1
+    """Build the nodes. With ZooKeeper, none of them has a vote."""
+    default_votes = 0 if by_ensemble(top) else 1
     return {
         name: NodeSpec(
             name,
             tuple(str(found.value) for found in spec.value("addresses")),
-            min(usual, spec.value("votes", usual)),
+            min(default_votes, spec.value("votes", default_votes)),
             amounts(spec.record("capacity")),
         )
         for name, spec in top.record("nodes").records()
@@ -102,7 +102,7 @@ def nodes_of(top: Record) -> dict[str, NodeSpec]:
 
 
 def holders_of(top: Record) -> dict[str, PassiveHolder]:
-    """The passive holders of a file without errors."""
+    """Build the quorum devices from a configuration that has no errors."""
     if by_ensemble(top):
         return {ENSEMBLE: ensemble_of(top.record(ENSEMBLE))}
     return {name: holder_of(name, spec) for name, spec in top.record("quorum").record("holders").records()}
@@ -131,12 +131,12 @@ def ensemble_of(spec: Record) -> ZooKeeperHolder:
 
 
 def check_holders(top: Record, report: Report) -> None:
-    """Each holder a name and a place of its own, that does not fail together with a node."""
+    """Check that each quorum device has its own name and location, and does not fail together with a node."""
     holders = top.record("quorum").record("holders")
     for name, mark in top.record("nodes").names.items():
-        # Votes are counted by name: two of one name would be one, and a majority none.
+        # Votes are counted by name. Two voters with one name would count once, and the majority would be wrong.
         if name in holders.names or (name == ENSEMBLE and by_ensemble(top)):
-            report.say(holders.names.get(name, mark), f"holder {name} has the name of a node", "choose another name")
+            report.say(holders.names.get(name, mark), f"quorum device {name} has the same name as a node", "choose another name")
     check_places(holders, top.record("nodes").names, report)
     for name, spec in holders.records():
         if spec.value("type") == "disk":
@@ -148,7 +148,7 @@ def check_holders(top: Record, report: Report) -> None:
 
 
 def check_places(holders: Record, nodes: Mapping[str, Mark], report: Report) -> None:
-    """Each holder has a partition, or a witness, of its own."""
+    """Check that no two quorum devices use the same partition or witness."""
     seen: dict[tuple[Any, ...], tuple[str, Mark]] = {}
     disks: dict[tuple[str, str], str] = {}
     for name, spec in holders.records():
@@ -160,7 +160,7 @@ def check_places(holders: Record, nodes: Mapping[str, Mark], report: Report) -> 
                 name,
                 f"witness {place[0]} port {place[1]}",
                 spec["address"].mark,
-                "two votes of one witness fail together: leave one out, or run another witness elsewhere",
+                "two votes on one witness fail together: remove one, or run another witness elsewhere",
                 report,
             )
         taken = {name}
@@ -172,15 +172,15 @@ def check_places(holders: Record, nodes: Mapping[str, Mark], report: Report) -> 
                 name,
                 f"device {device}",
                 found.mark,
-                "give every holder its own partition",
+                "give every quorum device its own partition",
                 report,
             ):
-                break  # the other nodes have the same to say
+                break  # the other nodes would report the same error
             if other not in taken:
                 report.say(
                     found.mark,
-                    f"holders {other} and {name} are both on disk {whole(device)}: they fail together",
-                    "put each vote on a disk of its own",
+                    f"quorum devices {other} and {name} are both on disk {whole(device)}: they fail together",
+                    "put each quorum device on its own disk",
                     WARNING,
                 )
             taken.add(other)
@@ -190,15 +190,15 @@ def _once(
     seen: dict[tuple[Any, ...], tuple[str, Mark]],
     place: tuple[Any, ...],
     name: str,
-    said: str,
+    label: str,
     mark: Mark,
     remedy: str,
     report: Report,
 ) -> bool:
-    """Was the place another holder's already? Then that is said."""
+    """Report an error if another quorum device already uses the location. Return whether one does."""
     other, where = seen.setdefault(place, (name, mark))
     if other != name:
-        report.say(mark, f"{said} of holder {name} is {other}'s already, line {where.line}", remedy)
+        report.say(mark, f"{label} of quorum device {name} is already used by {other} on line {where.line}", remedy)
     return other != name
 
 
@@ -206,28 +206,30 @@ def check_witness(top: Record, name: str, address: Address, mark: Mark, report: 
     if ipaddress.ip_address(address).is_loopback:
         report.say(
             mark,
-            f"witness {name} is on loopback: every node would ask a witness of its own",
-            "write the address by which all nodes reach one witness",
+            f"witness {name} is on loopback: every node would contact a different witness",
+            "use the address at which all nodes reach the same witness",
         )
     for node, spec in top.record("nodes").records():
-        if any(own.value.identity == address.identity for own in spec.value("addresses", ())):
+        if any(node_address.value.identity == address.identity for node_address in spec.value("addresses", ())):
             report.say(
                 mark,
-                f"witness {name} is on node {node}: it dies with that node, and its vote adds nothing",
-                "run it on a third host, best on a site of its own",
+                f"witness {name} is on node {node}: it fails with that node, and its vote adds nothing",
+                "run it on a third host, preferably at a separate site",
                 WARNING,
             )
 
 
 def check_haste(top: Record, name: str, report: Report) -> None:
-    """After its leader's death a node writes to a witness and reads it twice, within what is left of its lease."""
+    """Warn if `timing.timeout` is too short for a witness.
+
+    After the leader fails, a node must write to the witness and read it twice before its own lease expires.
+    """
     timing = top.record("timing")
     if "timeout" in timing and timing.value("timeout").seconds < _FOR_A_WITNESS_S:
         report.say(
             timing["timeout"].mark,
-            f"a timeout of {timing.value('timeout')} leaves a node little time to lead "
-            f"by witness {name} when the leader has died: with exchanges of 30 ms it is reset instead",
-            "timeout: 1s, or a witness that answers within some milliseconds",
+            f"a timeout of {timing.value('timeout')} leaves a node little time to become leader through witness {name} after the leader fails: with round trips of 30 ms the node is reset instead",
+            "set 'timeout: 1s', or use a witness that answers within a few milliseconds",
             WARNING,
         )
 
@@ -237,8 +239,8 @@ def check_ensemble(top: Record, report: Report) -> None:
         if ENSEMBLE in top.names:
             report.say(
                 top.names[ENSEMBLE],
-                "zookeeper is described, but does not keep the ledger",
-                "add 'ledger: zookeeper', or leave the section out",
+                "zookeeper is configured, but does not store the ledger",
+                "add 'ledger: zookeeper', or remove the section",
             )
         return
     mark = top["ledger"].mark
@@ -251,15 +253,15 @@ def check_ensemble(top: Record, report: Report) -> None:
     if top.record("quorum").record("holders").names:
         report.say(
             top.record("quorum")["holders"].key,
-            "quorum.holders has no part beside ledger: zookeeper",
-            "leave it out: the ensemble votes alone",
+            "quorum.holders cannot be combined with ledger: zookeeper",
+            "remove it: the ensemble is the only voter",
         )
     for node, spec in top.record("nodes").records():
         if spec.value("votes", 0):
             report.say(
                 spec["votes"].mark,
-                f"node {node} has a vote, which counts for nothing beside ledger: zookeeper",
-                "leave it out",
+                f"node {node} has a vote, which is ignored with ledger: zookeeper",
+                "remove the key",
                 WARNING,
             )
     check_servers(top.record(ENSEMBLE), report)
@@ -268,19 +270,19 @@ def check_ensemble(top: Record, report: Report) -> None:
 def check_servers(spec: Record, report: Report) -> None:
     servers = spec.value("servers", ())
     if len({found.value for found in servers}) < len(servers):
-        report.say(spec["servers"].mark, "zookeeper.servers names a server twice", "name each once")
+        report.say(spec["servers"].mark, "zookeeper.servers lists a server twice", "remove the duplicate")
     if len(servers) == 1:
         report.say(
             spec["servers"].mark,
             "one ZooKeeper server: when it fails, every group stops",
-            "an ensemble has 3 or 5 servers",
+            "use an ensemble of 3 or 5 servers",
             WARNING,
         )
     elif servers and len(servers) % 2 == 0:
         report.say(
             spec["servers"].mark,
-            f"{len(servers)} ZooKeeper servers: no more may fail than of {len(servers) - 1}",
-            "an ensemble has 3 or 5 servers",
+            f"{len(servers)} ZooKeeper servers tolerate no more failures than {len(servers) - 1}",
+            "use an ensemble of 3 or 5 servers",
             WARNING,
         )
     if ("user" in spec.names) != ("password_file" in spec.names):
@@ -288,7 +290,7 @@ def check_servers(spec: Record, report: Report) -> None:
     elif "user" not in spec.names:
         report.say(
             spec.mark,
-            "zookeeper without user: whoever reaches the ensemble can remove the ledger or put an older one back",
+            "zookeeper without user: anyone who can reach the ensemble can delete the ledger or restore an older one",
             "add user and password_file",
             RISK,
         )
@@ -302,6 +304,6 @@ def check_servers(spec: Record, report: Report) -> None:
 
 
 def votes_of(top: Record) -> int:
-    """How many votes the nodes and the holders beside them have together."""
+    """Return the total number of votes of the nodes and quorum devices."""
     voting = sum(spec.value("votes", 1) for _, spec in top.record("nodes").records())
     return int(voting) + len(top.record("quorum").record("holders").names)

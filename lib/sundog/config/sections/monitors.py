@@ -1,4 +1,4 @@
-"""Monitors of a group, and of the host itself. What each type has besides is in sundog/monitor/."""
+"""The `monitors` of groups and of the host. The keys of each type are defined in sundog/monitor/."""
 
 from dataclasses import replace
 from typing import Any, Mapping, Sequence
@@ -14,14 +14,14 @@ MOST_TRIES = 20
 
 
 class StartWait(Duration):
-    """How long after a start bad answers are to be expected."""
+    """The time after a start during which bad check results are ignored."""
 
-    kind = "a time to start in"
+    kind = "a start-up grace period"
     example = "30s; up to 1h"
     most_s = 3600
 
 
-#: What every monitor has.
+#: The keys that every monitor has.
 KEYS: Mapping[str, Key] = {
     "resource": Key(Scalar(Name)),
     "every": Key(Scalar(recovery.Every)),
@@ -34,7 +34,7 @@ KEYS: Mapping[str, Key] = {
 
 
 def check(top: Record, report: Report) -> None:
-    """Does each concern a resource of its group, by a name of its own?"""
+    """Validate the monitors. A group's monitor must have its own name, and refer to a resource of that group."""
     _check_types(top.record("monitors"), report)
     _check_own(top, report)
     for name, group in top.record("groups").records():
@@ -44,141 +44,145 @@ def check(top: Record, report: Report) -> None:
             if monitor in resources:
                 report.say(
                     mark,
-                    f"monitor {monitor} of group {name} is called as one of its resources",
-                    f"give it another name: {monitor}-answers",
+                    f"monitor {monitor} of group {name} has the same name as one of its resources",
+                    f"rename it, for example to {monitor}-check",
                 )
         for monitor, params in group.record("monitors").records():
-            meant = params.value("resource")
-            if meant is not None and meant not in resources:
-                near = nearest(meant, resources)
+            target = params.value("resource")
+            if target is not None and target not in resources:
+                near = nearest(target, resources)
                 report.say(
                     params["resource"].mark,
-                    f"monitor {monitor} is for resource {quoted(meant)}, which group {name} has not",
-                    (f"did you mean '{near}'? " if near else "") + f"it has {', '.join(resources)}",
+                    f"monitor {monitor} is for resource {quoted(target)}, which is not in group {name}",
+                    (f"did you mean '{near}'? " if near else "") + f"its resources are {', '.join(resources)}",
                 )
 
 
 def _check_types(monitors: Record, report: Report) -> None:
-    for name, given in monitors.records():
-        kind = MONITORS.module(str(given.value("type")))
-        # A mistake that was reported has left a key, or an item of a list, out.
-        wrong = (
+    for name, spec in monitors.records():
+        kind = MONITORS.module(str(spec.value("type")))
+        # After an error, a key or list item may be missing, so the type's own validation is skipped.
+        reason = (
             ""
             if report.failed or not hasattr(kind, "objection")
-            else kind.objection(_params(given), given.value("zone", ""))
+            else kind.objection(_params(spec), spec.value("zone", ""))
         )
-        if wrong:
-            report.say(given.mark, f"monitor {name}: {wrong}", f"write it like {kind.EXAMPLE}")
-        if "of" in given:
-            _check_members(name, given, monitors, report)
+        if reason:
+            report.say(spec.mark, f"monitor {name}: {reason}", f"write it like {kind.EXAMPLE}")
+        if "of" in spec:
+            _check_members(name, spec, monitors, report)
 
 
-def _check_members(name: str, given: Record, monitors: Record, report: Report) -> None:
-    members = [one.value for one in given.value("of")]
+def _check_members(name: str, spec: Record, monitors: Record, report: Report) -> None:
+    members = [item.value for item in spec.value("of")]
     if len(set(members)) < max(2, len(members)):
-        report.say(given["of"].mark, f"monitor {name} needs two or more different monitors", "name each once")
-    for member, mark, _ in given.value("of"):
+        report.say(spec["of"].mark, f"monitor {name} needs two or more different monitors", "list each monitor once")
+    for member, mark, _ in spec.value("of"):
         if member not in monitors.names:
             report.say(
                 mark,
-                f"monitor {name} combines {quoted(member)}, which is not beside it",
-                f"there are {', '.join(one for one in monitors.names if one != name) or 'none'}",
+                f"monitor {name} combines {quoted(member)}, which is not in the same section",
+                f"there are {', '.join(item for item in monitors.names if item != name) or 'none'}",
             )
         elif "of" in monitors.record(member):
-            report.say(mark, f"monitor {name} combines {member}, which is a combination itself", "name its members")
+            report.say(mark, f"monitor {name} combines {member}, which is a combination itself", "list its members")
         elif "recovery" in monitors.record(member):
             report.say(
-                mark, f"the recovery of {member} is not used: it is a member of {name}", f"give it to {name}", WARNING
+                mark, f"the recovery of {member} is not used: it is a member of {name}", f"move it to {name}", WARNING
             )
-    for key in sorted(given.keys() & {"every", "within", "tries", "start_wait", "zone"}):
+    for key in sorted(spec.keys() & {"every", "within", "tries", "start_wait", "zone"}):
         report.say(
-            given[key].key, f"monitor {name} asks nothing itself, so it has no '{key}'", "give it to the members"
+            spec[key].key, f"monitor {name} runs no check itself, so it cannot have '{key}'", "set it on the members"
         )
 
 
 def _check_own(top: Record, report: Report) -> None:
-    for name, given in top.record("monitors").records():
-        steps = given.record("recovery")
-        if "resource" in given or steps.value("moves") or steps.value("final") == "stop-group":
+    for name, spec in top.record("monitors").records():
+        steps = spec.record("recovery")
+        if "resource" in spec or steps.value("moves") or steps.value("final") == "stop-group":
             report.say(
-                given.mark,
-                f"monitor {name} is the host's own, and acts on no resource or group",
-                "write it under groups.NAME.monitors",
+                spec.mark,
+                f"monitor {name} is a host monitor, so it cannot act on a resource or group",
+                "move it to groups.NAME.monitors",
             )
         if steps.value("final") == "reset-host" and not single.is_on(top):
             report.say(
                 steps["final"].mark,
                 f"monitor {name} runs on every host, and could reset all of them at once",
-                "write it under groups.NAME.monitors",
+                "move it to groups.NAME.monitors",
             )
 
 
-def build(given: Record, resources: Sequence[Resource] = ()) -> tuple[Monitor, ...]:
-    """Without resources they are the host's own."""
-    built = {name: _monitor(name, params, resources) for name, params in given.records()}
+def build(section: Record, resources: Sequence[Resource] = ()) -> tuple[Monitor, ...]:
+    """Build the monitors of a group with these resources. Without resources, build the host monitors."""
+    built = {name: _monitor(name, params, resources) for name, params in section.records()}
     return tuple(
-        _combination(one, given.record(name), [built[member] for member in one.members], resources)
-        if one.members
-        else one
-        for name, one in built.items()
+        _combination(monitor, section.record(name), [built[member] for member in monitor.members], resources)
+        if monitor.members
+        else monitor
+        for name, monitor in built.items()
     )
 
 
-def _combination(monitor: Monitor, given: Record, members: Sequence[Monitor], resources: Sequence[Resource]) -> Monitor:
-    """It has its first member's resource, and needs as long as its slowest member to judge a restart."""
-    slowest = max(members, key=lambda one: one.start_wait_s + one.tries * (one.watch.every_s + one.watch.within_s))
+def _combination(monitor: Monitor, spec: Record, members: Sequence[Monitor], resources: Sequence[Resource]) -> Monitor:
+    """Build a combined monitor.
+
+    Its default resource is that of its first member. It takes the timing of its slowest member, because it needs that
+    long to verify a restart.
+    """
+    slowest = max(members, key=lambda member: member.start_wait_s + member.tries * (member.watch.every_s + member.watch.within_s))
     return replace(
-        _monitor(monitor.name, given, resources, members[0].resource),
+        _monitor(monitor.name, spec, resources, members[0].resource),
         watch=slowest.watch,
         tries=slowest.tries,
         start_wait_s=slowest.start_wait_s,
     )
 
 
-def _params(given: Record) -> Any:
-    return MONITORS.module(str(given.value("type"))).Params(
+def _params(spec: Record) -> Any:
+    return MONITORS.module(str(spec.value("type"))).Params(
         **{
-            key: tuple(one.value for one in found.value) if isinstance(found.value, tuple) else found.value
-            for key, found in given.items()
+            key: tuple(item.value for item in found.value) if isinstance(found.value, tuple) else found.value
+            for key, found in spec.items()
             if key != "type" and key not in KEYS
         }
     )
 
 
-def _monitor(name: str, given: Record, resources: Sequence[Resource], usual: str = "") -> Monitor:
-    kind = MONITORS.module(str(given.value("type")))
-    zone = str(given.value("zone", ""))
+def _monitor(name: str, spec: Record, resources: Sequence[Resource], default_resource: str = "") -> Monitor:
+    kind = MONITORS.module(str(spec.value("type")))
+    zone = str(spec.value("zone", ""))
 
     def seconds(key: str, default_s: float) -> float:
-        return float(given.value(key).seconds if key in given else getattr(kind, f"{key.upper()}_S", default_s))
+        return float(spec.value(key).seconds if key in spec else getattr(kind, f"{key.upper()}_S", default_s))
 
-    concerns = ""
-    above = Steps()
+    resource_name = ""
+    inherited = Steps()
     if resources:
-        resource = next((one for one in resources if one.name == given.value("resource", usual)), None) or next(
-            (one for one in resources if f"zone {zone}" in one.holds), serving(resources)
+        resource = next((candidate for candidate in resources if candidate.name == spec.value("resource", default_resource)), None) or next(
+            (candidate for candidate in resources if f"zone {zone}" in candidate.holds), serving(resources)
         )
-        concerns = resource.name
-        above = replace(resource.steps, restarts=getattr(kind, "RESTARTS", resource.steps.restarts))
+        resource_name = resource.name
+        inherited = replace(resource.steps, restarts=getattr(kind, "RESTARTS", resource.steps.restarts))
     return Monitor(
         name,
-        str(given.value("type")),
-        _params(given),
-        concerns,
+        str(spec.value("type")),
+        _params(spec),
+        resource_name,
         Watch(True, seconds("every", Monitor.watch.every_s), seconds("within", Monitor.watch.within_s)),
-        given.value("tries", Monitor.tries),
+        spec.value("tries", Monitor.tries),
         seconds("start_wait", Monitor.start_wait_s),
         zone,
-        recovery.steps(given.record("recovery"), above),
+        recovery.steps(spec.record("recovery"), inherited),
         getattr(kind, "COMPARED", False),
     )
 
 
 def serving(resources: Sequence[Resource]) -> Resource:
-    """The last of a group that runs programs: a command, a service, a zone. Else the last."""
-    run = [
-        one
-        for one in resources
-        if any(isinstance(word, (Command, Fmri)) or getattr(word, "exclusive", "") == "zone" for word in one.words)
+    """Return the group's last resource that runs programs (a command, service or zone), or else its last resource."""
+    runners = [
+        resource
+        for resource in resources
+        if any(isinstance(value, (Command, Fmri)) or getattr(value, "exclusive", "") == "zone" for value in resource.words)
     ]
-    return (run or list(resources))[-1]
+    return (runners or list(resources))[-1]

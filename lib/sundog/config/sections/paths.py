@@ -1,4 +1,4 @@
-"""Heartbeat paths that are no networks: serial lines and shared partitions; and which two nodes meet on which link."""
+"""The section `links`: validates and builds the heartbeat links, and finds the links that connect two nodes."""
 
 import ipaddress
 from typing import Any, ClassVar, Mapping, Optional, Union
@@ -13,7 +13,7 @@ Link = Union[LanLink, SerialLink, DiskLink]
 
 
 class Speed(Integer):
-    """Bits a second, as termio(4I) knows them."""
+    """The speed of a serial line in bits per second, as termio(4I) supports it."""
 
     known: ClassVar[tuple[int, ...]] = (9600, 19200, 38400, 57600, 115200, 230400, 460800)
 
@@ -53,7 +53,7 @@ LINK = Typed(
 
 
 def check(top: Record, report: Report) -> None:
-    """What serial and disk links must be to each other and to the rest of the file."""
+    """Check that serial and disk links conflict neither with each other nor with the rest of the configuration."""
     lines: dict[tuple[str, str], tuple[str, Mark]] = {}
     disks: dict[tuple[str, str], tuple[str, Mark]] = {}
     nodes = top.record("nodes").names
@@ -70,42 +70,45 @@ def check(top: Record, report: Report) -> None:
             of_disks.check(f"links.{name}", link, nodes, report)
             for place, found in of_disks.places(link, nodes).items():
                 if _once(disks, place, name, found.mark, report):
-                    break  # the other nodes have the same to say
+                    break  # the other nodes would report the same error
             _check_name(name, link, holders, top, report)
 
 
 def _check_name(name: str, link: Record, holders: dict[of_disks.Place, str], top: Record, report: Report) -> None:
-    """Partitions are known by name: one that only beats must not be taken for a vote, nor for a node."""
+    """Check a disk link's name.
+
+    Partitions are identified by name, so a link must not be mistaken for a voter or node.
+    """
     mark = top.record("links").names[name]
-    found = {holders.get(place) for place in of_disks.places(link, top.record("nodes").names)}
-    holder = next((one for one in found if one not in (None, name)), name if name in found else None)
+    overlapping = {holders.get(place) for place in of_disks.places(link, top.record("nodes").names)}
+    holder = next((candidate for candidate in overlapping if candidate not in (None, name)), name if name in overlapping else None)
     if holder not in (None, name):
         report.say(
             mark,
-            f"device {of_disks.told(link)} of link {name} is that of holder {holder}",
-            f"give both one name, or leave the link out: holder {holder} carries the pulse by itself",
+            f"device {of_disks.told(link)} of link {name} is already used by quorum disk {holder}",
+            f"give both the same name, or remove the link: quorum disk {holder} already carries the disk heartbeat",
         )
-    elif holder and None in found:
+    elif holder and None in overlapping:
         report.say(
             mark,
-            f"link {name} and holder {name} are one partition on some nodes, and two on others",
-            "write the same devices, or leave the link out: the holder carries the pulse by itself",
+            f"link {name} and quorum disk {name} are the same partition on some nodes, but not on others",
+            "use the same devices, or remove the link: the quorum disk already carries the disk heartbeat",
         )
     elif name in top.record("nodes").names or holder is None and name in top.record("quorum").record("holders").names:
-        other = "node" if name in top.record("nodes").names else "holder"
-        report.say(mark, f"link {name} has the name of a {other}, which is another thing", "choose another name")
+        other = "node" if name in top.record("nodes").names else "quorum device"
+        report.say(mark, f"link {name} has the same name as an unrelated {other}", "choose another name")
 
 
 def _once(
     known: dict[of_disks.Place, tuple[str, Mark]], at: of_disks.Place, name: str, mark: Mark, report: Report
 ) -> bool:
-    """Was the device another link's already? Then that is said."""
+    """Report an error if another link already uses the device. Return whether one does."""
     before = known.get(at)
     if before is not None:
         report.say(
             mark,
-            f"device {at[1]} of link {name} is link {before[0]}'s already, line {before[1].line}",
-            "give every link a device of its own",
+            f"device {at[1]} of link {name} is already used by link {before[0]} on line {before[1].line}",
+            "give every link its own device",
         )
     known[at] = (name, mark)
     return before is not None
@@ -133,7 +136,7 @@ def _check_serial(name: str, link: Record, top: Record, lines: dict[Any, tuple[s
 
 
 def _ends(name: str, link: Record, top: Record, report: Report) -> list[str]:
-    """The two nodes that a serial line joins; none, and a problem, if they are not two."""
+    """Return the two nodes that a serial line connects. If they are not two valid nodes, report that and return []."""
     if "nodes" not in link:
         return []
     nodes, mark, _ = link["nodes"]
@@ -153,27 +156,27 @@ def _ends(name: str, link: Record, top: Record, report: Report) -> list[str]:
 
 
 def check_enough(top: Record, report: Report, lans: int) -> None:
-    """One path that fails must not look like a node that fails."""
+    """Check that there is a LAN link, and that the failure of one link does not look like the failure of a node."""
     links = top.record("links")
     holders = top.record("quorum").record("holders").names
     if len(links.names) == 1 and len(top.record("nodes").names) > 1:
-        pulse = " (the vote disk tells a cut-off node from a dead one, but carries no lease)" if holders else ""
+        disk_note = " (the quorum disk distinguishes an isolated node from a failed one, but cannot renew a lease)" if holders else ""
         report.say(
             top["links"].key,
-            f"link {next(iter(links.names))} is the only one: when it fails, nodes reset themselves{pulse}",
+            f"link {next(iter(links.names))} is the only heartbeat link: when it fails, nodes reset themselves{disk_note}",
             "add a second link over other switches, or a serial line",
             RISK,
         )
     elif not lans and links.names:
         report.say(
             top["links"].key,
-            "no link is a LAN: a serial line is slow, and a disk carries no lease",
+            "no link is a LAN: a serial line is slow, and a disk cannot renew a lease",
             "add a link of type lan",
         )
 
 
 def build(links: Record) -> Mapping[str, Link]:
-    """The links of a file without errors."""
+    """Build the links from a configuration that has no errors."""
     return {name: _link(name, link) for name, link in links.records()}
 
 
@@ -193,23 +196,25 @@ def _link(name: str, link: Record) -> Link:
 
 
 def address_on(node: NodeSpec, link: LanLink) -> Optional[str]:
-    """The node's address in the link's network, None when it is not on it."""
+    """Return the node's address in the link's network, or None if it has none."""
     network = ipaddress.ip_network(link.network)
-    return next((one for one in node.addresses if ipaddress.ip_address(one) in network), None)
+    return next((address for address in node.addresses if ipaddress.ip_address(address) in network), None)
 
 
 def seats(cluster: Cluster, node: str) -> Mapping[str, tuple[str, int]]:
-    """LAN link -> the node's address on it and the link's port."""
-    found = {}
+    """Return the node's address and the port for each LAN link to which the node is connected."""
+    endpoints = {}
     for name, link in cluster.links.items():
         address = address_on(cluster.nodes[node], link) if isinstance(link, LanLink) else None
         if isinstance(link, LanLink) and address is not None:
-            found[name] = (address, link.port)
-    return found
+            endpoints[name] = (address, link.port)
+    return endpoints
 
 
 def shared(cluster: Cluster, one: str, other: str) -> tuple[str, ...]:
-    """The links on which frames go between two nodes: networks that both are in, serial lines that join them."""
+    """Return the links that carry frames between two nodes: their common networks, and serial lines that
+    connect them.
+    """
     lans = seats(cluster, one).keys() & seats(cluster, other).keys()
     return tuple(
         name
@@ -219,6 +224,6 @@ def shared(cluster: Cluster, one: str, other: str) -> tuple[str, ...]:
 
 
 def pulsing(cluster: Cluster) -> tuple[str, ...]:
-    """The shared partitions on which every node shows its pulse: those that vote, and those that are only links."""
+    """Return the names of all partitions that carry disk heartbeats: quorum disks and disk links."""
     votes = {name for name, holder in cluster.holders.items() if isinstance(holder, DiskHolder)}
     return tuple(sorted({*votes, *cluster.beating}))

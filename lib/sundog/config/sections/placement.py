@@ -1,4 +1,4 @@
-"""The keys that say where groups run: nodes, capacity, priority, relations between groups, failback, start."""
+"""The placement keys of groups: nodes, capacity, priority, affinity, anti-affinity, ordering, failback and start."""
 
 import re
 from dataclasses import replace
@@ -25,7 +25,7 @@ class Amount(Field):
     def objection(cls, text: str) -> str:
         if _NUMBER.fullmatch(text):
             return ""
-        return Size.objection(text) if text[-1:].isalpha() else "it is no number from 0 to 999999.999"
+        return Size.objection(text) if text[-1:].isalpha() else "it is not a number from 0 to 999999.999"
 
     @property
     def is_size(self) -> bool:
@@ -37,13 +37,13 @@ class Amount(Field):
 
 
 def written(amount: float) -> str:
-    """An amount as the configuration has it. Only sizes reach a million."""
+    """Format an amount as in the configuration. Only sizes reach a million."""
     unit = next((unit for unit in "PTGM" if amount >= BYTES[unit]), "")
     return f"{amount / BYTES[unit]:.4g}{unit}" if unit else f"{amount:g}"
 
 
 class Failback(Field):
-    kind = "manual, automatic or a window of the day"
+    kind = "manual, automatic or a daily time window"
     example = "manual, automatic or 02:00-04:00"
 
     @classmethod
@@ -52,7 +52,7 @@ class Failback(Field):
             return ""
         if not _WINDOW.fullmatch(text):
             return "it is not known"
-        return "it ends when it begins" if len(set(_minutes(text))) == 1 else ""
+        return "it begins and ends at the same time" if len(set(_minutes(text))) == 1 else ""
 
 
 def _minutes(window: str) -> tuple[int, int]:
@@ -61,7 +61,7 @@ def _minutes(window: str) -> tuple[int, int]:
 
 
 def window_is_open(failback: str, minute: int) -> bool:
-    """Is this `failback` a window that has this minute of the day? A window may span midnight."""
+    """Return whether `failback` is a time window that contains this minute of the day. A window may span midnight."""
     if not _WINDOW.fullmatch(failback):
         return False
     begin, end = _minutes(failback)
@@ -78,20 +78,20 @@ class Start(Word):
 
 AMOUNTS = Named(Scalar(Amount))
 KEYS = {
-    "nodes": Key(ListOrWord(Scalar(Name), 1, "any"), True, "where it may run, in order of preference; or any"),
-    "place": Key(Scalar(Place), False, "how its node is chosen", "order; spread with nodes: any"),
-    "uses": Key(AMOUNTS, False, "what it takes of a node's capacity", "nothing"),
-    "priority": Key(Integer(0, 1000), False, "the higher one runs when not all groups fit", "0"),
-    "together": Key(ListOf(Scalar(Name)), False, "groups that run on the same node"),
-    "apart": Key(ListOf(Scalar(Name)), False, "groups that never run on the same node"),
-    "after": Key(ListOf(Scalar(Name)), False, "groups that start before it and stop after it"),
-    "failback": Key(Scalar(Failback), False, "when it goes back to a node that it prefers", "manual"),
-    "start": Key(Scalar(Start), False, "whether it starts by itself", "automatic"),
+    "nodes": Key(ListOrWord(Scalar(Name), 1, "any"), True, "the nodes that may run the group, in order of preference; or any"),
+    "place": Key(Scalar(Place), False, "how the group's node is chosen", "order; spread with nodes: any"),
+    "uses": Key(AMOUNTS, False, "how much of a node's capacity the group uses", "nothing"),
+    "priority": Key(Integer(0, 1000), False, "groups with a higher priority run first when not all groups fit", "0"),
+    "together": Key(ListOf(Scalar(Name)), False, "affinity: groups that run on the same node"),
+    "apart": Key(ListOf(Scalar(Name)), False, "anti-affinity: groups that never run on the same node"),
+    "after": Key(ListOf(Scalar(Name)), False, "ordering: groups that start before this group and stop after it"),
+    "failback": Key(Scalar(Failback), False, "when the group returns to a preferred node", "manual"),
+    "start": Key(Scalar(Start), False, "whether the group starts automatically", "automatic"),
 }
 
 
 def expand(top: Record) -> None:
-    """Write out `nodes: any`, so that every other check finds a list."""
+    """Replace `nodes: any` by the list of all nodes, so that the other checks always see a list."""
     for _, spec in top.record("groups").records():
         if spec.value("nodes") == ():
             found = spec["nodes"]
@@ -108,7 +108,7 @@ def check(top: Record, report: Report) -> None:
         if spec.value("failback", "manual") != "manual" and spec.value("place", "order") != "order":
             report.say(
                 spec["failback"].mark,
-                f"group {name} has no preferred node to go back to with place: {spec.value('place')}",
+                f"group {name} has no preferred node to fail back to with place: {spec.value('place')}",
                 "write 'place: order'; or remove failback, and use 'sundog balance'",
             )
     _check_units(top, report)
@@ -118,15 +118,15 @@ def check(top: Record, report: Report) -> None:
         cycle = error.args[1][::-1]
         report.say(
             groups.record(cycle[0])["after"].mark,
-            f"none of these can start: {' after '.join(cycle)}",
-            "remove one of these",
+            f"ordering cycle, so none of these groups can start: {' after '.join(cycle)}",
+            "remove one of these rules",
         )
     for bundle in dict.fromkeys(_bundles({name: _named(name, "together", groups) for name in groups}).values()):
         _check_bundle(bundle, top, report)
 
 
 def _named(group: str, key: str, groups: Record) -> list[str]:
-    return [str(one.value) for one in groups.record(group).value(key, ()) if one.value in groups and one.value != group]
+    return [str(item.value) for item in groups.record(group).value(key, ()) if item.value in groups and item.value != group]
 
 
 def _check_names(group: str, key: str, named: Iterable[Found], groups: Record, report: Report) -> None:
@@ -143,7 +143,7 @@ def _check_names(group: str, key: str, named: Iterable[Found], groups: Record, r
 
 
 def _check_units(top: Record, report: Report) -> None:
-    """A unit is a size everywhere or a number everywhere. One that only some nodes have is probably misspelt."""
+    """Check that each unit is always a size or always a number. A unit that some nodes lack is probably misspelt."""
     capacities = {name: spec.record("capacity") for name, spec in top.record("nodes").records()}
     uses = [spec.record("uses") for _, spec in top.record("groups").records()]
     sized = {"memory": True, "cpu": False}
@@ -169,7 +169,7 @@ def _check_units(top: Record, report: Report) -> None:
 
 
 def _check_bundle(bundle: Sequence[str], top: Record, report: Report) -> None:
-    """Groups that run together, or a single one, need a node that all may use and that holds them."""
+    """Check that a set of groups with affinity, or a single group, has a common node with enough capacity."""
     specs = [top.record("groups").record(name) for name in bundle]
     uses: dict[str, float] = {}
     for name, spec in zip(bundle, specs):
@@ -180,7 +180,7 @@ def _check_bundle(bundle: Sequence[str], top: Record, report: Report) -> None:
                 report.say(mark, f"groups {name} and {other} are both together and apart", "remove one of the two")
     if (len(bundle) == 1 and not uses) or any("nodes" not in spec for spec in specs):
         return
-    common = sorted(set.intersection(*({str(one.value) for one in spec.value("nodes")} for spec in specs)))
+    common = sorted(set.intersection(*({str(node_name.value) for node_name in spec.value("nodes")} for spec in specs)))
     fitting = [
         node
         for node in common
@@ -190,13 +190,13 @@ def _check_bundle(bundle: Sequence[str], top: Record, report: Report) -> None:
         )
     ]
     mark = next(spec[key].mark for key in ("together", "uses") for spec in specs if key in spec)
-    who = f"group {' together with '.join(bundle)}"
+    subject = f"group {' together with '.join(bundle)}"
     if not common:
-        report.say(mark, f"{who}: they have no node in common", "give them the same nodes")
+        report.say(mark, f"{subject}: they have no node in common", "give them the same nodes")
     elif not fitting:
-        report.say(mark, f"{who} uses more than any of its nodes has", "correct its uses, or their capacity")
+        report.say(mark, f"{subject} needs more capacity than any of its nodes has", "correct its 'uses', or the nodes' 'capacity'")
     elif len(fitting) == 1 and all(len(spec.value("nodes")) > 1 for spec in specs):
-        report.say(mark, f"{who} fits on {fitting[0]} only and cannot fail over", "give it another node", WARNING)
+        report.say(mark, f"{subject} fits on {fitting[0]} only and cannot fail over", "give it another node", WARNING)
 
 
 def amounts(record: Record) -> dict[str, float]:
@@ -204,8 +204,8 @@ def amounts(record: Record) -> dict[str, float]:
 
 
 def build(spec: Record) -> Rules:
-    """A group's rules as written; `resolved` completes them."""
-    together, apart, after = (tuple(dict.fromkeys(str(one.value) for one in spec.value(key, ()))) for key in _RELATIONS)
+    """Build a group's rules as they are written. `resolved` adds the effects of other groups' rules."""
+    together, apart, after = (tuple(dict.fromkeys(str(item.value) for item in spec.value(key, ()))) for key in _RELATIONS)
     uses = {unit: amount for unit, amount in amounts(spec.record("uses")).items() if amount}
     return Rules(
         str(spec.value("place", Rules.place)),
@@ -219,14 +219,14 @@ def build(spec: Record) -> Rules:
 
 
 def has_rules(cluster: Cluster) -> bool:
-    """Does it use placement keys that the first release cannot read?"""
+    """Return whether the configuration uses placement keys that the first release cannot read."""
     return any(node.capacity for node in cluster.nodes.values()) or any(
         group.rules != Rules() or _WINDOW.fullmatch(group.failback) for group in cluster.groups.values()
     )
 
 
 def resolved(groups: Mapping[str, Group]) -> dict[str, Group]:
-    """The groups with what the rules of each imply for the others."""
+    """Return the groups, each with the effects of the other groups' rules added to its own."""
     bundles = _bundles({name: group.rules.together for name, group in groups.items()})
     apart = _reversed({name: group.rules.apart for name, group in groups.items()})
     after = {name: group.rules.after for name, group in groups.items()}
@@ -235,50 +235,54 @@ def resolved(groups: Mapping[str, Group]) -> dict[str, Group]:
     depth: dict[str, int] = {}
     for name in TopologicalSorter(after).static_order():
         depth[name] = max((depth[other] + 1 for other in after[name]), default=0)
-    found = {}
+    result = {}
     for name, group in groups.items():
-        # Two partners that fail back to different nodes would pull each other to and fro.
-        leads = next((one for one in bundles[name] if groups[one].failback != "manual"), name) == name
-        found[name] = replace(
+        # Only one group of an affinity set may fail back. Two that prefer different nodes would pull each other back
+        # and forth.
+        keeps_failback = next((partner for partner in bundles[name] if groups[partner].failback != "manual"), name) == name
+        result[name] = replace(
             group,
-            failback=group.failback if leads else "manual",
+            failback=group.failback if keeps_failback else "manual",
             rules=replace(
                 group.rules,
-                together=tuple(one for one in bundles[name] if one != name),
+                together=tuple(partner for partner in bundles[name] if partner != name),
                 priority=priorities[name],
                 apart=tuple(sorted({*group.rules.apart, *apart[name]})),
                 before=tuple(before[name]),
                 depth=depth[name],
             ),
         )
-    return found
+    return result
 
 
 def _reversed(edges: Mapping[str, Sequence[str]]) -> dict[str, list[str]]:
-    found: dict[str, list[str]] = {name: [] for name in edges}
+    reverse: dict[str, list[str]] = {name: [] for name in edges}
     for name, others in edges.items():
         for other in others:
-            found[other].append(name)
-    return found
+            reverse[other].append(name)
+    return reverse
 
 
 def _bundles(together: Mapping[str, Sequence[str]]) -> dict[str, tuple[str, ...]]:
-    """Group -> all groups that share its node, itself too, by name."""
-    found: dict[str, tuple[str, ...]] = {name: (name,) for name in together}
+    """Return for each group the sorted names of all groups that must share its node, including itself."""
+    sets: dict[str, tuple[str, ...]] = {name: (name,) for name in together}
     for name, others in together.items():
-        joined = tuple(sorted({member for one in (name, *others) for member in found[one]}))
-        found.update(dict.fromkeys(joined, joined))
-    return found
+        joined = tuple(sorted({member for group in (name, *others) for member in sets[group]}))
+        sets.update(dict.fromkeys(joined, joined))
+    return sets
 
 
 def _inherited(groups: Mapping[str, Group], bundles: Mapping[str, Sequence[str]]) -> dict[str, int]:
-    """A group passes its priority on to those that it needs, so that it never displaces them."""
-    found: dict[str, int] = {}
+    """Return each group's effective priority.
+
+    A group passes its priority to the groups that it needs, so it never displaces them.
+    """
+    priorities: dict[str, int] = {}
     for group in sorted(groups.values(), key=lambda group: -group.rules.priority):
         todo = [group.name]
         while todo:
             name = todo.pop()
-            if name not in found:
-                found[name] = group.rules.priority
+            if name not in priorities:
+                priorities[name] = group.rules.priority
                 todo += [*bundles[name], *groups[name].rules.after]
-    return found
+    return priorities

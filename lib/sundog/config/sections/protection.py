@@ -1,4 +1,4 @@
-"""The section `protection`: what a node does about itself when it is sick: shapes, checks, model."""
+"""The section `protection`: how a node detects and handles failures of its own host."""
 
 from typing import Optional
 
@@ -17,39 +17,41 @@ class Action(Word):
 
 
 class Interface(Word):
-    """How ipmitool reaches the controller: the host's own driver, or the network."""
+    """How ipmitool reaches the controller: through the host's driver, or over the network."""
 
     allowed = ("bmc", "open", "lanplus")
 
 
 class Interrupt(Word):
-    """What the controller does a second before (IPMI 2.0, 27.6): an NMI, on which a host may panic, or a message."""
+    """The pre-timeout interrupt, one second before expiry (IPMI 2.0, 27.6): an NMI, on which a host may panic, or a
+    message.
+    """
 
     allowed = ("none", "nmi", "message")
 
 
 class Within(Duration):
-    """How long a probe may find nothing but trouble."""
+    """How long a probe may fail continuously before its action is taken."""
 
-    kind = "a time for a probe"
+    kind = "a probe timeout"
     example = "30s or 2m; from 5s to 1h"
     least_s = 5
     most_s = 3600
 
 
 class Stop(Duration):
-    """How long the groups of a node that is leaving may take."""
+    """How long a node that shuts down may take to stop its groups."""
 
-    kind = "a time for a shutdown"
+    kind = "a shutdown timeout"
     example = "5m; from 10s to 23h"
     least_s = 10
     most_s = LONGEST_SHUTDOWN_S
 
 
 class Period(Duration):
-    """The watchdog's own deadline; IPMI 2.0 (27.6) counts 16 bits of 100 ms."""
+    """The watchdog's timeout. IPMI 2.0 (27.6) stores it as 16 bits in units of 100 ms."""
 
-    kind = "a watchdog's time"
+    kind = "a watchdog timeout"
     example = "30s; from 5s to 1h"
     least_s = 5
     most_s = 3600
@@ -58,14 +60,14 @@ class Period(Duration):
 class Reserve(Size):
     @classmethod
     def objection(cls, text: str) -> str:
-        wrong = super().objection(text)
-        return wrong or ("" if 1 << 20 <= Size(text).bytes <= 1 << 30 else "it is not between 1M and 1G")
+        reason = super().objection(text)
+        return reason or ("" if 1 << 20 <= Size(text).bytes <= 1 << 30 else "it is not between 1M and 1G")
 
 
 class User(Name):
-    """IPMI 2.0 (22.28): at most 16 characters."""
+    """An IPMI user name, which has at most 16 characters (IPMI 2.0, 22.28)."""
 
-    kind = "a user of the controller"
+    kind = "an IPMI user name"
     example = "sundog, at most 16 characters"
 
     @classmethod
@@ -104,12 +106,16 @@ SECTION = Section(
 
 
 def default_period_s(timeout_s: float) -> float:
-    """Several times L, so that failfast comes first and the strokes cost little (docs/reference/daemons.md)."""
+    """Return the default watchdog timeout.
+
+    It is several times `timing.timeout`, so that failfast acts first and keepalives cost little
+    (docs/reference/daemons.md).
+    """
     return max(20.0, 5 * timeout_s)
 
 
 def check(top: Record, report: Report) -> None:
-    """Does the watchdog know its controllers, and does it leave the first word to failfast?"""
+    """Check that the watchdog can reach its controllers, and that it expires later than failfast."""
     protection = top.record("protection")
     if "watchdog" not in protection or protection.record("watchdog").value("type") != "ipmi":
         return
@@ -127,7 +133,7 @@ def check(top: Record, report: Report) -> None:
             report.say(
                 watchdog.names[key],
                 f"protection.watchdog.{key} is for interface lanplus only",
-                "leave it out, or write 'interface: lanplus'",
+                "remove it, or write 'interface: lanplus'",
             )
     if lan:
         check_addresses(watchdog, top.record("nodes"), report)
@@ -137,8 +143,8 @@ def check(top: Record, report: Report) -> None:
         report.say(
             watchdog["timeout"].mark,
             f"protection.watchdog.timeout {watchdog.value('timeout')} is not longer "
-            "than timing.timeout: the controller would come before failfast",
-            f"write {default_period_s(timeout_s):g}s, or leave it out",
+            "than timing.timeout: the controller would act before failfast",
+            f"write {default_period_s(timeout_s):g}s, or remove the key",
         )
 
 
@@ -149,7 +155,7 @@ def check_addresses(watchdog: Record, nodes: Record, report: Report) -> None:
             near = nearest(name, nodes.names)
             report.say(
                 mark,
-                f"protection.watchdog.addresses names node {quoted(name)}, which there is not",
+                f"protection.watchdog.addresses names node {quoted(name)}, which does not exist",
                 (f"did you mean '{near}'? " if near else "") + f"nodes are {', '.join(nodes.names)}",
             )
     controllers: dict[str, str] = {}
@@ -158,20 +164,20 @@ def check_addresses(watchdog: Record, nodes: Record, report: Report) -> None:
         if other != name:
             report.say(
                 found.mark,
-                f"protection.watchdog.addresses: {found.value} of {name} is {other}'s already",
-                "give every node its own, or one strokes the watchdog of another",
+                f"protection.watchdog.addresses: {found.value} of {name} is already used by {other}",
+                "give every node its own controller, or one node keeps another's watchdog from expiring",
             )
     missing = [name for name in nodes.names if name not in addresses.names]
     if "addresses" in watchdog and missing:
         report.say(
             watchdog["addresses"].key,
-            f"protection.watchdog.addresses has none for {', '.join(missing)}",
+            f"protection.watchdog.addresses has no address for {', '.join(missing)}",
             f"add '{missing[0]}: …', the address of its controller",
         )
 
 
 def build(section: Record, timeout_s: float) -> Protection:
-    """The model of a section without errors. `timeout_s`: L."""
+    """Build the model from a section that has no errors. `timeout_s` is `timing.timeout`."""
     default = Protection()
     reserve = section.record("memory").value("reserve")
     shutdown = section.value("shutdown")

@@ -1,6 +1,6 @@
-"""How resources are watched, and what is done about one that is ill: the keys `watch` and `recovery`.
+"""The keys `watch` and `recovery`: the health checks of resources, and the recovery actions for unhealthy ones.
 
-What a resource's own `recovery` leaves out is its group's, and then the cluster's.
+A resource inherits the `recovery` settings that it does not set from its group, and the group from the cluster.
 """
 
 from dataclasses import replace
@@ -16,18 +16,18 @@ MOST_MOVES = 31
 
 
 class Every(Duration):
-    """From the beginning of one look to the next."""
+    """The time from the start of one health check to the start of the next."""
 
-    kind = "a time between two looks"
+    kind = "a health check interval"
     example = "10s; from 1s to 1h"
     least_s = 1
     most_s = 3600
 
 
 class Within(Duration):
-    """How long a look may take."""
+    """The timeout of one health check."""
 
-    kind = "a time for one look"
+    kind = "a health check timeout"
     example = "30s; from 1s to 10m"
     least_s = 1
     most_s = 600
@@ -38,14 +38,14 @@ class Final(Word):
 
 
 class Script(AbsPath):
-    """It is run as it stands, by no shell."""
+    """The path of a program that is run directly, without a shell or arguments."""
 
     kind = "the path of a program"
-    example = "/opt/ha/tell"
+    example = "/opt/ha/notify"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return super().objection(text) or ("it is run without arguments" if len(text.split()) > 1 else "")
+        return super().objection(text) or ("it must not have arguments" if len(text.split()) > 1 else "")
 
 
 STEPS: Mapping[str, Key] = {
@@ -65,71 +65,74 @@ WATCH: Shape = Switch(
 
 
 def check(top: Record, report: Report) -> None:
-    """Can each step be reached at all?"""
+    """Warn of recovery actions that can never be reached."""
     cluster = steps(top.record("recovery"), Steps())
     contradictions(top.record("recovery"), "recovery", cluster, Watch(), report)
     for name, group in top.record("groups").records():
-        of_group = steps(group.record("recovery"), cluster)
-        alone = len(group.value("nodes", ())) == 1
-        nowhere(group.record("recovery"), f"groups.{name}.recovery", alone, report)
-        contradictions(group.record("recovery"), f"groups.{name}.recovery", of_group, Watch(), report)
+        group_steps = steps(group.record("recovery"), cluster)
+        has_one_node = len(group.value("nodes", ())) == 1
+        nowhere(group.record("recovery"), f"groups.{name}.recovery", has_one_node, report)
+        contradictions(group.record("recovery"), f"groups.{name}.recovery", group_steps, Watch(), report)
         for resource, params in group.record("resources").records():
             where = f"groups.{name}.resources.{resource}"
-            looks = watch(params)
-            own = params.record("recovery")
-            nowhere(own, f"{where}.recovery", alone, report)
-            contradictions(own if own.names else params, f"{where}.recovery", steps(own, of_group), looks, report)
+            checks = watch(params)
+            resource_recovery = params.record("recovery")
+            nowhere(resource_recovery, f"{where}.recovery", has_one_node, report)
+            contradictions(resource_recovery if resource_recovery.names else params, f"{where}.recovery", steps(resource_recovery, group_steps), checks, report)
 
 
-def nowhere(record: Record, where: str, alone: bool, report: Report) -> None:
-    """Is a group to move that has one node?"""
-    if alone and record.value("moves", 0):
+def nowhere(record: Record, where: str, has_one_node: bool, report: Report) -> None:
+    """Warn if `moves` is set for a group that has only one node."""
+    if has_one_node and record.value("moves", 0):
         report.say(
             record["moves"].mark,
-            f"{where}: the group has one node, so it never moves",
-            "name more nodes for it, or leave out moves",
+            f"{where}: the group has one node, so it never fails over",
+            "add nodes to the group, or remove 'moves'",
             WARNING,
         )
 
 
-def contradictions(record: Record, where: str, wanted: Steps, looks: Watch, report: Report) -> None:
-    """Is the window long enough for that many restarts to be found necessary? Said where it was written."""
+def contradictions(record: Record, where: str, policy: Steps, checks: Watch, report: Report) -> None:
+    """Warn if the restart window is too short for health checks to reach the restart limit.
+
+    The warning is given only for the section that sets one of the keys involved.
+    """
     if not {"restarts", "restart_window", "watch"} & record.names.keys():
         return
-    least_s = wanted.restarts * looks.every_s
-    if looks.on and wanted.restarts and wanted.restart_window_s < least_s:
+    least_s = policy.restarts * checks.every_s
+    if checks.on and policy.restarts and policy.restart_window_s < least_s:
         report.say(
             record.mark,
-            f"{where}: restarts: {wanted.restarts} within {wanted.restart_window_s:g} s is never "
-            f"reached by looks {looks.every_s:g} s apart, so it would be restarted for ever",
+            f"{where}: the limit of {policy.restarts} restarts within {policy.restart_window_s:g} s is never reached with health checks every {checks.every_s:g} s, so the resource would be restarted forever",
             f"make restart_window longer than {least_s:g}s",
             WARNING,
         )
 
 
-def steps(record: Record, above: Steps) -> Steps:
-    """The steps that a `recovery` gives; what it leaves out is as in `above`."""
+def steps(record: Record, inherited: Steps) -> Steps:
+    """Build the settings of a `recovery` section, and inherit those that it does not set."""
     window = record.value("restart_window")
     return replace(
-        above,
-        restarts=record.value("restarts", above.restarts),
-        moves=record.value("moves", above.moves),
-        restart_window_s=above.restart_window_s if window is None else window.seconds,
-        final=str(record.value("final", above.final)),
-        script=str(record.value("script", above.script)),
+        inherited,
+        restarts=record.value("restarts", inherited.restarts),
+        moves=record.value("moves", inherited.moves),
+        restart_window_s=inherited.restart_window_s if window is None else window.seconds,
+        final=str(record.value("final", inherited.final)),
+        script=str(record.value("script", inherited.script)),
     )
 
 
 def watch(resource: Record) -> Watch:
-    said = resource.value("watch")
-    if said == OFF:
+    """Build a resource's health check settings from its key `watch`."""
+    setting = resource.value("watch")
+    if setting == OFF:
         return Watch(on=False)
-    given = resource.record("watch")
-    every = given.value("every")
-    within = given.value("within")
+    section = resource.record("watch")
+    every = section.value("every")
+    within = section.value("within")
     return Watch(
         True,
         Watch.every_s if every is None else every.seconds,
         Watch.within_s if within is None else within.seconds,
-        given.value("standby") != OFF,
+        section.value("standby") != OFF,
     )

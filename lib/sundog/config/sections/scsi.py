@@ -1,6 +1,6 @@
-"""Fence levels of type `scsi`: shared disks whose SCSI-3 persistent reservations keep a node's writes out.
+"""Fence levels of type `scsi`, which block a node's writes to shared disks with SCSI-3 persistent reservations.
 
-Shapes, checks, and the keys that nodes register (SPC-4, 5.13, Reservations).
+This module has their shapes and validation, and derives the keys that nodes register (SPC-4, 5.13, Reservations).
 """
 
 import re
@@ -15,49 +15,52 @@ from sundog.kinds import FENCES
 
 PREEMPT_ABORT = "preempt-abort"
 PREEMPT = "preempt"
-#: The slice or partition at the end of a Solaris disk's name: one reservation is for all of them.
+#: The slice or partition at the end of a Solaris disk name. A reservation covers the whole disk.
 _SLICE = re.compile(r"(?<=\d)[sp]\d+$")
 
 
 class Method(Word):
-    """How a key is taken off a disk: PREEMPT also leaves to the disk what it has of the node's commands already."""
+    """How a key is removed from a disk.
+
+    With PREEMPT, the disk still runs the commands that the node has already queued.
+    """
 
     allowed = (PREEMPT_ABORT, PREEMPT)
 
 
 class Scsi(NamedTuple):
-    """Disks from which a node is kept by taking its key off them, through sg_persist(8)."""
+    """The disks from which a node is fenced by removing its key with sg_persist(8)."""
 
-    disks: tuple[str, ...]  # on every node that `devices` does not name
-    cluster: str  # its name is half of every key
+    disks: tuple[str, ...]  # the paths on every node that is not in `devices`
+    cluster: str  # the cluster's name, from which half of every key is derived
     method: str = PREEMPT_ABORT
-    devices: tuple[tuple[str, tuple[str, ...]], ...] = ()  # of each node, where the paths differ
+    devices: tuple[tuple[str, tuple[str, ...]], ...] = ()  # the paths on each node, if they differ
 
     def on(self, node: str) -> tuple[str, ...]:
-        """Their paths there."""
+        """Return the disks' paths on `node`."""
         return dict(self.devices).get(node, self.disks)
 
 
 _DISKS = ListOf(Scalar(AbsPath), least=1)
 KEYS: Mapping[str, Key] = {
-    "disks": Key(_DISKS, False, "raw devices, with the same paths on every node", "`devices` must be there"),
-    "devices": Key(Named(_DISKS, least=1), False, "the raw devices of each node", "`disks` must be there"),
-    "method": Key(Scalar(Method), False, "`preempt` is for disks that do not know the other", "`preempt-abort`"),
+    "disks": Key(_DISKS, False, "raw devices, with the same paths on every node", "`devices` is required"),
+    "devices": Key(Named(_DISKS, least=1), False, "the raw devices of each node", "`disks` is required"),
+    "method": Key(Scalar(Method), False, "`preempt` is for disks that do not support `preempt-abort`", "`preempt-abort`"),
 }
 
 
 def key(cluster: str, node: str) -> int:
-    """The reservation key of a node: 64 bits, never 0, the same after every boot."""
+    """Return a node's reservation key: 64 bits, never 0, and the same after every boot."""
     return crc32(cluster.encode()) << 32 | (crc32(node.encode()) or 1)
 
 
 def is_of(cluster: str, one: int) -> bool:
-    """Is this the key of a node of the cluster?"""
+    """Return whether a reservation key belongs to a node of the cluster."""
     return one >> 32 == crc32(cluster.encode())
 
 
 def whole(path: str) -> str:
-    """The disk of a slice, block or raw: what one reservation is for."""
+    """Return the name of the disk that contains a block or raw slice. A reservation covers that disk."""
     return _SLICE.sub("", path.rpartition("/")[2])
 
 
@@ -66,14 +69,17 @@ def _bars(level: FenceLevel) -> bool:
 
 
 def disks_of(cluster: Cluster, node: str) -> tuple[str, ...]:
-    """Those on which the node's own key must be before anything starts there."""
+    """Return the disks on which the node must register its key before it starts any group."""
     return tuple(
         dict.fromkeys(disk for level in cluster.fence.get(node, ()) if _bars(level) for disk in level.params.on(node))
     )
 
 
 def all_disks(cluster: Cluster, me: str) -> tuple[str, ...]:
-    """Those of all nodes, as `me` has them: whoever leads must have its key there to take another's away."""
+    """Return the fence disks of all nodes, by their paths on node `me`.
+
+    The leader needs its own key on a disk in order to remove another node's key.
+    """
     return tuple(
         dict.fromkeys(
             disk
@@ -86,16 +92,19 @@ def all_disks(cluster: Cluster, me: str) -> tuple[str, ...]:
 
 
 def unnamed(cluster: Cluster, node: str, disks: Sequence[str]) -> list[str]:
-    """Those of a pool's disks to which the node could write though its key is taken off all that a level names.
+    """Return the disks of a pool to which the node could still write after a SCSI level has fenced it.
 
-    Each level is a proof by itself, so each must name them all; without a level of type scsi there is none to name.
+    Each level counts as proof by itself, so each must list all the disks. The result is empty if the node has no SCSI
+    level.
     """
     named = [{whole(disk) for disk in level.params.on(node)} for level in cluster.fence.get(node, ()) if _bars(level)]
-    return [disk for disk in disks if any(whole(disk) not in one for one in named)]
+    return [disk for disk in disks if any(whole(disk) not in level_disks for level_disks in named)]
 
 
 def check(top: Record, report: Report) -> None:
-    """Is every disk named once, is none of them needed by who has no key yet, and is no key shared?"""
+    """Check that no disk is listed twice or is needed before a node has registered, and that no two nodes
+    share a key.
+    """
     levels = [
         (node, item.value)
         for node, found in top.record("fence").items()
@@ -103,53 +112,53 @@ def check(top: Record, report: Report) -> None:
         if FENCES.trait(item.value.value("type"), "BARS")
     ]
     nodes = top.record("nodes").names
-    votes = _without_a_key(top)
+    unfenceable = _without_a_key(top)
     for node, level in levels:
         devices.check(f"fence.{node}", level, nodes, report, "disks")
-        own = level.record("devices")
-        if len({len(found.value) for found in own.values()}) > 1:
+        by_node = level.record("devices")
+        if len({len(found.value) for found in by_node.values()}) > 1:
             report.say(
-                own.mark,
-                f"fence.{node} names more disks on one node than on another",
-                "name the same disks on each, by the paths that it has",
+                by_node.mark,
+                f"fence.{node} lists more disks on one node than on another",
+                "list the same disks for every node, by their paths on that node",
             )
         if "disks" in level:
-            _check_disks(node, "", level["disks"], votes, report)
-        for where, found in own.items():
-            _check_disks(node, where, found, votes, report)
+            _check_disks(node, "", level["disks"], unfenceable, report)
+        for where, found in by_node.items():
+            _check_disks(node, where, found, unfenceable, report)
     if levels:
         _check_keys(top, report)
 
 
-def _check_disks(node: str, where: str, disks: Found, votes: dict[devices.Place, str], report: Report) -> None:
-    """The disks of a level, as `where` has them; "": all nodes."""
+def _check_disks(node: str, where: str, disks: Found, unfenceable: dict[devices.Place, str], report: Report) -> None:
+    """Check a level's disks by their paths on node `where`, or on all nodes if `where` is empty."""
     seen: set[str] = set()
     for found in disks.value:
         disk = whole(str(found.value))
         if disk in seen:
-            report.say(found.mark, f"fence.{node}: disk {disk} is there twice", "name each disk once")
+            report.say(found.mark, f"fence.{node}: disk {disk} is listed twice", "remove the duplicate")
         seen.add(disk)
-        vote = next((name for (at, one), name in votes.items() if one == disk and where in ("", at)), "")
-        if vote:
+        user = next((name for (at, other_disk), name in unfenceable.items() if other_disk == disk and where in ("", at)), "")
+        if user:
             report.say(
                 found.mark,
-                f"fence.{node}: {found.value} is on the disk of {vote}, which every node "
+                f"fence.{node}: {found.value} is on the disk of {user}, which every node "
                 "must be able to write to before it has a key there",
-                "keep it on a disk that no fence device of type scsi names",
+                "move that partition to a disk that no fence device of type scsi lists",
             )
 
 
 def _without_a_key(top: Record) -> dict[devices.Place, str]:
-    """Node and disk -> the holder or link that is on it."""
-    found: dict[devices.Place, str] = {}
+    """Return the quorum device or link that uses each disk, by node and disk."""
+    users: dict[devices.Place, str] = {}
     holders = top.record("quorum").record("holders")
     links = top.record("links")
     for section, records in (("quorum.holders", holders), ("links", links)):
         for name, record in records.records():
             if record.value("type") == "disk":
                 for node, device in devices.places(record, top.record("nodes").names):
-                    found.setdefault((node, whole(device)), f"{section}.{name}")
-    return found
+                    users.setdefault((node, whole(device)), f"{section}.{name}")
+    return users
 
 
 def _check_keys(top: Record, report: Report) -> None:
@@ -160,16 +169,16 @@ def _check_keys(top: Record, report: Report) -> None:
             report.say(
                 mark,
                 f"nodes {other} and {node} would have the same reservation key",
-                f"call one of them otherwise than {quoted(node)}",
+                f"rename one of them, for example {quoted(node)}",
             )
 
 
 def level_of(spec: Record, cluster: str) -> Scsi:
-    """The parameters of a level without errors."""
-    own: dict[str, Any] = {"method": str(spec.value("method"))} if "method" in spec else {}
+    """Build the parameters of a fence level that has no errors."""
+    options: dict[str, Any] = {"method": str(spec.value("method"))} if "method" in spec else {}
     if "devices" in spec:
-        own["devices"] = tuple((node, _paths(found)) for node, found in sorted(spec.record("devices").items()))
-    return Scsi(_paths(spec["disks"]) if "disks" in spec else (), cluster, **own)
+        options["devices"] = tuple((node, _paths(found)) for node, found in sorted(spec.record("devices").items()))
+    return Scsi(_paths(spec["disks"]) if "disks" in spec else (), cluster, **options)
 
 
 def _paths(disks: Found) -> tuple[str, ...]:
@@ -177,8 +186,8 @@ def _paths(disks: Found) -> tuple[str, ...]:
 
 
 def protection(level: Scsi) -> str:
-    """What a guard by reservations does and does not do, for `sundog check`."""
-    said = "paused, it cannot write to these disks, but to all others: name those of all its pools"
+    """Describe for `sundog check` what SCSI fencing protects against, and what it does not."""
+    text = "a paused host cannot write to these disks, but can write to all others: list the disks of all its pools"
     if level.method == PREEMPT:
-        said += "; by method preempt a disk may still carry out what it had of the node's commands before"
-    return said
+        text += "; with method preempt, a disk may still run commands that the node had already queued"
+    return text

@@ -1,4 +1,4 @@
-"""`mode: single`: one host without links, vote holders or fence devices. Its node is named after the cluster."""
+"""`mode: single`: one host without links, quorum devices or fence devices. Its node is named after the cluster."""
 
 from dataclasses import replace
 
@@ -16,8 +16,8 @@ class Mode(Word):
 
 
 def shape_for(tree: Node, top: Section) -> Section:
-    """`top`, without the need for nodes and links if the file says `mode: single`."""
-    if not isinstance(tree, MappingNode) or ("mode", SINGLE) not in [(key.value, one.value) for key, one in tree.value]:
+    """Return the shape `top`, with nodes and links made optional if the file sets `mode: single`."""
+    if not isinstance(tree, MappingNode) or ("mode", SINGLE) not in [(key.value, value.value) for key, value in tree.value]:
         return top
     groups = top.keys["groups"]
     assert isinstance(groups.shape, Named) and isinstance(groups.shape.item, Section)
@@ -37,7 +37,7 @@ def is_on(top: Record) -> bool:
 
 
 def complete(top: Record, report: Report) -> None:
-    """Refuse what only clusters have, and put the one node in, so that all other checks apply unchanged."""
+    """In single mode, reject the cluster-only keys and add the one node, so that all other checks apply unchanged."""
     if not is_on(top):
         return
     groups = [group for _, group in top.record("groups").records()]
@@ -46,7 +46,7 @@ def complete(top: Record, report: Report) -> None:
             report.say(
                 record.names.pop(key),
                 f"'{key}' has no meaning in single mode, which has one host",
-                "leave it out, or remove 'mode: single'",
+                "remove it, or remove 'mode: single'",
             )
             record.pop(key, None)
     name = top.value("cluster", SINGLE)
