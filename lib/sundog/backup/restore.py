@@ -20,7 +20,7 @@ from sundog.resource.parts import restored
 from sundog.secret.store import SecretStore
 from sundog.solaris.run import Run
 
-#: What a restore does with the votes. REJOIN keeps them, because another node still has the ledger.
+#: The ways in which a restore handles the votes. REJOIN keeps them, because another node still has the ledger.
 RESET = "reset"
 KEEP = "keep"
 REJOIN = "rejoin"
@@ -86,7 +86,9 @@ def make_plan(
         plan.holders_snapshot = votes.require_idle(survey.stale)
         plan.warnings += survey.warnings + _signs_of_age(plan)
     plan.warnings += [
-        rights.describe_missing(user_rights) for user_rights in backup.contents.rights if not rights.has_account(user_rights.user)
+        rights.describe_missing(user_rights)
+        for user_rights in backup.contents.rights
+        if not rights.has_account(user_rights.user)
     ]
     return plan
 

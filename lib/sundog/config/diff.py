@@ -77,7 +77,8 @@ def diff(old: Cluster, new: Cluster) -> Diff:
             for resource, policy in _looked_after(new.groups[name]).items()
         ),
         "monitors": old.monitors != new.monitors
-        or {name: _monitors(old.groups[name]) for name in common} != {name: _monitors(new.groups[name]) for name in common},
+        or {name: _monitors(old.groups[name]) for name in common}
+        != {name: _monitors(new.groups[name]) for name in common},
         "protection": old.protection != new.protection,
         "cluster_links": old.cluster_links != new.cluster_links,
         "alerts": old.alerts != new.alerts,
@@ -107,7 +108,8 @@ def affected(old: Cluster, new: Cluster, name: str) -> list[str]:
     stopping = {
         resource.name
         for resource in before
-        if resource not in after or any(value in old.files and old.files[value] != new.files.get(value) for value in resource.words)
+        if resource not in after
+        or any(value in old.files and old.files[value] != new.files.get(value) for value in resource.words)
     }
     while True:
         dependents = {resource.name for resource in before if stopping.intersection(resource.needs)} - stopping

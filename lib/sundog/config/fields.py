@@ -167,7 +167,11 @@ class Cidr(Field):
             return "it is neither IPv4 nor IPv6 with a valid prefix length"
         if interface.network.num_addresses > 2 and interface.ip == interface.network.network_address:
             return "it is the network address, not a host address"
-        if interface.version == 4 and interface.network.num_addresses > 2 and interface.ip == interface.network.broadcast_address:
+        if (
+            interface.version == 4
+            and interface.network.num_addresses > 2
+            and interface.ip == interface.network.broadcast_address
+        ):
             return "it is the network's broadcast address"
         if interface.ip.is_loopback or interface.ip.is_multicast or interface.ip.is_unspecified:
             return "it is a loopback, multicast or unspecified address"
@@ -271,7 +275,11 @@ class TablePath(AbsPath):
         """The mount points, datasets and pools above this path. By default, ZFS mounts a file system under its name."""
         parts = self.split("/")
         above = ["/".join(parts[:length]) for length in range(len(parts), 1, -1)]
-        return tuple(candidate for path in above for candidate in (("mountpoint", path), ("dataset", path[1:]), ("pool", path[1:])))
+        return tuple(
+            candidate
+            for path in above
+            for candidate in (("mountpoint", path), ("dataset", path[1:]), ("pool", path[1:]))
+        )
 
 
 class RawPartition(AbsPath):

@@ -83,7 +83,9 @@ def named(directory: str, name: str) -> str:
     """
     path = os.path.join(directory, name)
     distributed = os.path.join(directory, TRAVELLING, name)
-    return distributed if name in _apart(directory) or not os.path.lexists(path) and os.path.exists(distributed) else path
+    return (
+        distributed if name in _apart(directory) or not os.path.lexists(path) and os.path.exists(distributed) else path
+    )
 
 
 def hidden(directory: str, names: Iterable[str]) -> Sequence[str]:

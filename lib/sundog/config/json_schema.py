@@ -64,7 +64,11 @@ def word(kind: type[Field]) -> Plain:
     """Return the schema of a scalar. An editor reads an unquoted value as a number or boolean if it looks like one."""
     if issubclass(kind, Word):
         numbers = [int(text) for text in kind.allowed if text.isdigit()]
-        switches = [spelling for spelling in SWITCHES if kind.is_boolean and spelling not in kind.allowed and _takes(kind, spelling)]
+        switches = [
+            spelling
+            for spelling in SWITCHES
+            if kind.is_boolean and spelling not in kind.allowed and _takes(kind, spelling)
+        ]
         return {"enum": [*kind.allowed, *numbers, *switches]}
     numeric = any(_takes(kind, text) for text in (*_NUMBERS, *re.findall(r"[0-9]+", kind.example)))
     return {"type": ["string", "number"] if numeric else "string", "description": f"{kind.kind}: {kind.example}"}

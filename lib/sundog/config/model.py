@@ -140,7 +140,7 @@ class Steps:
 
 @dataclass(frozen=True)
 class Watch:
-    """The health check settings of a resource in an online group."""
+    """The health check settings of a resource. Its repr is part of a stored checksum (core/lead/repairs.py)."""
 
     on: bool = True
     every_s: float = 10.0
@@ -383,7 +383,9 @@ class Cluster:
         if separator == self.separator:
             return self
         groups = {
-            name: replace(group, resources=tuple(replace(resource, separator=separator) for resource in group.resources))
+            name: replace(
+                group, resources=tuple(replace(resource, separator=separator) for resource in group.resources)
+            )
             for name, group in self.groups.items()
         }
         return replace(self, groups=groups, separator=separator)
@@ -409,7 +411,9 @@ class Cluster:
 
         They are read and written alike, but do not vote.
         """
-        quorum_disks = [(holder.device, holder.devices) for holder in self.holders.values() if isinstance(holder, DiskHolder)]
+        quorum_disks = [
+            (holder.device, holder.devices) for holder in self.holders.values() if isinstance(holder, DiskHolder)
+        ]
         return {
             name: DiskHolder(name, link.device, link.devices)
             for name, link in self.links.items()

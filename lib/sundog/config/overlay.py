@@ -50,7 +50,9 @@ class Overlay:
         text = self._replaced(source)
         others = {self._replaced(name): self._replaced(content) for name, content in files.items()}
         for unused in self._unused.values():
-            raise self._wrong(unused, f"the configuration does not contain {unused.value}", "correct it, or remove the line")
+            raise self._wrong(
+                unused, f"the configuration does not contain {unused.value}", "correct it, or remove the line"
+            )
         for key, value in compose(text, "cluster.yaml").value:
             if key.value == "cluster" and self._cluster:
                 text = text[: value.start_mark.index] + self._cluster + text[value.end_mark.index :]
@@ -82,7 +84,11 @@ class Overlay:
         address = _address(word)
         if address is None:
             return word
-        network = max((candidate for candidate in self._networks if address in candidate), key=lambda candidate: candidate.prefixlen, default=None)
+        network = max(
+            (candidate for candidate in self._networks if address in candidate),
+            key=lambda candidate: candidate.prefixlen,
+            default=None,
+        )
         if network is None:
             self._kept.update(() if address.is_loopback or address.is_unspecified else (word,))
             return word

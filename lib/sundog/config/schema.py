@@ -44,7 +44,9 @@ NODE = Section(
     {
         "addresses": Key(ListOf(Scalar(Address), least=1), required=True),
         "votes": Key(Integer(0, 1)),
-        "capacity": Key(placement.AMOUNTS, False, "the total that groups may use on the node: memory, cpu, custom units", "no limit"),
+        "capacity": Key(
+            placement.AMOUNTS, False, "the total that groups may use on the node: memory, cpu, custom units", "no limit"
+        ),
     }
 )
 QUORUM = Section({"holders": Key(Named(HOLDER)), **arbiter.KEYS})

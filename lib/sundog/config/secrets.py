@@ -27,7 +27,8 @@ def check(top: Record, report: Report) -> None:
         if isinstance(place.word, Command) and _PASSWORD.search(place.word):
             report.say(
                 place.mark,
-                f"{owner}: a command seems to contain a password, which every user of the host can read with ps and svcprop",
+                f"{owner}: a command seems to contain a password, which every user of the host can read with ps "
+                "and svcprop",
                 "have the command read it from a file of mode 0600",
                 WARNING,
             )
@@ -35,7 +36,8 @@ def check(top: Record, report: Report) -> None:
         if isinstance(place.word, FileName) and path in local_paths:
             report.refuse(
                 place.mark,
-                f"{owner}: {quoted(place.word)} is copied to every node, but line {local_paths[path]} uses {path} as a local file of each host",
+                f"{owner}: {quoted(place.word)} is copied to every node, but line {local_paths[path]} uses {path} as a "
+                "local file of each host",
                 "rename one of the files",
             )
 

@@ -367,7 +367,9 @@ def mapping(node: Node, report: Report, path: str, expected: str) -> Optional[li
             report.say(mark, f"{path}: no space after the colon in {quoted(key.value)}", f"write {name}: {rest}")
             key, value = (ScalarNode(TEXT, text, key.start_mark, key.end_mark) for text in (name, rest))
         if not isinstance(key, ScalarNode) or is_plain(key, BOOL, NULL):
-            report.say(mark, f"{path} has a key that is {kind_of(key)}", "put the key in quotes, if it is meant as text")
+            report.say(
+                mark, f"{path} has a key that is {kind_of(key)}", "put the key in quotes, if it is meant as text"
+            )
         elif key.value in first:
             report.say(
                 mark, f"{path} has {quoted(key.value)} twice, first on line {first[key.value].line}", "keep one of them"

@@ -17,7 +17,9 @@ ASSUMED = (
     "only hosts of the cluster have its key",
     "only Sundog imports the pools and configures the addresses of groups",
 )
-OF_A_FENCE = "a host is off when its fence device reports off, and a disk without a node's key refuses that node's writes"
+OF_A_FENCE = (
+    "a host is off when its fence device reports off, and a disk without a node's key refuses that node's writes"
+)
 OF_A_DISK = "a read of a shared partition returns the latest write: no cache without a battery"
 OF_PING = "when two nodes cannot reach each other, at most one of them reaches the targets"
 
@@ -103,7 +105,8 @@ def fragile(cluster: Cluster) -> list[str]:
     if len(cluster.nodes) < 2 or len(all_voters) > 2 or any(voter.kind == "zookeeper" for voter in all_voters):
         return []
     return [
-        f"{len(all_voters)} vote{'s' * (len(all_voters) > 1)}: if {listed(list(map(str, all_voters)), 'or')} fails, the cluster "
+        f"{len(all_voters)} vote{'s' * (len(all_voters) > 1)}: if {listed(list(map(str, all_voters)), 'or')} fails, "
+        "the cluster "
         f"has no quorum and {STOPS}; add a vote with 'sundog quorum add', or another node"
     ]
 
@@ -140,7 +143,8 @@ def _alone_with_disks(all_voters: tuple[Voter, ...]) -> tuple[str, ...]:
     if nodes < 3 or 1 + len(disks) <= len(all_voters) // 2:
         return ()
     return (
-        f"a network failure that isolates the leader: with {listed(disks)} it keeps quorum, and takes over the other nodes' groups; fewer disks avoid that",
+        f"a network failure that isolates the leader: with {listed(disks)} it keeps quorum, and takes over the other "
+        "nodes' groups; fewer disks avoid that",
     )
 
 

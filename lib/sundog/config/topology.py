@@ -58,7 +58,9 @@ class Topology:
         networks = self.top.record("networks")
         for name, mark in networks.names.items():
             if name in links.names:
-                report.say(mark, f"networks.{name} has the same name as a link", "remove it: a link already defines a network")
+                report.say(
+                    mark, f"networks.{name} has the same name as a link", "remove it: a link already defines a network"
+                )
         for one, other in combinations(self.nets, 2):
             if one.net.overlaps(other.net):
                 report.say(

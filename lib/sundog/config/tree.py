@@ -57,7 +57,9 @@ def compose(text: str, name: str, begin: str = BEGIN) -> Node:
         root = Composer(text).get_single_node()
     except yaml.reader.ReaderError as error:
         raise fail(
-            place(text, error.position), f"character {ascii(text[error.position])[1:-1]} is not allowed in YAML", "remove it"
+            place(text, error.position),
+            f"character {ascii(text[error.position])[1:-1]} is not allowed in YAML",
+            "remove it",
         ) from error
     except yaml.MarkedYAMLError as error:
         found = None if isinstance(error, Refusal) else pasted(text)

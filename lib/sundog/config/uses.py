@@ -33,7 +33,11 @@ def uses(word: Field, texts: Mapping[str, str]) -> Iterator[Use]:
         program, *rest = (part for argument in shlex.split(word) for part in re.split("[;&|<>=]", argument))
         yield Use(program, under_path(program))
         # An argument may be secret.
-        yield from (Use(f"an argument of {program}", under_path(argument), False) for argument in rest if argument.startswith("/"))
+        yield from (
+            Use(f"an argument of {program}", under_path(argument), False)
+            for argument in rest
+            if argument.startswith("/")
+        )
 
 
 def under_path(path: str) -> Beneath:

@@ -147,7 +147,9 @@ def check_cycles(group: str, needs: dict[str, list[Found]], report: Report) -> N
                     path.pop()
             elif found.value in path:
                 cycle = path[path.index(found.value) :] + [found.value]
-                report.say(found.mark, f"group {group}: dependency cycle: {' needs '.join(cycle)}", "remove one of these needs")
+                report.say(
+                    found.mark, f"group {group}: dependency cycle: {' needs '.join(cycle)}", "remove one of these needs"
+                )
             elif found.value not in done:
                 path.append(found.value)
                 stack.append((found.value, iter(needs.get(found.value, ()))))
@@ -237,14 +239,22 @@ def mount_points(top: Record) -> set[str]:
     placed = {value[:2] for value in values if value.word.exclusive == "mountpoint"}
     return {
         *(str(value.word) for value in values if value.word.exclusive == "mountpoint"),
-        *(f"/{value.word}" for value in values if value.word.exclusive in ("pool", "dataset") and value[:2] not in placed),
+        *(
+            f"/{value.word}"
+            for value in values
+            if value.word.exclusive in ("pool", "dataset") and value[:2] not in placed
+        ),
     }
 
 
 def check_floating(top: Record, topology: Topology, texts: dict[str, str], report: Report) -> None:
     """Check that every node of a group has an address in the network of each of the group's floating addresses."""
-    exclusive_ip_zones = {zone for zone, (file, text) in zone_files(list(words(top)), texts).items() if file.own_network(text)}
-    set_by_zone = {value[:2] for value in words(top) if isinstance(value.word, ZoneName) and value.word in exclusive_ip_zones}
+    exclusive_ip_zones = {
+        zone for zone, (file, text) in zone_files(list(words(top)), texts).items() if file.own_network(text)
+    }
+    set_by_zone = {
+        value[:2] for value in words(top) if isinstance(value.word, ZoneName) and value.word in exclusive_ip_zones
+    }
     for place in words(top):
         if not isinstance(place.word, Cidr):
             continue
@@ -280,8 +290,14 @@ def check_floating(top: Record, topology: Topology, texts: dict[str, str], repor
 
 def zone_files(places: list[Place], texts: dict[str, str]) -> dict[str, tuple[ZoneDescription, str]]:
     """Return the configuration file of each zone, and that file's contents."""
-    files = {value[:2]: (value.word, texts.get(value.word, "")) for value in places if isinstance(value.word, ZoneDescription)}
-    return {str(value.word): files[value[:2]] for value in places if value.word.exclusive == "zone" and value[:2] in files}
+    files = {
+        value[:2]: (value.word, texts.get(value.word, ""))
+        for value in places
+        if isinstance(value.word, ZoneDescription)
+    }
+    return {
+        str(value.word): files[value[:2]] for value in places if value.word.exclusive == "zone" and value[:2] in files
+    }
 
 
 def check_zone_addresses(group: str, resources: Record, texts: dict[str, str], report: Report) -> None:
@@ -313,7 +329,8 @@ def check_zone_addresses(group: str, resources: Record, texts: dict[str, str], r
         elif zone_value is not None and zones[zone] not in needs and needs <= set(held):
             report.say(
                 zone_value.mark,
-                f"{group}.{name} is for zone {zone} and does not need it: an address can be added only to a running zone",
+                f"{group}.{name} is for zone {zone} and does not need it: an address can be added only to a "
+                "running zone",
                 f"write needs: [{zones[zone]}]",
             )
         elif zone_value is not None and address_refusals.get(zone):
@@ -353,7 +370,10 @@ def is_among(address: str, allowed: Sequence[str]) -> bool:
     except ValueError:
         return True
     wanted = ipaddress.ip_address(address)
-    return any(wanted == entry.ip or entry.ip == entry.network.network_address and wanted in entry.network for entry in interfaces)
+    return any(
+        wanted == entry.ip or entry.ip == entry.network.network_address and wanted in entry.network
+        for entry in interfaces
+    )
 
 
 def check_order(group: str, resources: Record, report: Report) -> None:

@@ -331,5 +331,6 @@ def _verified(text: str, wanted: Any, path: Sequence[Step]) -> str:
 
 def _refusal(path: Sequence[Step]) -> CannotEdit:
     return CannotEdit(
-        f"{'.'.join(map(str, path))} is written in a way that cannot be edited automatically", "edit the YAML text by hand"
+        f"{'.'.join(map(str, path))} is written in a way that cannot be edited automatically",
+        "edit the YAML text by hand",
     )

@@ -33,7 +33,9 @@ def singles(cluster: Cluster) -> list[Fault]:
     }
     # An ensemble of three or more servers tolerates the loss of one.
     redundant = [
-        name for name, device in cluster.holders.items() if isinstance(device, ZooKeeperHolder) and len(device.servers) >= 3
+        name
+        for name, device in cluster.holders.items()
+        if isinstance(device, ZooKeeperHolder) and len(device.servers) >= 3
     ]
     return [
         *(Fault(f"{node} crashes", HOST, node) for node in cluster.nodes),

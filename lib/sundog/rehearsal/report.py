@@ -18,6 +18,7 @@ Texts = tuple[str, ...]
 
 class Tally:
     """The accumulated results of a rehearsal's simulation runs."""
+
     def __init__(self) -> None:
         self.faults = self.trials = 0
         self._outages: dict[str, list[tuple[float, Texts]]] = {}
@@ -72,7 +73,9 @@ def _causes(affected: Mapping[Texts, set[str]], size: int) -> list[Plain]:
         for texts, groups in affected.items()
         if len(texts) == size
     }
-    return [{"fault": " + ".join(texts), "groups": sorted(groups)} for texts, groups in sorted(caused.items()) if groups]
+    return [
+        {"fault": " + ".join(texts), "groups": sorted(groups)} for texts, groups in sorted(caused.items()) if groups
+    ]
 
 
 def rehearse(

@@ -81,7 +81,9 @@ class Site:
         servers = [holder.address] if isinstance(holder, WitnessHolder) else []
         if isinstance(holder, ZooKeeperHolder):
             servers = [server.rpartition(":")[0].strip("[]") for server in holder.servers]
-        return self.works(node, name) and (not servers or any(self.reaches(node, server_address) for server_address in servers))
+        return self.works(node, name) and (
+            not servers or any(self.reaches(node, server_address) for server_address in servers)
+        )
 
     def cut_off(self, node: str, group: Group) -> str:
         """Return the group's resource whose address clients cannot reach on this node, or an empty string."""
@@ -107,7 +109,9 @@ class Site:
             lost = any(_inside(address, net) and not self.works(asker, name) for name, net in self.networks.items())
             if not is_unpowered and not lost:
                 # A measured fencing includes its delay.
-                measured = [max(seconds - level.delay_s, 0.0) for times in self.times.values() for seconds in times.fencings]
+                measured = [
+                    max(seconds - level.delay_s, 0.0) for times in self.times.values() for seconds in times.fencings
+                ]
                 return took_s + level.delay_s + min(self.draw(measured), level.timeout_s), level
             took_s += level.delay_s + level.timeout_s
         return took_s, None

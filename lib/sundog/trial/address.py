@@ -89,7 +89,10 @@ class Address:
         address = cidr.partition("/")[0]
         present = ipadm.addresses(self.host.run)
         if "network" in self.made.things:
-            source = next(existing.address for existing in present if existing.name == f"{OWN}/host").rpartition(".")[0] + ".3"
+            source = (
+                next(existing.address for existing in present if existing.name == f"{OWN}/host").rpartition(".")[0]
+                + ".3"
+            )
             return self.ask(WORLD, address, source)
         if any(same(existing.address, address) for existing in present):
             raise TrialFailed(f"this host has {address} itself", FREE)
@@ -100,7 +103,9 @@ class Address:
         source = next(
             existing.address
             for existing in present
-            if existing.interface == interface and existing.state == "ok" and numeric(existing.address)[0] == numeric(address)[0]
+            if existing.interface == interface
+            and existing.state == "ok"
+            and numeric(existing.address)[0] == numeric(address)[0]
         )
         return self.ask(interface, address, source)
 

@@ -163,8 +163,16 @@ def address(here: Host, wanted: Wanted) -> list[Step]:
     return [
         step("address", "create a network inside this host, with a free address", do("make_network")),
         step(
-            "address", "bring the address up, and check that it answers", do("start", thing="address", twice=True), do("heard")
+            "address",
+            "bring the address up, and check that it answers",
+            do("start", thing="address", twice=True),
+            do("heard"),
         ),
         *place,
-        step("address", "remove the address, and check that it no longer answers", do("stop", thing="address", twice=True), do("quiet")),
+        step(
+            "address",
+            "remove the address, and check that it no longer answers",
+            do("stop", thing="address", twice=True),
+            do("quiet"),
+        ),
     ]

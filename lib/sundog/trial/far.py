@@ -92,7 +92,8 @@ class Far:
     def lost(self) -> TrialFailed:
         return TrialFailed(
             f"{self.host} does not answer, or the connection was lost",
-            f"'{self.ssh} {self.host} {COMMAND[0]} --version' must work and log in as root; run '{CLEAN}' on that host to remove any leftovers",
+            f"'{self.ssh} {self.host} {COMMAND[0]} --version' must work and log in as root; run '{CLEAN}' on that host "
+            "to remove any leftovers",
         )
 
     def close(self) -> None:

@@ -44,7 +44,9 @@ class Made:
         except OSError:
             pid = os.read(lock, 20).decode().strip()
             os.close(lock)
-            raise TrialFailed(f"another trial is running on this host, as process {pid}", "wait until it finishes") from None
+            raise TrialFailed(
+                f"another trial is running on this host, as process {pid}", "wait until it finishes"
+            ) from None
         self.lock = lock
         with contextlib.suppress(OSError):  # cleanup must also work on a full disk
             os.ftruncate(lock, 0)

@@ -157,7 +157,9 @@ class Player:
         """Raise TrialFailed unless the resource contains all data that was written, including the latest."""
         actual = self.kept(thing).read()
         if actual != wanted:
-            raise TrialFailed(f"the {thing} does not contain the data that was written: found '{actual}', expected '{wanted}'")
+            raise TrialFailed(
+                f"the {thing} does not contain the data that was written: found '{actual}', expected '{wanted}'"
+            )
 
     def kept(self, thing: str) -> Union[pool.Pool, zone.Zone]:
         return self.zone if thing == "zone" else self.pool

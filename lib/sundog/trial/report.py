@@ -66,7 +66,13 @@ def written(
             f"{name}: {about['release']} ({about['machine']}), sundog {about['sundog']}, python "
             f"{about['python']}, brands: {' '.join(about['brands']) or 'not known'}"
         )
-    lines += ["", summary(outcomes), "", *(row(number, step_outcome) for number, step_outcome in enumerate(outcomes, 1)), *more]
+    lines += [
+        "",
+        summary(outcomes),
+        "",
+        *(row(number, step_outcome) for number, step_outcome in enumerate(outcomes, 1)),
+        *more,
+    ]
     for number, step_outcome in enumerate(outcomes, 1):
         lines += ["", f"== {number} {step_outcome.text}"] if step_outcome.commands else []
         for host, done in step_outcome.commands:

@@ -104,7 +104,9 @@ def moving(here: Host, there: Host, wanted: Wanted) -> list[Step]:
             do("start", thing="address", twice=True),
             remote("heard"),
         ),
-        step("address", f"refuse the address on {there.name} while this host has it", remote("refuse", thing="address")),
+        step(
+            "address", f"refuse the address on {there.name} while this host has it", remote("refuse", thing="address")
+        ),
         *place,
         step(
             "address",
@@ -113,7 +115,12 @@ def moving(here: Host, there: Host, wanted: Wanted) -> list[Step]:
             remote("start", thing="address", twice=True),
             do("heard"),
         ),
-        step("address", "remove the address, and check that it no longer answers", remote("stop", thing="address"), do("quiet")),
+        step(
+            "address",
+            "remove the address, and check that it no longer answers",
+            remote("stop", thing="address"),
+            do("quiet"),
+        ),
     ]
 
 

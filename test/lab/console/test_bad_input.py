@@ -103,7 +103,7 @@ def test_what_the_page_asks_by_itself_does_not_prolong_the_session(window, conso
 def test_files_are_imported_edited_and_exported_without_a_cluster(window):
     window.go("builder")
     window.field("cluster.yaml").fill("nodes:\n\tn1: {}")
-    expect(window.main).to_contain_text("a tab where YAML wants spaces")
+    expect(window.main).to_contain_text("a tab where YAML requires spaces")
     window.field("Import").set_input_files([PARTS / "zones/web1.cfg", PARTS / "cluster.yaml"])
     expect(window.main.get_by_role("status")).to_have_text("Valid")
     window.enter("cluster", "mall")

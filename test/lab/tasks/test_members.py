@@ -57,7 +57,7 @@ def test_hosts_and_coordinators_come_and_go_while_a_client_asks_a_group(two: Sit
     assert json.loads(two.sh("n1", "sundog quorum status --json"))["holders"]["n3"]["votes"] is True
     two.until("n3 is up", lambda: two.status("n1")["nodes"]["n3"]["state"] == "up")
     said = two.sh("n1", "sundog node remove n3")
-    assert "nodes taken out: n3" in said
+    assert "nodes removed: n3" in said
     two.until("n2 knows", lambda: set(two.status("n2")["nodes"]) == {"n1", "n2"})
     two.until("n3 knows", lambda: "not among its nodes" in two.lab.path("n3", "/var/sundog/journal").read_text())
     assert "not among its nodes" in two.sh("n3", "sundog log --local")
@@ -69,5 +69,5 @@ def test_hosts_and_coordinators_come_and_go_while_a_client_asks_a_group(two: Sit
     assert missed(client) == "" and two.owner("n2") == "n1"
     assert "n1 is empty" in two.sh("n1", "sundog node drain n1 --reason patching")
     two.until_owner("n2", "n2")
-    assert "nodes taken out: n1" in two.sh("n2", "sundog node remove n1")
+    assert "nodes removed: n1" in two.sh("n2", "sundog node remove n1")
     two.until("n2 goes on alone", lambda: list(two.status("n2")["nodes"]) == ["n2"] and two.status("n2").get("lease_s"))

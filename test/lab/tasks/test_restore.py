@@ -111,9 +111,9 @@ def test_a_cluster_is_restored_and_imports_its_pool_only_when_that_is_safe(tmp_p
         reinstall(site, backup, "n1", "n2")
         dry_run, restore, start = commands("Restore the hosts")
         site.sh("n1", "useradd ann; useradd bob")
-        assert f"to do: relabel the vote disk {VOTES}" in type_in(site, "n1", [dry_run])
+        assert f"to do: relabel the quorum disk {VOTES}" in type_in(site, "n1", [dry_run])
         assert site.sh("n1", "ls -A /etc/sundog") == ""
-        assert f"done: relabel the vote disk {VOTES}" in type_in(site, "n1", [restore, start])
+        assert f"done: relabel the quorum disk {VOTES}" in type_in(site, "n1", [restore, start])
         said = type_in(site, "n2", [restore, start])
         assert "relabel" not in said and "user ann does not exist" in said
         site.until("the cluster has formed", lambda: site.status("n1").get("lease_s"))

@@ -103,7 +103,7 @@ def test_a_trial_passes_on_both_platforms_tells_no_names_and_takes_all_away(lab:
 def test_a_trial_that_is_interrupted_takes_all_away_and_one_that_is_killed_is_cleaned_up(lab: Lab) -> None:
     before = traces(lab, "n1")
     with trial(lab, "n1") as one:
-        read_until(one.stdout, "make a pool")  # so it is amid the installation of the zone
+        read_until(one.stdout, "create a pool")  # so it is amid the installation of the zone
         lab.exec("n1", ["/bin/sh", "-c", "kill -INT `cat /var/sundog/trial/lock`"])
         assert one.wait(60) == 1
     assert traces(lab, "n1") == before

@@ -188,7 +188,7 @@ def test_without_its_plug_a_node_holds_its_groups_until_an_operator_confirms(sit
     assert "an operator confirmed it" in group(site, "tcp")["why"]
     site.sh("n2", "sundog fence test n1; test $? = 1")
     assert " not answer " in site.status("n2")["fence"]["n1"][0]["error"]
-    assert "nodes taken out: n1" in site.lab.exec("n2", remove.split(), timeout=PATIENCE_S).stdout
+    assert "nodes removed: n1" in site.lab.exec("n2", remove.split(), timeout=PATIENCE_S).stdout
     site.until(
         "its devices and its place in groups are gone",
         lambda: '"n1"' not in site.sh("n2", "cat /etc/sundog/cluster.yaml"),

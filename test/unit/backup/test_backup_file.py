@@ -1,4 +1,4 @@
-"""The backup file: what goes into it, that it opens only whole and with its passphrase, and what it may hold."""
+"""The backup file: its contents, its integrity and passphrase checks, and the entries that it may have."""
 
 import hashlib
 import json

@@ -1,4 +1,4 @@
-"""A restore clears the old ledger from vote disks and witnesses, and never one that is in use."""
+"""A restore clears the old ledger from quorum disks and witnesses, but never from one that is in use."""
 
 import contextlib
 

@@ -89,7 +89,7 @@ def said(capsys: pytest.CaptureFixture[str]) -> tuple[str, str]:
 def test_a_good_file_is_good_and_its_risks_are_said(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert sundog(file, "check", str(file)) == 0
     out, _ = said(capsys)
-    assert f"{file}:6:1: risk: link public is the only one" in out
+    assert f"{file}:6:1: risk: link public is the only heartbeat link" in out
     assert out.endswith(
         f"{file}: cluster shop is good: 3 nodes, 1 link, 1 group; 3 votes (n1, n2, n3): 1 of them may fail; 1 risk\n"
     )

@@ -1,4 +1,6 @@
-"""Configurations of many full groups: pool, zone with its file, address, application and monitors."""
+"""Generates configurations with many complete groups: a pool, a zone with its file, an address, an application and
+monitors.
+"""
 
 HEAD = """cluster: shop
 nodes:
@@ -61,7 +63,7 @@ end
 
 
 def full_groups(count: int) -> tuple[str, dict[str, str]]:
-    """cluster.yaml and the files that it names."""
+    """Return cluster.yaml and the files that it references."""
     groups = [
         {"number": number, "name": f"customer-{number:04}", "address": f"10.0.{1 + number // 250}.{1 + number % 250}"}
         for number in range(count)

@@ -1,4 +1,4 @@
-"""Fence agents in the configuration: whose "off" proves something, their time, their secrets."""
+"""Validation of fence agents: which ones prove a power-off, their timeouts, and their secrets."""
 
 from typing import Optional
 
@@ -40,9 +40,9 @@ def level(keys: str) -> Optional[FenceLevel]:
         ("agent: fence_aws_vpc_net, options: {plug: i-1}", "does not cut the host's power"),
         ("agent: fence_brocade, options: {plug: 1}", "does not cut the host's power"),
         ("agent: fence_azure_arm, options: {plug: n1, network-fencing: '1'}", "only cut off from its network"),
-        # The agents look whether the option is there, not what it says.
-        ("agent: fence_virsh, options: {plug: n1, missing_as_off: '0'}", "which may run elsewhere"),
-        ("agent: fence_mine, options: {ip: 10.9.0.1}", "none of the agents that are known to cut a host's power"),
+        # The agents test only whether the option is present, and ignore its value.
+        ("agent: fence_virsh, options: {plug: n1, missing_as_off: '0'}", "which may be running elsewhere"),
+        ("agent: fence_mine, options: {ip: 10.9.0.1}", "not among the agents that are known to cut a host's power"),
     ],
 )
 def test_an_agent_whose_off_proves_nothing_is_refused_and_stops_no_coordinator(keys: str, why: str) -> None:
@@ -75,8 +75,7 @@ def test_an_agent_has_the_time_that_it_takes(keys: str, timeout_s: float) -> Non
 
 def test_less_time_than_an_agent_takes_is_a_warning() -> None:
     assert said("agent: fence_azure_arm, timeout: 1m", "warning") == [
-        "fence.n1: fence_azure_arm may take 150 s, and is killed after 1m and begun anew; "
-        "timeout: 150s, or leave it out"
+        "fence.n1: fence_azure_arm may take 150 s, but is killed and restarted after 1m; timeout: 150s, or leave it out"
     ]
 
 
@@ -105,7 +104,7 @@ def test_a_secret_in_the_file_itself_is_taken_with_a_warning(option: str) -> Non
         ("options: {passwd: x}", "as password_file"),
         ("options: {community: x}, secrets: {community: /p}", "option community twice"),
         ("secrets: {password: /p}, password_file: /p", "option password twice"),
-        ("secrets: {action: /p}", "said by Sundog itself"),
+        ("secrets: {action: /p}", "set by Sundog itself"),
         ("secrets: {community: public}", "does not begin with '/'"),
     ],
 )
@@ -115,7 +114,7 @@ def test_a_secret_that_is_misplaced_is_an_error(keys: str, what: str) -> None:
 
 def test_one_outlet_may_not_be_all_of_a_hosts_power() -> None:
     assert (
-        "second power supply goes on; name all its outlets, '2,…'"
+        "second power supply keeps running; list all of the host's outlets, '2,…'"
         in said("agent: fence_apc, options: {plug: 2}", "risk")[0]
     )
     assert not said("agent: fence_apc, options: {plug: '2,8'}", "risk")

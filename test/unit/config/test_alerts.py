@@ -1,4 +1,4 @@
-"""The section `alerts`, and the commands that show and try what it says."""
+"""The section `alerts`, and the commands that list and test alerts."""
 
 import json
 from pathlib import Path
@@ -48,7 +48,7 @@ def test_an_alert_says_whom_how_and_of_what() -> None:
         ("{type: mail, to: [a]}", "it is not NAME@HOST"),
         ('{type: mail, to: ["a@b.c\\r\\nBcc: d@e.f"]}', "it has"),
         ("{type: mail, to: [a@b.c], when: [dwon]}", "write moved or down or well or host-lost or no-host"),
-        ("{type: mail, to: [a@b.c], groups: [bd]}", "alert ops is for group 'bd', which there is not; groups are db"),
+        ("{type: mail, to: [a@b.c], groups: [bd]}", "alert ops is for group 'bd', which does not exist; groups are db"),
         ("{type: webhook, url: 'http://u:p@example.com/'}", "it holds a user"),
         ("{type: webhook, url: 'http://example.com/', format: slak}", "write slack or teams or google-chat"),
         ("{type: webhook, url: 'http://example.com/', format: pagerduty}", "needs token_file"),
@@ -59,8 +59,8 @@ def test_an_alert_says_whom_how_and_of_what() -> None:
         ("{type: snmp, server: nms, engine: node}", "engine is for traps of SNMP v3"),
         ("{type: webhook, url: 'http://a/', format: pagerduty, token_file: /a, ping: 1m}", "an alert that never ends"),
         ("{type: syslog, ping: 1s}", "from 5s to 1d"),
-        ("{type: syslog, ping: 1m, when: [down]}", "gets only pings, so it takes no when"),
-        ("{type: patlite, server: tower, ping: 1m}", "is a light, which takes no ping"),
+        ("{type: syslog, ping: 1m, when: [down]}", "gets only pings, so it cannot have 'when'"),
+        ("{type: patlite, server: tower, ping: 1m}", "is a signal light, which cannot be pinged"),
         ("{type: command, run: page-somebody}", "it does not begin with an absolute path"),
     ],
 )

@@ -1,4 +1,6 @@
-"""What `sundog check` says of zones and commands that do not need what they lie on, and of a zone's address."""
+"""Warnings of `sundog check` about missing dependencies of zones and commands, and the validation of a
+zone's address.
+"""
 
 import pytest
 

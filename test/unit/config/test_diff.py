@@ -1,4 +1,4 @@
-"""Two configurations are compared by what they mean, not by how they are written."""
+"""Configurations are compared by meaning, not by notation."""
 
 from typing import Mapping, NamedTuple
 
@@ -76,6 +76,6 @@ def test_a_node_that_comes_or_goes_with_its_line_is_no_fixed_section() -> None:
             "/24}}", "/24}, " + SERIAL.replace("n2", "n3") + "}"
         )
     )
-    for old, new, told in ((read(TEXT), more, "nodes added: n3"), (more, read(TEXT), "nodes taken out: n3")):
+    for old, new, told in ((read(TEXT), more, "nodes added: n3"), (more, read(TEXT), "nodes removed: n3")):
         assert str(diff(old, new)) == told and not diff(old, new).fixed
     assert diff(read(TEXT), read(TEXT.replace("/24}}", "/24}, " + SERIAL + "}"))).heartbeats == ("links",)

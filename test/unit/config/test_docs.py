@@ -1,4 +1,4 @@
-"""What the pages show as a configuration is one."""
+"""The configurations shown in the manual are valid."""
 
 import re
 from pathlib import Path
@@ -12,7 +12,7 @@ TOP = Path(__file__).parents[3]
 
 
 def examples(page: str) -> list[str]:
-    """The page's configurations: its YAML blocks that begin with a cluster."""
+    """Return the page's YAML blocks that begin with `cluster`."""
     blocks = re.findall(r"^```yaml\n(.*?)^```", (TOP / page).read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
     return [block for block in blocks if block.startswith("cluster:")]
 

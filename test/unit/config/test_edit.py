@@ -1,4 +1,4 @@
-"""A holder comes into the text of a configuration, or goes, and nothing else of the text changes."""
+"""Adding or removing a quorum device or a node leaves the rest of the configuration's text unchanged."""
 
 import re
 from typing import Mapping, NamedTuple
@@ -79,7 +79,7 @@ def test_what_was_added_can_be_taken_out_again(quorum: str) -> None:
 
 
 def test_a_holder_that_is_not_there_cannot_be_taken_out() -> None:
-    with pytest.raises(CannotEdit, match="no vote holder disk9"):
+    with pytest.raises(CannotEdit, match="no quorum device disk9"):
         without_holder(HEAD + TAIL, "disk9")
 
 
@@ -130,7 +130,7 @@ groups:
 
 
 class Task(NamedTuple):
-    """A resource of no parameters."""
+    """A resource type without parameters."""
 
 
 def site(text: str) -> Cluster:

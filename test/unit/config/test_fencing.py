@@ -1,4 +1,4 @@
-"""The section `fence`: what it reads as, what is wrong with it and where, what it protects from."""
+"""The section `fence`: its model, its error messages and positions, and the description of its protection."""
 
 import pytest
 
@@ -60,7 +60,7 @@ def test_levels_read_as_they_are_written_in_their_order() -> None:
 @pytest.mark.parametrize(
     ("old", "new", "place", "what"),
     [
-        ("  n1: [{", "  n4: [{", "8:3", "fence names node 'n4', which there is not"),
+        ("  n1: [{", "  n4: [{", "8:3", "fence names node 'n4', which does not exist"),
         ("type: ipmi", "type: ipmy", "8:15", "did you mean 'ipmi'?"),
         ("type: manual", "type: scsi", "8:98", "fence.n1 has no 'disks'"),
         ("type: manual", "type: scsi, disks: []", "8:118", "is an empty list"),
@@ -77,13 +77,13 @@ def test_levels_read_as_they_are_written_in_their_order() -> None:
             "type: manual",
             "type: scsi, devices: {n1: [/dev/rdsk/c0t3d0s2, /dev/rdsk/c0t4d0s2], n2: [/dev/rdsk/c1t3d0s2]}",
             "8:120",
-            "fence.n1 names more disks on one node than on another",
+            "fence.n1 lists more disks on one node than on another",
         ),
-        ("type: manual", "type: scsi, disks: [/dev/rdsk/c0t3d0s2, /dev/dsk/c0t3d0s0]", "8:139", "is there twice"),
+        ("type: manual", "type: scsi, disks: [/dev/rdsk/c0t3d0s2, /dev/dsk/c0t3d0s0]", "8:139", "is listed twice"),
         ("cipher: 3}, {type: manual}", "cipher: 18}]  #", "8:94", "write a whole number from 1 to 17"),
         ("user: sundog", "user: cluster-operators", "8:46", "longer than the 16 bytes that IPMI takes"),
         ("cipher: 3", "after: reboot", "8:93", "write start or stay-off"),
-        ("cipher: 3", "after: on", "8:93", "put the word in quotes"),
+        ("cipher: 3", "after: on", "8:93", "put it in quotes"),
         ("cipher: 3", "password: x", "8:86", "unknown key 'password' in fence.n1; did you mean 'password_file'?"),
         ("certificate: unchecked,", "", "10:7", "fence.n2 has no 'certificate'"),
         ("certificate: unchecked", "certificate: bmc.pem", "10:101", "it does not begin with '/'"),
@@ -91,7 +91,7 @@ def test_levels_read_as_they_are_written_in_their_order() -> None:
         ("fence_apc", "/usr/sbin/fence_apc", "12:28", "by its name without a directory"),
         ("fence_apc", "fence_brocade", "12:28", "it does not cut the host's power"),
         ("plug: 2", "passwd: 2", "12:63", "would put a secret into the configuration"),
-        ("plug: 2", "action: reboot", "12:63", "is said by Sundog itself"),
+        ("plug: 2", "action: reboot", "12:63", "is set by Sundog itself"),
         ("timeout: 5s", "timeout: 11m", "11:17", "from 1s to 10m"),
         ("delay: 1s", "delay: 2m", "11:28", "at most 1m"),
     ],
@@ -110,7 +110,7 @@ def test_one_device_for_two_nodes_is_an_error_and_manual_comes_last() -> None:
         "type: ipmi, address: 10.9.0.1, user: sundog, password_file: /p",
     )
     said = "\n".join(errors(twice))
-    assert "device 10.9.0.1 of node n2 is node n1's already" in said and "manual is not the last" in said
+    assert "device 10.9.0.1 of node n2 is already used by node n1" in said and "manual is not the last" in said
 
 
 @pytest.mark.parametrize(
@@ -131,7 +131,7 @@ def test_one_device_for_two_nodes_is_an_error_and_manual_comes_last() -> None:
 def test_one_device_is_known_by_whatever_way_it_is_spoken_to(first: str, second: str, what: str) -> None:
     section = f"fence: {{n1: [{first}], n2: [{second}]}}\n"
     text = TEXT[: TEXT.index("fence:")] + section + TEXT[TEXT.index("groups:") :]
-    assert [line for line in errors(text) if f"{what} of node n2 is node n1's already" in line]
+    assert [line for line in errors(text) if f"{what} of node n2 is already used by node n1" in line]
     assert not errors(text.replace("plug: 2}", "plug: 3}").replace("'fd00::1'", "'fd00::2'"))
 
 
@@ -140,7 +140,7 @@ def test_one_device_is_known_by_whatever_way_it_is_spoken_to(first: str, second:
     [
         (
             "{type: agent, agent: fence_ipmilan, options: {ip: 10.9.0.1, username: x}}",
-            "device 10.9.0.1 of node n3 is node n1's",
+            "device 10.9.0.1 of node n3 is already used by node n1",
         ),
         ("{type: ipmi, address: 10.0.0.3, user: x, password_file: /x}", "10.0.0.3 is an address of node n3 itself"),
         ("{type: agent, agent: fence_ilo4, options: {ipaddr: 10.0.0.2}}", "10.0.0.2 is an address of node n2 itself"),
@@ -183,10 +183,10 @@ def test_shared_disks_are_a_level_like_others() -> None:
     assert name_of(level) == "scsi c0t3d0, c0t4d0" and hash(level)
     assert disks_of(cluster, "n1") == all_disks(cluster, "n2") == level.params.disks and disks_of(cluster, "n2") == ()
     told = protection(cluster)[0]
-    assert "only when its lease is over and its key is off these disks, or it is known to be off" in told
-    assert "name those of all its pools" in told and "method preempt" not in told
+    assert "only when its lease has expired and its key is removed from these disks, or it is known to be off" in told
+    assert "list the disks of all its pools" in told and "method preempt" not in told
     plain = read(text.replace("type: scsi,", "type: scsi, method: preempt,")).cluster
-    assert plain is not None and "may still carry out" in protection(plain)[0]
+    assert plain is not None and "may still run commands" in protection(plain)[0]
 
 
 def test_a_pools_disk_that_a_level_does_not_name_is_found() -> None:
@@ -231,7 +231,7 @@ def test_it_is_said_for_each_node_what_fencing_protects_from() -> None:
     cluster = read(TEXT).cluster
     assert cluster is not None
     first, second, third = protection(cluster)
-    assert first.startswith("node n1: ipmi 10.9.0.1, then manual; its groups start elsewhere only when it is known")
+    assert first.startswith("node n1: ipmi 10.9.0.1, then manual; its groups fail over only when it is known")
     assert "redfish 10.9.0.2, then fence_apc 10.9.0.9" in second
     assert third.startswith("node n3: no fence device; it resets itself")
 

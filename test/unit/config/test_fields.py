@@ -1,4 +1,4 @@
-"""Each kind of word takes what is right and says what is wrong."""
+"""Each value type accepts valid values, and explains why it rejects invalid ones."""
 
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-"""The configuration of witnesses and of an ensemble, and the file of a witness."""
+"""The configuration of quorum devices and of a ZooKeeper ensemble, and witness.yaml."""
 
 import asyncio
 import base64
@@ -65,23 +65,26 @@ def test_an_ensemble_votes_alone() -> None:
     [
         (
             WITNESS.replace("10.9.0.9", "10.0.0.2"),
-            "c.yaml:8:49: warning: witness w1 is on node n2: it dies with that node",
+            "c.yaml:8:49: warning: witness w1 is on node n2: it fails with that node",
         ),
         (WITNESS.replace("10.9.0.9", "127.0.0.1"), "error: witness w1 is on loopback"),
         (WITNESS + "timing: {timeout: 500ms}\n", "c.yaml:9:19: warning: a timeout of 500ms leaves a node little time"),
         (
             WITNESS.replace("}}}", "}, w2: {type: witness, address: 10.9.0.9}}}"),
-            "error: witness 10.9.0.9 port 3122 of holder w2 is w1's already",
+            "error: witness 10.9.0.9 port 3122 of quorum device w2 is already used by w1",
         ),
         (WITNESS.replace("address", "adress"), "unknown key 'adress' in quorum.holders.w1; did you mean 'address'?"),
-        (WITNESS + "zookeeper: {servers: ['10.9.0.1:2181']}\n", "zookeeper is described, but does not keep the ledger"),
+        (
+            WITNESS + "zookeeper: {servers: ['10.9.0.1:2181']}\n",
+            "zookeeper is configured, but does not store the ledger",
+        ),
         (TWO + "ledger: zookeeper\n", "error: ledger: zookeeper, but there is no section zookeeper"),
         (
             ENSEMBLE + "quorum: {holders: {w1: {type: witness, address: 10.9.0.9}}}\n",
-            "error: quorum.holders has no part",
+            "error: quorum.holders cannot be combined",
         ),
-        (ENSEMBLE.replace("'10.9.0.2:2181', ", ""), "warning: 2 ZooKeeper servers: no more may fail than of 1"),
-        (ENSEMBLE.replace("10.9.0.2:2181", "10.9.0.1:2181"), "error: zookeeper.servers names a server twice"),
+        (ENSEMBLE.replace("'10.9.0.2:2181', ", ""), "warning: 2 ZooKeeper servers tolerate no more failures than 1"),
+        (ENSEMBLE.replace("10.9.0.2:2181", "10.9.0.1:2181"), "error: zookeeper.servers lists a server twice"),
         (ENSEMBLE.replace("10.9.0.2:2181", "zk2:2181"), "it is neither IPv4 nor IPv6"),
         (ENSEMBLE.replace("10.9.0.2:2181", "10.9.0.2"), "it has no port"),
         (
@@ -94,21 +97,24 @@ def test_an_ensemble_votes_alone() -> None:
             "risk: zookeeper without tls: its password can be read on the network",
         ),
         (ENSEMBLE.replace("certificate:", "client:"), "error: zookeeper.tls has no 'certificate'"),
-        (ENSEMBLE.replace("{servers", "{path: /zookeeper/x, servers"), "no cluster can keep its own there"),
+        (ENSEMBLE.replace("{servers", "{path: /zookeeper/x, servers"), "is reserved by ZooKeeper"),
         (TWO + "ledger: etcd\n", "ledger"),
         (
             DISK % ("n1", "/dev/rdsk/c0t1d0s6"),
-            "c.yaml:8:20: error: holder n1 has the name of a node; choose another name",
+            "c.yaml:8:20: error: quorum device n1 has the same name as a node; choose another name",
         ),
-        (ENSEMBLE.replace("n2:", "zookeeper:"), "error: holder zookeeper has the name of a node"),
+        (ENSEMBLE.replace("n2:", "zookeeper:"), "error: quorum device zookeeper has the same name as a node"),
         (DISK % ("d", "/dev/dsk/c0t1d0s6"), "it is the block device"),
-        (DISK % ("d", "/dev/rdsk//c0t1d0s6"), "its path has an empty part"),
+        (DISK % ("d", "/dev/rdsk//c0t1d0s6"), "it has an empty or '.' component"),
         (
             DISK % ("d1", "/dev/rdsk/c0t1d0s6}, d2: {type: disk, device: /dev/rdsk/c0t1d0s5"),
             "warning: holders d1 and d2 are both on disk c0t1d0: they fail together",
         ),
-        (BEAT % ("n2", "/dev/rdsk/c0t1d0s6"), "error: link n2 has the name of a node, which is another thing"),
-        (BEAT % ("w1", "/dev/rdsk/c0t1d0s6") + WITNESS[len(TWO) :], "error: link w1 has the name of a holder"),
+        (BEAT % ("n2", "/dev/rdsk/c0t1d0s6"), "error: link n2 has the same name as an unrelated node"),
+        (
+            BEAT % ("w1", "/dev/rdsk/c0t1d0s6") + WITNESS[len(TWO) :],
+            "error: link w1 has the same name as an unrelated quorum device",
+        ),
         (WITNESS.replace("10.9.0.9", "fe80::9"), "it is link-local"),
         (TWO + "quorum: {holders: {d1: {type: disk}}}\n", "c.yaml:8:24: error: quorum.holders.d1 has no 'device'; "),
         (DEVICES % "n1: /dev/rdsk/c1t5d0s6", "c.yaml:8:37: error: quorum.holders.d1 has no device on n2; add 'n2: …'"),
@@ -120,7 +126,7 @@ def test_an_ensemble_votes_alone() -> None:
         ),
         (
             DEVICES.replace("}}}\n", "}, d2: {type: disk, device: /dev/rdsk/c3t5d0s6}}}\n") % EACH,
-            "device /dev/rdsk/c3t5d0s6 of holder d2 is d1's already, line 8",
+            "device /dev/rdsk/c3t5d0s6 of quorum device d2 is already used by d1 on line 8",
         ),
         (
             DEVICES.replace("}}}\n", "}, d2: {type: disk, device: /dev/rdsk/c3t5d0s5}}}\n") % EACH,
@@ -128,11 +134,11 @@ def test_an_ensemble_votes_alone() -> None:
         ),
         (
             BEAT % ("d1", "/dev/rdsk/c1t5d0s6") + DEVICES[len(TWO) :] % EACH,
-            "c.yaml:8:3: error: link d1 and holder d1 are one partition on some nodes, and two on others",
+            "c.yaml:8:3: error: link d1 and quorum disk d1 are the same partition on some nodes, but not on others",
         ),
         (
             BEAT % ("d2", "/dev/rdsk/c1t5d0s6") + DEVICES[len(TWO) :] % EACH,
-            "device /dev/rdsk/c1t5d0s6 of link d2 is that of holder d1",
+            "device /dev/rdsk/c1t5d0s6 of link d2 is already used by quorum disk d1",
         ),
     ],
 )
@@ -148,7 +154,7 @@ def test_a_partition_may_have_another_path_on_each_node() -> None:
     assert isinstance(holder, DiskHolder)
     assert [holder.on(node) for node in ("n1", "n2")] == ["/dev/rdsk/c1t5d0s6", "/dev/rdsk/c3t5d0s6"]
     assert list(made.beating) == ["d2"] and made.beating["d2"].on("n2") == "/dev/rdsk/c3t5d0s5"
-    # Controllers may change places: each host numbers them by itself.
+    # Controller numbers can be swapped, because each host assigns its own.
     crossed = "}, d2: {type: disk, devices: {n1: /dev/rdsk/c3t5d0s6, n2: /dev/rdsk/c1t5d0s6}}}}\n"
     assert said(DEVICES.replace("}}}}\n", "}" + crossed) % EACH).startswith("c.yaml:2:1: warning: 4 votes")
     same = cluster(DEVICES % EACH.replace("c3", "c1"))
@@ -228,7 +234,7 @@ def sundogd(*arguments: str) -> "subprocess.CompletedProcess[str]":
 
 
 def check(file: Path, *more: str) -> tuple[int, str]:
-    """Exit status and output of `sundogd --witness --check`, within this process."""
+    """Run `sundogd --witness --check` in this process, and return its exit status and output."""
     with redirect_stdout(io.StringIO()) as said:
         status = start.main(["--witness", "--config", str(file), "--check", *more])
     return status, said.getvalue()
@@ -277,7 +283,7 @@ def test_what_is_wrong_with_the_file_of_a_witness_is_data_with_places(tmp_path: 
 
 @pytest.fixture
 def witness_file(tmp_path: Path) -> Path:
-    """A witness's file without its address."""
+    """Create a witness.yaml without `listen`."""
     key = tmp_path / "shop.key"
     file = tmp_path / "witness.yaml"
     key.touch(0o600)

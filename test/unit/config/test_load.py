@@ -1,4 +1,4 @@
-"""A cluster.yaml becomes a Cluster, or every mistake in it is said with its place."""
+"""Loading cluster.yaml yields a `Cluster`, or reports every error with its position."""
 
 import copy
 from pathlib import Path
@@ -66,7 +66,7 @@ GROUPS = GOOD[GOOD.index("groups:") :]
 
 
 def said(text: str, files: Optional[dict[str, str]] = None) -> list[str]:
-    """What is said of `text`, each with its line and column."""
+    """Return the problems of `text`, each with its line and column."""
 
     def fetch(name: str) -> str:
         if name in (FILES if files is None else files):
@@ -83,7 +83,7 @@ def errors(text: str) -> list[str]:
 
 
 def place(text: str, word: str, last: bool = False) -> str:
-    """LINE:COLUMN of `word` in `text`."""
+    """Return the position of `word` in `text` as LINE:COLUMN."""
     index = text.rindex(word) if last else text.index(word)
     return f"{text.count(chr(10), 0, index) + 1}:{index - text.rfind(chr(10), 0, index)}"
 
@@ -127,21 +127,21 @@ def test_a_frozen_dataclass_serves_as_a_parameters_class_as_well() -> None:
 
 
 MISTAKES = [
-    # old, new, the word it is said at, what is said
+    # old text, new text, the text at the reported position, the expected message
     ("failback: automatic", "failbak: manual", "failbak", "'failbak' in groups.web; did you mean 'failback'?"),
     ("{timeout: 2s}", "{timeout: 2s, window: 1h}", "window", "unknown key 'window' in timing; it belongs in recovery"),
     ("timing:", "port: 3\ntiming:", "port: 3", "it belongs in links.NAME of type lan"),
-    ("cluster: shop", "cluster: sh.op", "sh.op", "it has a dot"),
+    ("cluster: shop", "cluster: sh.op", "sh.op", "it contains a dot"),
     ("cluster: shop\n", "", "key_file", "the file has no 'cluster'; add 'cluster: …'"),
     ("{timeout: 2s}", "{timeout: 2}", "2}", "'2' is not a timeout: it has no unit (ms, s, m, h, d); write"),
     ("{timeout: 2s}", "{timeout: 2min}", "2min", "'min' is not a unit (ms, s, m, h, d)"),
-    ("{timeout: 2s}", "{timeout: 61s}", "61s", "out of bounds"),
-    ("{timeout: 2s}", "{timeout: 499ms}", "499ms", "out of bounds"),
+    ("{timeout: 2s}", "{timeout: 61s}", "61s", "out of range"),
+    ("{timeout: 2s}", "{timeout: 499ms}", "499ms", "out of range"),
     ("{timeout: 2s}", "2s", "2s\n", "timing is '2s', not a mapping with timeout"),
     ("[10.0.0.1, 192.168.7.1]", "10.0.0.1", "10.0.0.1}", "n1.addresses is '10.0.0.1', not a list; write [10.0.0.1]"),
     ("[10.0.0.1, 192.168.7.1]", "[]", "[]", "nodes.n1.addresses is an empty list"),
     ("192.168.7.1]", "10.0.0.2]", "10.0.0.2]}\n  n2", "node n1 has two addresses in network public"),
-    ("192.168.7.2]", "10.0.0.1]", "10.0.0.1]", "address 10.0.0.1 of node n2 is node n1's already, line 5"),
+    ("192.168.7.2]", "10.0.0.1]", "10.0.0.1]", "address 10.0.0.1 of node n2 is already used by node n1 on line 5"),
     ("192.168.7.2]", "192.168.8.2]", "192.168.8.2", "address 192.168.8.2 of node n2 is in no link's network (private"),
     ("10.0.0.2, ", "10.0.0.2/24, ", "10.0.0.2/24", "it has a prefix"),
     ("192.168.7.2]}", "192.168.7.2], votes: 2}", "2}\nlinks", "nodes.n2.votes is 2; write a whole number from 0 to 1"),
@@ -153,24 +153,29 @@ MISTAKES = [
     ("{type: lan, network: 192.168.7.0/24}", "{type: serial, device: /dev/cua/a}", "{type: serial", "has no 'nodes'"),
     ("{type: lan, network: 192.168.7.0/24}", "{type: lam, network: 192.168.7.0/24}", "lam", "did you mean 'lan'?"),
     ("{type: lan, network: 192.168.7.0/24}", "{network: 192.168.7.0/24}", "{network", "links.private has no 'type'"),
-    ("arbiter: none", "arbiter: ping", "ping", "leave the arbiter out, or the holders"),
+    ("arbiter: none", "arbiter: ping", "ping", "remove either the arbiter or the quorum devices"),
     ("recovery:", "ledger: zookeeper\nrecovery:", "zookeeper", "ledger: zookeeper, but there is no section zookeeper"),
-    ("[n2, n1]", "[n2, n3]", "n3", "group web names node 'n3', which there is not"),
+    ("[n2, n1]", "[n2, n3]", "n3", "group web names node 'n3', which does not exist"),
     ("[n2, n1]", "[n2, n2]", "n2]", "group web names node n2 twice"),
-    ("failback: automatic", "failback: yes", "yes", "which YAML takes for yes or no"),
+    ("failback: automatic", "failback: yes", "yes", "which YAML reads as a boolean"),
     ("failback: automatic", "failback:", "", "groups.web.failback is nothing"),
-    ("needs: [zone]", "needs: [zon]", "zon]", "needs 'zon', which group web has not; did you mean 'zone'?"),
+    ("needs: [zone]", "needs: [zon]", "zon]", "needs 'zon', which is not in group web; did you mean 'zone'?"),
     ("needs: [zone]", "needs: [ip]", "ip]", "resource web.ip needs itself"),
     ("needs: [zone]", "needs: [zone, zone]", "zone]}", "needs zone twice"),
     ("mounts: [/web, /log]", "needs: [ip]", "data]", "group web: data needs ip needs zone needs data"),
     ("10.0.0.100/24", "10.0.1.100/24", "10.0.1.100/24", "outside every network of the cluster (private 192.168.7.0/24"),
     ("10.0.0.100/24", "10.0.0.100", "10.0.0.100", "it has no prefix length"),
-    ("10.0.0.100/24", "10.0.0.1/24", "10.0.0.1/24", "address '10.0.0.1/24' of web.ip is node n1's already, line 5"),
-    ("pool: shopweb", "pool: mirror-1", "mirror-1", "zpool(8) keeps that word for itself"),
+    (
+        "10.0.0.100/24",
+        "10.0.0.1/24",
+        "10.0.0.1/24",
+        "address '10.0.0.1/24' of web.ip is already used by node n1 on line 5",
+    ),
+    ("pool: shopweb", "pool: mirror-1", "mirror-1", "zpool(8) reserves that word"),
     ("pool: shopweb", "pol: shopweb", "pol: shopweb", "did you mean 'pool'?"),
     ("pool: shopweb, ", "", "{type: zpool", "groups.web.resources.data has no 'pool'"),
     ("/web, /log", "/web, log", "log]", "it does not begin with '/'"),
-    ("config: zones/web1.cfg", "config: ../web1.cfg", "../web1.cfg", "it has an empty, '.' or '..' part"),
+    ("config: zones/web1.cfg", "config: ../web1.cfg", "../web1.cfg", "it has an empty, '.' or '..' component"),
     ("config: zones/web1.cfg", "config: zones/other.cfg", "zones/other.cfg", "file zones/other.cfg is not there"),
     ("type: floating-ip", "type: floating_ip", "floating_ip", "did you mean 'floating-ip'?"),
 ]
@@ -213,12 +218,15 @@ SECOND = """\
 @pytest.mark.parametrize(
     ("resource", "what"),
     [
-        ("data: {type: zpool, pool: shopweb}", "pool 'shopweb' of db.data is web.data's already, line 19"),
+        ("data: {type: zpool, pool: shopweb}", "pool 'shopweb' of db.data is already used by web.data on line 19"),
         (
             "zone: {type: zone, zone: web1, config: zones/web1.cfg}",
-            "zone 'web1' of db.zone is web.zone's already, line 20",
+            "zone 'web1' of db.zone is already used by web.zone on line 20",
         ),
-        ("ip: {type: floating-ip, address: 10.0.0.100/25}", "'10.0.0.100/25' of db.ip is web.ip's already, line 21"),
+        (
+            "ip: {type: floating-ip, address: 10.0.0.100/25}",
+            "'10.0.0.100/25' of db.ip is already used by web.ip on line 21",
+        ),
     ],
 )
 def test_no_two_groups_own_the_same_thing(resource: str, what: str) -> None:
@@ -228,13 +236,21 @@ def test_no_two_groups_own_the_same_thing(resource: str, what: str) -> None:
 @pytest.mark.parametrize(
     ("old", "new", "what"),
     [
-        ("zone: web1, needs: [zone]}", "needs: [zone]}", "answers ping, and no request reaches zone web1 by it; write"),
+        (
+            "zone: web1, needs: [zone]}",
+            "needs: [zone]}",
+            "answers ping, but requests to it do not reach zone web1; write",
+        ),
         (
             "zone: web1, needs: [zone]}",
             "zone: web2, needs: [zone]}",
-            "zone 'web2', which group web has not; it has web1",
+            "zone 'web2', which is not in group web; its zones are web1",
         ),
-        ("zone: web1, needs: [zone]}", "zone: web1}", "does not need it: a zone that does not run takes no address"),
+        (
+            "zone: web1, needs: [zone]}",
+            "zone: web1}",
+            "does not need it: an address can be added only to a running zone",
+        ),
     ],
 )
 def test_an_address_beside_its_zone_is_told_of(old: str, new: str, what: str) -> None:
@@ -244,18 +260,20 @@ def test_an_address_beside_its_zone_is_told_of(old: str, new: str, what: str) ->
 def test_no_two_groups_start_and_stop_one_service() -> None:
     resource = "httpd: {type: service, fmri: 'svc:/network/http:apache24'}"
     found = errors(GOOD + f"      {resource}\n" + SECOND % resource)
-    assert any("service 'svc:/network/http:apache24' of db.httpd is web.httpd's already" in line for line in found)
+    assert any(
+        "service 'svc:/network/http:apache24' of db.httpd is already used by web.httpd" in line for line in found
+    )
 
 
 def test_the_same_ipv6_address_in_two_spellings_is_found() -> None:
     text = GOOD.replace("192.168.7.0/24", "fd00::/64").replace("192.168.7.1", "fd00::1")
     text = text.replace("192.168.7.2", "fd00:0::1")
-    assert any("address fd00:0::1 of node n2 is node n1's already" in line for line in errors(text))
+    assert any("address fd00:0::1 of node n2 is already used by node n1" in line for line in errors(text))
 
 
 def test_a_node_without_an_address_in_a_floating_addresss_network_cannot_be_in_the_group() -> None:
     text = GOOD.replace("[10.0.0.2, 192.168.7.2]", "[192.168.7.2]")
-    assert [line for line in errors(text) if "node n2 has no address in network public, so it cannot carry" in line]
+    assert [line for line in errors(text) if "node n2 has no address in network public, so it cannot host" in line]
 
 
 def test_a_network_without_a_link_holds_floating_addresses() -> None:
@@ -278,7 +296,7 @@ def test_two_votes_are_warned_of_and_a_disk_makes_them_three() -> None:
 
 def test_nobody_to_vote_is_an_error() -> None:
     text = GOOD.replace("  holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}\n", "")
-    assert any("nobody has a vote" in line for line in errors(text.replace("]}\n", "], votes: 0}\n")))
+    assert any("the cluster has no votes" in line for line in errors(text.replace("]}\n", "], votes: 0}\n")))
 
 
 def test_a_pool_on_nodes_without_a_fence_device_is_a_risk() -> None:
@@ -292,23 +310,23 @@ def test_a_pool_on_nodes_without_a_fence_device_is_a_risk() -> None:
         ("# nothing\n", "1:1", "the file is empty"),
         ("yes", "1:1", "the file is 'yes', not a mapping"),
         ("a: b: c", "1:5", "a second ':' in one line"),
-        ("cluster: shop\nnodes:\n\tn1: {}", "3:1", "a tab where YAML wants spaces; indent with spaces only"),
+        ("cluster: shop\nnodes:\n\tn1: {}", "3:1", "a tab where YAML requires spaces; indent with spaces only"),
         ("a: [1, 2", "1:9", "'[' is not closed"),
         ("a: {b: 1", "1:9", "'{' is not closed"),
         ("a: 'b", "1:6", "a quote is not closed"),
         ("a: 1\n---\nb: 2", "2:1", "a second document begins here"),
-        ("a: &x [1]\nb: *x", "1:4", "anchors and aliases are not read; write the value out"),
-        ("a: !!python/object/apply:os.system [id]", "1:4", "tags are not read"),
-        ("a: \x00", "1:4", "cannot be in YAML"),
+        ("a: &x [1]\nb: *x", "1:4", "anchors and aliases are not supported; write the value out"),
+        ("a: !!python/object/apply:os.system [id]", "1:4", "tags are not supported"),
+        ("a: \x00", "1:4", "is not allowed in YAML"),
         ('a: "\\UFFFFFFFF"', "1:1", "the file is not YAML"),
-        ("a: " + "[" * 500 + "]" * 500, "1:23", "it is nested more than 20 deep"),
+        ("a: " + "[" * 500 + "]" * 500, "1:23", "the file is nested more than 20 levels deep"),
         ("? [a]\n: b", "1:3", "the file has a key that is a list"),
-        ("  a: 1\n b: 2", "2:2", "the indentation does not fit"),
-        ("a: 1\nb:\u00a0{c: 1, d: 2}", "2:3", "a character that looks like a space"),
+        ("  a: 1\n b: 2", "2:2", "the indentation does not match"),
+        ("a: 1\nb:\u00a0{c: 1, d: 2}", "2:3", "one that only looks like a space"),
         (
             "a: 1\n<<<<<<< HEAD\nb: 2\n=======\nb: 3\n>>>>>>> mine\n",
             "2:1",
-            "git has left both sides of a conflict here",
+            "unresolved git merge conflict",
         ),
     ],
 )

@@ -1,4 +1,4 @@
-"""The key `monitors` of a group: what is read, what is refused, and which resource is meant."""
+"""A group's `monitors`: their model, their validation, and the resource to which each applies."""
 
 import pytest
 
@@ -53,10 +53,13 @@ def test_what_is_written_counts_and_the_rest_is_as_the_resource_has_it() -> None
 @pytest.mark.parametrize(
     ("monitors", "said"),
     [
-        ("page: {type: http, url: 'http://10.0.0.100/', resource: servr}", "'servr', which group web has not; did you"),
+        (
+            "page: {type: http, url: 'http://10.0.0.100/', resource: servr}",
+            "'servr', which is not in group web; did you",
+        ),
         (
             "db: {type: tcp, port: 5432}",
-            "monitor db of group web is called as one of its resources; give it another name",
+            "monitor db of group web has the same name as one of its resources; rename it",
         ),
         ("page: {type: tcp, port: 80, timeout: 5s}", "did you mean 'within'"),
         ("page: {type: tcp, port: 80, server: 10.0.0.1}", "did you mean 'host'"),
@@ -99,7 +102,7 @@ def test_a_monitor_that_asks_from_inside_a_zone_is_for_that_zone() -> None:
 
 def test_a_password_in_the_command_of_a_monitor_is_warned_of() -> None:
     said = [str(one) for one in read("ask: {type: command, run: /opt/ask --password hunter2}").problems]
-    assert any("web.ask: a command seems to hold a password" in one and "hunter2" not in one for one in said)
+    assert any("web.ask: a command seems to contain a password" in one and "hunter2" not in one for one in said)
 
 
 @pytest.mark.parametrize(("kind", "action"), [("all", "move"), ("any, least: 2", "move"), ("any", "undecided")])

@@ -1,4 +1,4 @@
-"""An overlay makes the next cluster's configuration."""
+"""An overlay adapts a configuration to another cluster."""
 
 import pytest
 
@@ -31,7 +31,7 @@ def test_whole_names_and_the_narrowest_network_are_replaced_in_one_pass():
         ("names:\n  n9: m9", "o.yaml:2: the configuration has no n9"),
         ("nodes: {}", "unknown key"),
         ("[a]", "a mapping"),
-        ("names: {n1: 'a, b'}", "one word"),
+        ("names: {n1: 'a, b'}", "a single word"),
         ("names: {n1: a, n1: b}", "twice"),
         ("", "empty"),
         ("addresses: {10.0.0.0/24: 10.0.0.0/8}", "differ in size"),

@@ -1,4 +1,4 @@
-"""The keys of placement: what they become, and what is said of mistakes."""
+"""The placement keys: their model and their error messages."""
 
 import pytest
 
@@ -32,16 +32,16 @@ def test_rules_are_completed_by_those_of_other_groups():
         ("after: [db]", "after: db", "write [db]"),
         ("priority: 10", "after: [web]", "db after web after db"),
         ("after: [db]", "together: [db]", "both together and apart"),
-        ("priority: 10", "together: [test]", "uses more than any of its nodes has"),
+        ("priority: 10", "together: [test]", "needs more capacity than any of its nodes has"),
         ("nodes: any\n    uses: {memory: 40G}", "nodes: [n3]\n    together: [db]", "no node in common"),
         ("[n1, n2]", "[n1, n3]", "fits on n1 only"),
         ("[n1, n2]", "[n.1]", "is not a name"),
         ("memory: 8G", "memory: 8", "memory is a size"),
         ("memory: 8G", "memory: 8GB", "'GB' is not a unit"),
-        ("memory: 8G", "cpu: -1", "no number from 0"),
+        ("memory: 8G", "cpu: -1", "not a number from 0"),
         ("memory: 8G", "memroy: 8G", "did you mean 'memory'"),
         ("02:00-04:00", "02:00-25:00", "02:00-04:00"),
-        ("02:00-04:00", "02:00-2:00", "ends when it begins"),
+        ("02:00-04:00", "02:00-2:00", "begins and ends at the same time"),
         ("after: [db]", "failback: automatic", "no preferred node"),
     ],
 )
@@ -58,5 +58,5 @@ def test_a_window_is_open_from_its_beginning_until_its_end(window, hours):
 
 
 def test_rules_and_capacity_change_while_groups_run():
-    assert str(diff(read().cluster, read("priority: 10", "priority: 9").cluster)) == "placed differently: db"
+    assert str(diff(read().cluster, read("priority: 10", "priority: 9").cluster)) == "placement changed: db"
     assert diff(read().cluster, read("32G", "33G").cluster).live == ("capacity",)

@@ -1,4 +1,4 @@
-"""The section `protection`: its defaults, and every mistake with its place."""
+"""The section `protection`: its defaults, and its errors with their positions."""
 
 import pytest
 
@@ -34,7 +34,7 @@ def test_what_is_left_out_has_the_defaults():
 
 def test_one_controller_for_two_nodes_is_an_error():
     found = errors("protection: " + LANPLUS % "n1: fd00::1, n2: 'fd00:0::1', n3: fd00::3")
-    assert len(found) == 1 and "fd00:0::1 of n2 is n1's already" in found[0]
+    assert len(found) == 1 and "fd00:0::1 of n2 is already used by n1" in found[0]
 
 
 def test_everything_can_be_said():
@@ -71,17 +71,17 @@ def test_the_watchdogs_time_is_several_timeouts():
             "{watchdog: {type: ipmi, user: root}}",
             "f:9:37: error: protection.watchdog.user is for interface lanplus only",
         ),
-        ("{watchdog: {type: ipmi, timeout: 2s}}", "it is out of bounds"),
-        (LANPLUS % "n1: 10.9.0.1, n4: 10.9.0.2", "names node 'n4', which there is not"),
-        (LANPLUS % "n1: 10.9.0.1, n2: 10.9.0.2", "has none for n3"),
+        ("{watchdog: {type: ipmi, timeout: 2s}}", "it is out of range"),
+        (LANPLUS % "n1: 10.9.0.1, n4: 10.9.0.2", "names node 'n4', which does not exist"),
+        (LANPLUS % "n1: 10.9.0.1, n2: 10.9.0.2", "has no address for n3"),
         (
             "{watchdog: {type: ipmi, interface: lanplus, user: an-endless-long-name, password_file: /p}}",
             "longer than 16",
         ),
-        ("{processes: {action: reset, within: 1s}}", "it is out of bounds"),
+        ("{processes: {action: reset, within: 1s}}", "it is out of range"),
         ("{processes: reset}", "is 'reset', not a mapping"),
         ("{memory: {reserve: 4K}}", "it is not between 1M and 1G"),
-        ("{shutdown: 24h}", "it is out of bounds"),
+        ("{shutdown: 24h}", "it is out of range"),
         ("{shutdown: 5}", "it has no unit"),
     ],
 )

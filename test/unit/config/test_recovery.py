@@ -1,4 +1,4 @@
-"""How resources are watched, and what is done about one that is ill, as cluster.yaml says it."""
+"""The health check and recovery settings in cluster.yaml."""
 
 import pytest
 
@@ -75,13 +75,13 @@ def test_the_nearest_recovery_counts_key_by_key():
         ("watch: {interval: 10s}", "did you mean 'every'"),
         ("watch: {timeout: 10s}", "did you mean 'within'"),
         ("recovery: {script: tell}", "write it like /opt/ha/tell"),
-        ("recovery: {script: /opt/ha/tell --mail ann}", "without arguments"),
+        ("recovery: {script: /opt/ha/tell --mail ann}", "must not have arguments"),
         ("recovery: {window: 1h}", "it belongs in recovery of the whole cluster"),
         ("watch: {evry: 10s}", "did you mean 'every'"),
         ("watch: [10s]", "not a mapping"),
         ("recovery: {final: reboot}", "nothing or stop-group or reset-host"),
         ("recovery: {restarts: many}", "whole number from 0 to 100"),
-        ("watch: {every: 10m}, recovery: {restarts: 3, restart_window: 5m}", "restarted for ever"),
+        ("watch: {every: 10m}, recovery: {restarts: 3, restart_window: 5m}", "restarted forever"),
     ],
 )
 def test_what_is_wrong_is_said_with_its_place_and_a_remedy(given, word):
@@ -93,7 +93,7 @@ def test_what_is_wrong_is_said_with_its_place_and_a_remedy(given, word):
 def test_a_group_of_one_node_is_not_to_move():
     text = TEXT.replace("nodes: [n1, n2]\n    %s", "nodes: [n1]\n    %s") % ("", "recovery: {moves: 1}", "")
     found = examine(text, name="cluster.yaml", types=parameters(), fetch=lambda name: "")
-    assert [line for line in said(found) if "it never moves" in line][0].startswith("cluster.yaml:9:23: warning: ")
+    assert [line for line in said(found) if "it never fails over" in line][0].startswith("cluster.yaml:9:23: warning: ")
 
 
 def test_another_watch_or_recovery_changes_nothing_that_runs():

@@ -1,4 +1,4 @@
-"""The JSON Schema that an editor gets: it takes the examples of the pages, and refuses what it can see to be wrong."""
+"""The JSON Schema for editors accepts the manual's examples, and rejects structural errors."""
 
 import io
 import json
@@ -97,7 +97,7 @@ groups: {{web: {{nodes: [n1], resources: {{data: {{type: zpool, pool: tank}}}}, 
 
 
 def test_every_kind_of_value_takes_in_an_editor_what_it_takes_in_a_check(schema: Any) -> None:
-    """An editor reads YAML 1.2: digits are a number, `true` is a boolean and `yes` is a text."""
+    """An editor reads YAML 1.2, in which digits are a number, `true` is a boolean and `yes` is a string."""
 
     def kinds(base: Any) -> list[Any]:
         return [base, *(one for subclass in base.__subclasses__() for one in kinds(subclass))]

@@ -1,4 +1,4 @@
-"""A configuration is warned about where it tells a secret, and refused where a file that travels would be one."""
+"""A password in the configuration is a warning, and a secret file that would be distributed is an error."""
 
 import pytest
 
@@ -46,7 +46,7 @@ def read(file: str = "zones/web1.cfg", command: str = "/opt/app/start") -> Readi
 )
 def test_a_password_in_a_command_is_warned_of_and_not_repeated(command: str) -> None:
     said = [str(one) for one in read(command=command).problems if "password" in one.text]
-    assert len(said) == 1 and "warning: web.app: a command seems to hold a password" in said[0]
+    assert len(said) == 1 and "warning: web.app: a command seems to contain a password" in said[0]
     assert "mode 0600" in said[0] and "sesame" not in said[0]
 
 
@@ -68,7 +68,7 @@ def test_a_command_that_names_where_its_password_is_is_well(command: str) -> Non
 
 
 def test_no_error_repeats_what_a_command_is_given() -> None:
-    """Other nodes write it into their journals."""
+    """Other nodes write these errors to their journals."""
     said = [str(one) for one in read(command="start --password sesame").problems if one.severity == "error"]
     assert "'start …' is not a command: it does not begin with an absolute path" in said[0] and "sesame" not in said[0]
     for word in ("sesame", "start=sesame%zz"):

@@ -1,4 +1,4 @@
-"""Single mode, the host's own monitors, and the keys of host monitors taken together."""
+"""Single mode, host monitors, and combined host monitors."""
 
 import jsonschema
 import pytest
@@ -47,11 +47,11 @@ def test_a_single_host_needs_no_nodes_links_or_fence_and_is_no_cluster_by_an_app
                 ("ping, targets: [10.0.0.1], least: 2", "'least' must be"),
                 ("swap, warn: 0.9", "not a percentage"),
                 ("nic, link: -a", "does not begin with a letter"),
-                ("swap, resource: db", "acts on no resource"),
-                ("any, of: [a, x]", "'x', which is not beside it"),
+                ("swap, resource: db", "cannot act on a resource"),
+                ("any, of: [a, x]", "'x', which is not in the same section"),
                 ("all, of: [a, c]", "a combination itself"),
                 ("all, of: []", "two or more"),
-                ("any, of: [a, b], tries: 3", "asks nothing itself"),
+                ("any, of: [a, b], tries: 3", "runs no check itself"),
             )
         ),
     ],

@@ -1,4 +1,4 @@
-"""What `sundog check` says that a set-up of votes survives, and what it does not."""
+"""The fault tolerance that `sundog check` reports for each quorum configuration."""
 
 from typing import Any
 
@@ -46,7 +46,7 @@ STOPS = "every group stops"
             [
                 "votes: n1, n2, n3 and n4; 3 of 4 are a majority",
                 "protects from: the loss of any one of them",
-                f"does not protect from: the loss of 2 of them at once, or a cut into halves: {STOPS}",
+                f"does not protect from: the loss of 2 of them at once, or a split into equal halves: {STOPS}",
             ],
         ),
         (
@@ -99,10 +99,10 @@ STOPS = "every group stops"
             PING,
             [
                 "votes: n1, n2 and the ping arbiter, for which 1 of 2 targets must answer; 2 of 3 are a majority",
-                "protects from: the death of either node, or its isolation (it resets itself), while the other "
+                "protects from: the failure of either node, or its isolation (it resets itself), while the other "
                 "reaches the "
                 "targets; silent targets, while the nodes hear each other",
-                "does not protect from: both nodes reaching the targets but not each other: both carry on, and a "
+                "does not protect from: both nodes reaching the targets but not each other: both continue, and a "
                 "group may "
                 f"have two owners; the loss of a node while the other does not reach the targets: {STOPS}; the loss of "
                 "what one node has decided alone, when it dies before the other has heard of it",

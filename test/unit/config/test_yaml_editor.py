@@ -1,4 +1,4 @@
-"""A form's edit changes its entry, and no comment."""
+"""An edit changes only its own entry, and preserves all comments."""
 
 import re
 

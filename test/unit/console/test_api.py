@@ -271,4 +271,4 @@ def test_a_configuration_that_the_command_refuses_is_not_applied(console):
     files = {"zones/web1.cfg": (PARTS / "zones/web1.cfg").read_text()}
     browser = console.browser()
     for op in ("diff", "apply"):
-        assert "fence_own is none of the agents" in browser.ask(op, source=source, files=files).json["error"]
+        assert "fence_own is not among the agents" in browser.ask(op, source=source, files=files).json["error"]

@@ -22,12 +22,11 @@ def test_a_record_that_cannot_be_written_is_told_with_what_to_look_at(tmp_path, 
     with pytest.raises(StoreFailed) as failed:
         Store(str(tmp_path / "gone" / "ledger"))
     assert str(failed.value) == (
-        f"{tmp_path}/gone/ledger: No such file or directory; look at 'df -h {tmp_path}/gone' "
-        f"and 'ls -ld {tmp_path}/gone'"
+        f"{tmp_path}/gone/ledger: No such file or directory; check 'df -h {tmp_path}/gone' and 'ls -ld {tmp_path}/gone'"
     )
     store = Store(str(tmp_path / "ledger"))
     monkeypatch.setattr("sundog.daemon.store.os.pwrite", full)
-    with pytest.raises(StoreFailed, match=f"ledger: No space left on device; look at 'df -h {tmp_path}'"):
+    with pytest.raises(StoreFailed, match=f"ledger: No space left on device; check 'df -h {tmp_path}'"):
         store.save(stored(1))
     store.close()
     monkeypatch.setattr("sundog.daemon.store.PLACE", 100)

@@ -82,7 +82,7 @@ def test_a_host_joins_by_what_the_other_shows(
     joined, done = [json.loads(line) for line in capsys.readouterr()[0].splitlines()]
     assert ended == [0] and done["ok"] and done["joined"] == {"n2": ["127.0.0.2"]}
     assert done["warnings"] == [
-        "warning: 2 votes: when either fails, the other is no majority and resets itself; add a holder of type disk or "
+        "warning: 2 votes: when either fails, the other has no quorum and resets itself; add a quorum disk or "
         "witness under quorum.holders, or a third node"
     ]
     assert {**joined, "host": []} == {

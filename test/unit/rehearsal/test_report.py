@@ -1,4 +1,4 @@
-"""A rehearsal finds the weak points that a configuration is known to have, and no others."""
+"""A rehearsal finds the known weak points of a configuration, and no others."""
 
 from random import Random
 

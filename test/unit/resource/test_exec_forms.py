@@ -196,7 +196,7 @@ def test_a_one_shot_is_a_transient_instance(word: str, duration: str) -> None:
     ("keys", "said"),
     [
         ("oneshot: maybe", "true or false"),
-        ("oneshot: true, pidfile: /run/pid", "leaves no process"),
+        ("oneshot: true, pidfile: /run/pid", "has no process for a pidfile"),
         ("pidfile: pid", "absolute path"),
         ("timeout: 13h", "longer than 12h"),
     ],

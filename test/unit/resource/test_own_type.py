@@ -77,7 +77,7 @@ def test_a_file_that_is_no_type_is_named(cluster: Cluster, monkeypatch: pytest.M
         ("", "defines no Params"),
         (OWN.replace("[int", "[bool"), "Params.port"),
         (OWN.replace("[int", "[Port"), "'Port' is not defined"),
-        (OWN.replace("port:", "type:"), "name is taken"),
+        (OWN.replace("port:", "type:"), "name is reserved"),
     ],
     ids=["import", "syntax", "exit", "empty", "kind", "annotation", "key"],
 )

@@ -454,7 +454,10 @@ FILES = "files: {type: nfs-share, path: /shop}"
 @pytest.mark.parametrize(
     ("resources", "said"),
     [
-        ("a: {type: smb-share, path: /u, name: a}, b: {type: smb-share, path: /u, name: b}", ["is web.a's already"]),
+        (
+            "a: {type: smb-share, path: /u, name: a}, b: {type: smb-share, path: /u, name: b}",
+            ["is already used by web.a"],
+        ),
         (f"{FILES}, {IP.format('')}", ["web.ip may be up before files"]),
         (f"{FILES}, {IP.format(', needs: [files]')}", []),
         (f"{FILES}, app: {{type: exec, start: /opt/x, needs: [files]}}, {IP.format(', needs: [app]')}", []),
@@ -464,7 +467,7 @@ FILES = "files: {type: nfs-share, path: /shop}"
         ),
         (
             "u: {type: nas, source: 'f:/x', mountpoint: /u}, v: {type: nas, source: 'f:/y', mountpoint: /u}",
-            ["mountpoint '/u' of web.v is web.u's already"],
+            ["mountpoint '/u' of web.v is already used by web.u"],
         ),
     ],
 )
@@ -505,13 +508,13 @@ SMB_UV = "b: {type: smb-share, path: /u/v, name: v"
 @pytest.mark.parametrize(
     ("resources", "remedy"),
     [
-        (f"{NFS_U}, b: {{type: nfs-share, path: /u/v}}", "share only /u, or make /u/v a file system of its own"),
+        (f"{NFS_U}, b: {{type: nfs-share, path: /u/v}}", "share only /u, or make /u/v a separate file system"),
         (
             f"{NFS_U}{OTHER_GROUP} b: {{type: nfs-share, path: /u/v}}",
-            "share only /u, or make /u/v a file system of its own",
+            "share only /u, or make /u/v a separate file system",
         ),
         (f"{NFS_U}, {SMB_UV}}}", "add a to the needs of b"),
-        (f"{NFS_U}{OTHER_GROUP} {SMB_UV}}}", "make /u/v a file system of its own"),
+        (f"{NFS_U}{OTHER_GROUP} {SMB_UV}}}", "make /u/v a separate file system"),
         (f"{NFS_U}, {SMB_UV}, needs: [a]}}", None),
         (f"{NFS_U}, b: {{type: nfs-share, path: /uv}}", None),
         (f"{NFS_U}, b: {{type: smb-share, path: /u, name: u}}", None),

@@ -1,4 +1,4 @@
-"""The trial's report tells no names."""
+"""The self-test's report is anonymised."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from sundog.trial import course, report
 from sundog.trial.course import Outcome
 from sundog.trial.standins import StandIns
 
-# ---- stand-ins
+# ---- anonymisation
 
 
 @pytest.mark.parametrize(
@@ -89,7 +89,7 @@ def test_the_report_has_nothing_of_the_hosts_other_things() -> None:
     text = report.written(outcomes, facts, StandIns())
     assert not [word for word in ("payroll", "salaries", "db1", "shop.example", "10.0.0.1") if word in text]
     assert "4:sundog-trial:running:/sundog-trial/zone::solaris:shared" in text
-    assert "(left out, as about other things: 2)" in text and "it is mounted in zone-1 on host-1" in text
+    assert "(left out as unrelated: 2)" in text and "it is mounted in zone-1 on host-1" in text
     assert "2 steps: 1 passed, 1 failed; 2 s" in text and "[status 1, 0.25 s]" in text
     assert "host-1: 11.4.42.111.0 (i86pc)" in text
 

@@ -1,4 +1,4 @@
-"""A trial's failure spares the rest, and only what a trial has made is taken away."""
+"""The self-test continues after a failed step, and removes only the objects that it has created."""
 
 import errno
 import json
@@ -55,7 +55,7 @@ def test_what_fails_is_taken_away_and_the_rest_goes_on_without_it() -> None:
     found = carry_out(steps, [host], [], lambda outcome: None)
     assert [(one.verdict, one.said) for one in found] == [
         ("failed", "no"),
-        ("skipped", "the zone failed before"),
+        ("skipped", "the zone failed earlier"),
         ("passed", "fine"),
     ]
     assert host.dropped == ["zone"]
@@ -87,7 +87,7 @@ def test_a_command_that_the_host_has_not_is_in_the_report() -> None:
     assert "there-is-none cannot be run" in recorder.take()[0].err
 
 
-# ---- notes and cleaning
+# ---- the record of created objects, and cleanup
 
 
 @pytest.fixture
@@ -140,7 +140,10 @@ def test_a_pool_and_a_zone_of_that_name_that_are_somebody_elses_are_left_alone(f
         zpool_status=(0, "\t  c0t5d0  ONLINE 0 0 0\n", ""),
         zoneadm_list=(0, "-:sundog-trial:installed:/tank/z::sparse:shared\n", ""),
     )
-    assert ["on other disks" in text or "where no trial makes one" in text for text in one.do("clean")] == [True, True]
+    assert ["on other disks" in text or "so no trial has created it" in text for text in one.do("clean")] == [
+        True,
+        True,
+    ]
     assert not [line for line in script.asked if "destroy" in line or "uninstall" in line or "delete" in line]
     assert Path(folder, "made").exists()
 
@@ -224,11 +227,11 @@ def test_a_trial_is_refused_where_its_names_are_taken_and_where_one_was_killed(f
         dladm=(0, "net0\nsdtrial1\n", ""),
     )
     one.made.close()
-    with pytest.raises(TrialFailed, match="has a pool sundog-trial and a link sdtrial1, which no trial has made"):
+    with pytest.raises(TrialFailed, match="has a pool sundog-trial and a link sdtrial1, which no trial has created"):
         one.do("open")
     one.made.note("zone")
     one.made.close()
-    with pytest.raises(TrialFailed, match="left things on this host: zone; .*sundog trial --clean"):
+    with pytest.raises(TrialFailed, match="left objects on this host: zone; .*sundog trial --clean"):
         one.do("open")
 
 
@@ -237,9 +240,9 @@ def test_on_a_full_disk_nothing_is_asked_of_the_pool_and_the_disk_is_named(
 ) -> None:
     one, script = player(folder, "pool", "zone")
     monkeypatch.setattr(one, "free", lambda: 0)
-    assert [
-        "trial is full, so the trial's pool stands still; remove something of yours" in text for text in one.do("clean")
-    ] == [True]
+    assert ["trial is full, so the trial's pool is suspended; free some space" in text for text in one.do("clean")] == [
+        True
+    ]
     with pytest.raises(TrialFailed, match="is full, so"):
         monkeypatch.setattr(one.pool, "stop", raising(SundogError("it hangs")))
         one.do("stop", thing="pool")
@@ -355,7 +358,7 @@ def test_what_an_earlier_trial_has_left_there_stays_until_somebody_cleans_up(fol
     one.made.close()
     line = Line(one)
     line.ask({"do": "open", "given": {}})
-    assert line.answer()["remedy"] == "take them away: sundog trial --clean"
+    assert line.answer()["remedy"] == "remove them with: sundog trial --clean"
     os.close(line.to)
     line.thread.join(10)
     assert script.asked == [] and Path(folder, "made").exists()
@@ -383,7 +386,7 @@ def test_a_zone_is_of_the_brand_that_is_installed_fastest() -> None:
 
 
 class Ready:
-    """A host that a trial could begin on; `taken`: the address is somebody's."""
+    """A host on which a self-test can begin. `taken` means that the address is in use."""
 
     name = "n1"
 

@@ -16,11 +16,11 @@ def test_a_folder_that_cannot_be_written_is_told_with_what_to_look_at(
     with pytest.raises(StoreFailed) as failed:
         WitnessStore(str(tmp_path / "file" / "shop"))
     assert str(failed.value) == (
-        f"{tmp_path}/file/shop: Not a directory; look at 'df -h {tmp_path}/file' and 'ls -ld {tmp_path}/file'"
+        f"{tmp_path}/file/shop: Not a directory; check 'df -h {tmp_path}/file' and 'ls -ld {tmp_path}/file'"
     )
     store = WitnessStore(str(tmp_path / "shop"))
     monkeypatch.setattr("sundog.witness.store.os.pwrite", lambda *_: 7)
-    with pytest.raises(StoreFailed, match=f"no space left; look at 'df -h {tmp_path}/shop'"):
+    with pytest.raises(StoreFailed, match=f"no space left; check 'df -h {tmp_path}/shop'"):
         store.write("n1", b"block")
     store.close()
 

@@ -229,8 +229,12 @@ KEYS: Mapping[str, Key] = {
     "agent": Key(Scalar(AgentName), True, "the ClusterLabs agent"),
     "options": Key(Named(Scalar(Field), names=OptionName), False, "the agent's options, without secrets", "none"),
     "password_file": Key(Scalar(AbsPath), False, "a file of mode 0600 with the agent's `password`", "no password"),
-    "secrets": Key(Named(Scalar(AbsPath), names=OptionName), False, "other secret options, each read from a file", "none"),
-    "trust": Key(Scalar(Trust), False, "confirms that an agent unknown to Sundog cuts the power", "such an agent is refused"),
+    "secrets": Key(
+        Named(Scalar(AbsPath), names=OptionName), False, "other secret options, each read from a file", "none"
+    ),
+    "trust": Key(
+        Scalar(Trust), False, "confirms that an agent unknown to Sundog cuts the power", "such an agent is refused"
+    ),
 }
 
 
@@ -250,7 +254,11 @@ def objection(agent: str, options: Iterable[str]) -> str:
 def controller(agent: str, options: Mapping[str, Any]) -> str:
     """Return the address of the agent's single-host controller, or "" if the device may serve several hosts."""
     values = {plain(name): str(value) for name, value in options.items()}
-    return values.get("ip", values.get("ipaddr", "")) if agent in _ONE_HOST and not values.keys() & {*_AMONG_SEVERAL} else ""
+    return (
+        values.get("ip", values.get("ipaddr", ""))
+        if agent in _ONE_HOST and not values.keys() & {*_AMONG_SEVERAL}
+        else ""
+    )
 
 
 def time_of(agent: str, options: Mapping[str, Any]) -> int:
@@ -262,7 +270,11 @@ def time_of(agent: str, options: Mapping[str, Any]) -> int:
         for name, value in options.items()
         if str(value).isdecimal() and str(value).isascii()
     }
-    return numbers.get("power_timeout", _TAKES_S.get(agent, _USUAL_S)) + numbers.get("delay", 0) + numbers.get("power_wait", 0)
+    return (
+        numbers.get("power_timeout", _TAKES_S.get(agent, _USUAL_S))
+        + numbers.get("delay", 0)
+        + numbers.get("power_wait", 0)
+    )
 
 
 def check(node: str, level: Record, report: Report) -> None:
@@ -315,7 +327,8 @@ def _check_secrets(node: str, level: Record, report: Report) -> None:
         elif plain(name) in (*_PASSWORDS, *_SECRETS):
             report.say(
                 found.key,
-                f"fence.{node}: option {name} puts a secret into the configuration, which is copied to every node and archived",
+                f"fence.{node}: option {name} puts a secret into the configuration, which is copied to every node and "
+                "archived",
                 remedy,
                 WARNING,
             )

@@ -60,7 +60,11 @@ def _check_ping(alert: str, params: Record, report: Report) -> None:
             "write a second alert, without ping, for incidents and problems",
         )
     elif "type" in params and ALERTS.hook(str(params.value("type")), "SHOWS_STATE"):
-        report.say(params.mark, f"alert {alert} is a signal light, which cannot be pinged", "use ping with a webhook, mail or command alert")
+        report.say(
+            params.mark,
+            f"alert {alert} is a signal light, which cannot be pinged",
+            "use ping with a webhook, mail or command alert",
+        )
 
 
 def newer_keys(alerts: Mapping[str, Alert]) -> Iterator[str]:

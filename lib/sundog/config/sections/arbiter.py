@@ -26,11 +26,15 @@ KEYS = {
     "threshold": Key(Integer(1, _MOST_TARGETS)),
 }
 RISKS = (
-    "arbiter ping risks a split brain: if both nodes reach the targets but not each other, both continue; a group is then started twice unless its floating IP answers the other node's probe",
-    "arbiter ping stores nothing: changes that one node makes alone are lost if it fails before the other node has received them",
+    "arbiter ping risks a split brain: if both nodes reach the targets but not each other, both continue; a group is "
+    "then started twice unless its floating IP answers the other node's probe",
+    "arbiter ping stores nothing: changes that one node makes alone are lost if it fails before the other node has "
+    "received them",
 )
 SHOOTS = (
-    "arbiter ping with fence devices: if both nodes reach the targets but not each other, each tries to fence the other, and the second by name is fenced first; after it boots it fences the other in turn, which 'after: stay-off' prevents"
+    "arbiter ping with fence devices: if both nodes reach the targets but not each other, each tries to fence the "
+    "other, and the second by name is fenced first; after it boots it fences the other in turn, which 'after: "
+    "stay-off' prevents"
 )
 
 
@@ -53,7 +57,8 @@ def check(top: Record, report: Report) -> None:
     if "on_double_owner" in top and not pings:
         report.say(
             top["on_double_owner"].key,
-            "on_double_owner has an effect only with 'arbiter: ping': a majority of nodes, disks or witnesses cannot cause a split brain",
+            "on_double_owner has an effect only with 'arbiter: ping': a majority of nodes, disks or witnesses cannot "
+            "cause a split brain",
             "remove it",
             WARNING,
         )
@@ -69,14 +74,16 @@ def _check_cluster(top: Record, quorum: Record, report: Report) -> None:
     if holders.names:
         report.say(
             mark,
-            f"arbiter ping cannot be combined with {', '.join(holders.names)}: a quorum device is the better tie-breaker",
+            f"arbiter ping cannot be combined with {', '.join(holders.names)}: a quorum device is the better "
+            "tie-breaker",
             "remove either the arbiter or the quorum devices",
         )
     voting = [name for name, spec in nodes.records() if spec.value("votes", 1)]
     if len(nodes.names) != 2 or len(nodes) == 2 and len(voting) != 2:
         report.say(
             mark,
-            f"arbiter ping needs exactly two voting nodes, but there are {len(nodes.names)} nodes, {len(voting)} with a vote",
+            f"arbiter ping needs exactly two voting nodes, but there are {len(nodes.names)} nodes, {len(voting)} "
+            "with a vote",
             "remove it: a majority of nodes is safer",
         )
     for section in (nodes, holders):

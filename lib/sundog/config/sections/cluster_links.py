@@ -21,7 +21,9 @@ SECTION = Named(
             "key_file": Key(Scalar(AbsPath), True, "the key that both clusters share"),
             "addresses": Key(ListOf(Scalar(Address), least=1), False, "the addresses of the remote cluster's nodes"),
             "port": Key(Integer(1, 65535), False, "the TCP port on both sides"),
-            "listen": Key(ListOf(Scalar(Address), least=1), False, "the addresses on which this cluster receives events"),
+            "listen": Key(
+                ListOf(Scalar(Address), least=1), False, "the addresses on which this cluster receives events"
+            ),
             "send": Key(Named(Section({"group": Key(Scalar(Name), True), "when": Key(Scalar(Change))}))),
             "receive": Key(
                 Named(
@@ -44,7 +46,9 @@ def check(top: Record, report: Report, cluster_key: str) -> None:
     groups = top.record("groups")
     for name, link in top.record("cluster_links").records():
         if name == top.value("cluster"):
-            report.say(link.mark, f"cluster link {name} has this cluster's own name", "use the name of the remote cluster")
+            report.say(
+                link.mark, f"cluster link {name} has this cluster's own name", "use the name of the remote cluster"
+            )
         if link.value("key_file") == top.value("key_file", cluster_key):
             report.say(
                 link["key_file"].mark,
@@ -62,7 +66,9 @@ def check(top: Record, report: Report, cluster_key: str) -> None:
 
 def _check_reaction(event: str, reaction: Record, groups: Record, report: Report) -> None:
     if ("restart" in reaction.names) == ("run" in reaction.names):
-        report.say(reaction.mark, f"event {event} needs exactly one of restart and run", "name a resource, or a command")
+        report.say(
+            reaction.mark, f"event {event} needs exactly one of restart and run", "name a resource, or a command"
+        )
     for group in reaction.value("groups", ()):
         if _exists(group, groups.names, f"event {event}: there is no group", report) and "restart" in reaction:
             _exists(
@@ -99,7 +105,9 @@ def build(given: Record) -> dict[str, ClusterLink]:
                 for event, spec in link.record("send").records()
             },
             {
-                event: Reaction(_texts(spec.value("groups")), str(spec.value("restart", "")), str(spec.value("run", "")))
+                event: Reaction(
+                    _texts(spec.value("groups")), str(spec.value("restart", "")), str(spec.value("run", ""))
+                )
                 for event, spec in link.record("receive").records()
             },
         )

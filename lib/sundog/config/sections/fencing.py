@@ -91,7 +91,8 @@ def check(top: Record, report: Report) -> None:
             if device and device[0] in hosts:
                 report.refuse(
                     mark,
-                    f"fence.{node}: {device[0]} is an address of node {hosts[device[0]]} itself, which does not answer when that node is down",
+                    f"fence.{node}: {device[0]} is an address of node {hosts[device[0]]} itself, which does not answer "
+                    "when that node is down",
                     "use the address of its controller, which 'ipmitool lan print' shows on that host",
                 )
         if len(levels) == 1 and FENCES.trait(levels[0].value("type"), "BY_HAND"):
@@ -170,7 +171,8 @@ def protection(cluster: Cluster) -> list[str]:
         levels = cluster.fence.get(node)
         if not levels:
             lines.append(
-                f"node {node}: no fence device; it resets itself when its lease expires, but a host that is paused with its clock may write when it resumes"
+                f"node {node}: no fence device; it resets itself when its lease expires, but a host that is paused "
+                "with its clock may write when it resumes"
             )
             continue
         names = ", then ".join(map(name_of, levels))

@@ -136,7 +136,11 @@ def check_holders(top: Record, report: Report) -> None:
     for name, mark in top.record("nodes").names.items():
         # Votes are counted by name. Two voters with one name would count once, and the majority would be wrong.
         if name in holders.names or (name == ENSEMBLE and by_ensemble(top)):
-            report.say(holders.names.get(name, mark), f"quorum device {name} has the same name as a node", "choose another name")
+            report.say(
+                holders.names.get(name, mark),
+                f"quorum device {name} has the same name as a node",
+                "choose another name",
+            )
     check_places(holders, top.record("nodes").names, report)
     for name, spec in holders.records():
         if spec.value("type") == "disk":
@@ -228,7 +232,8 @@ def check_haste(top: Record, name: str, report: Report) -> None:
     if "timeout" in timing and timing.value("timeout").seconds < _FOR_A_WITNESS_S:
         report.say(
             timing["timeout"].mark,
-            f"a timeout of {timing.value('timeout')} leaves a node little time to become leader through witness {name} after the leader fails: with round trips of 30 ms the node is reset instead",
+            f"a timeout of {timing.value('timeout')} leaves a node little time to become leader through witness {name} "
+            "after the leader fails: with round trips of 30 ms the node is reset instead",
             "set 'timeout: 1s', or use a witness that answers within a few milliseconds",
             WARNING,
         )

@@ -130,7 +130,9 @@ def _combination(monitor: Monitor, spec: Record, members: Sequence[Monitor], res
     Its default resource is that of its first member. It takes the timing of its slowest member, because it needs that
     long to verify a restart.
     """
-    slowest = max(members, key=lambda member: member.start_wait_s + member.tries * (member.watch.every_s + member.watch.within_s))
+    slowest = max(
+        members, key=lambda member: member.start_wait_s + member.tries * (member.watch.every_s + member.watch.within_s)
+    )
     return replace(
         _monitor(monitor.name, spec, resources, members[0].resource),
         watch=slowest.watch,
@@ -159,9 +161,9 @@ def _monitor(name: str, spec: Record, resources: Sequence[Resource], default_res
     resource_name = ""
     inherited = Steps()
     if resources:
-        resource = next((candidate for candidate in resources if candidate.name == spec.value("resource", default_resource)), None) or next(
-            (candidate for candidate in resources if f"zone {zone}" in candidate.holds), serving(resources)
-        )
+        resource = next(
+            (candidate for candidate in resources if candidate.name == spec.value("resource", default_resource)), None
+        ) or next((candidate for candidate in resources if f"zone {zone}" in candidate.holds), serving(resources))
         resource_name = resource.name
         inherited = replace(resource.steps, restarts=getattr(kind, "RESTARTS", resource.steps.restarts))
     return Monitor(
@@ -183,6 +185,8 @@ def serving(resources: Sequence[Resource]) -> Resource:
     runners = [
         resource
         for resource in resources
-        if any(isinstance(value, (Command, Fmri)) or getattr(value, "exclusive", "") == "zone" for value in resource.words)
+        if any(
+            isinstance(value, (Command, Fmri)) or getattr(value, "exclusive", "") == "zone" for value in resource.words
+        )
     ]
     return (runners or list(resources))[-1]

@@ -81,7 +81,9 @@ def _check_name(name: str, link: Record, holders: dict[of_disks.Place, str], top
     """
     mark = top.record("links").names[name]
     overlapping = {holders.get(place) for place in of_disks.places(link, top.record("nodes").names)}
-    holder = next((candidate for candidate in overlapping if candidate not in (None, name)), name if name in overlapping else None)
+    holder = next(
+        (candidate for candidate in overlapping if candidate not in (None, name)), name if name in overlapping else None
+    )
     if holder not in (None, name):
         report.say(
             mark,
@@ -160,10 +162,15 @@ def check_enough(top: Record, report: Report, lans: int) -> None:
     links = top.record("links")
     holders = top.record("quorum").record("holders").names
     if len(links.names) == 1 and len(top.record("nodes").names) > 1:
-        disk_note = " (the quorum disk distinguishes an isolated node from a failed one, but cannot renew a lease)" if holders else ""
+        disk_note = (
+            " (the quorum disk distinguishes an isolated node from a failed one, but cannot renew a lease)"
+            if holders
+            else ""
+        )
         report.say(
             top["links"].key,
-            f"link {next(iter(links.names))} is the only heartbeat link: when it fails, nodes reset themselves{disk_note}",
+            f"link {next(iter(links.names))} is the only heartbeat link: when it fails, nodes reset "
+            f"themselves{disk_note}",
             "add a second link over other switches, or a serial line",
             RISK,
         )

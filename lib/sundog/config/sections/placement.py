@@ -78,7 +78,9 @@ class Start(Word):
 
 AMOUNTS = Named(Scalar(Amount))
 KEYS = {
-    "nodes": Key(ListOrWord(Scalar(Name), 1, "any"), True, "the nodes that may run the group, in order of preference; or any"),
+    "nodes": Key(
+        ListOrWord(Scalar(Name), 1, "any"), True, "the nodes that may run the group, in order of preference; or any"
+    ),
     "place": Key(Scalar(Place), False, "how the group's node is chosen", "order; spread with nodes: any"),
     "uses": Key(AMOUNTS, False, "how much of a node's capacity the group uses", "nothing"),
     "priority": Key(Integer(0, 1000), False, "groups with a higher priority run first when not all groups fit", "0"),
@@ -126,7 +128,9 @@ def check(top: Record, report: Report) -> None:
 
 
 def _named(group: str, key: str, groups: Record) -> list[str]:
-    return [str(item.value) for item in groups.record(group).value(key, ()) if item.value in groups and item.value != group]
+    return [
+        str(item.value) for item in groups.record(group).value(key, ()) if item.value in groups and item.value != group
+    ]
 
 
 def _check_names(group: str, key: str, named: Iterable[Found], groups: Record, report: Report) -> None:
@@ -194,7 +198,11 @@ def _check_bundle(bundle: Sequence[str], top: Record, report: Report) -> None:
     if not common:
         report.say(mark, f"{subject}: they have no node in common", "give them the same nodes")
     elif not fitting:
-        report.say(mark, f"{subject} needs more capacity than any of its nodes has", "correct its 'uses', or the nodes' 'capacity'")
+        report.say(
+            mark,
+            f"{subject} needs more capacity than any of its nodes has",
+            "correct its 'uses', or the nodes' 'capacity'",
+        )
     elif len(fitting) == 1 and all(len(spec.value("nodes")) > 1 for spec in specs):
         report.say(mark, f"{subject} fits on {fitting[0]} only and cannot fail over", "give it another node", WARNING)
 
@@ -205,7 +213,9 @@ def amounts(record: Record) -> dict[str, float]:
 
 def build(spec: Record) -> Rules:
     """Build a group's rules as they are written. `resolved` adds the effects of other groups' rules."""
-    together, apart, after = (tuple(dict.fromkeys(str(item.value) for item in spec.value(key, ()))) for key in _RELATIONS)
+    together, apart, after = (
+        tuple(dict.fromkeys(str(item.value) for item in spec.value(key, ()))) for key in _RELATIONS
+    )
     uses = {unit: amount for unit, amount in amounts(spec.record("uses")).items() if amount}
     return Rules(
         str(spec.value("place", Rules.place)),
@@ -239,7 +249,9 @@ def resolved(groups: Mapping[str, Group]) -> dict[str, Group]:
     for name, group in groups.items():
         # Only one group of an affinity set may fail back. Two that prefer different nodes would pull each other back
         # and forth.
-        keeps_failback = next((partner for partner in bundles[name] if groups[partner].failback != "manual"), name) == name
+        keeps_failback = (
+            next((partner for partner in bundles[name] if groups[partner].failback != "manual"), name) == name
+        )
         result[name] = replace(
             group,
             failback=group.failback if keeps_failback else "manual",

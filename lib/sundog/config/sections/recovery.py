@@ -78,7 +78,13 @@ def check(top: Record, report: Report) -> None:
             checks = watch(params)
             resource_recovery = params.record("recovery")
             nowhere(resource_recovery, f"{where}.recovery", has_one_node, report)
-            contradictions(resource_recovery if resource_recovery.names else params, f"{where}.recovery", steps(resource_recovery, group_steps), checks, report)
+            contradictions(
+                resource_recovery if resource_recovery.names else params,
+                f"{where}.recovery",
+                steps(resource_recovery, group_steps),
+                checks,
+                report,
+            )
 
 
 def nowhere(record: Record, where: str, has_one_node: bool, report: Report) -> None:
@@ -103,7 +109,8 @@ def contradictions(record: Record, where: str, policy: Steps, checks: Watch, rep
     if checks.on and policy.restarts and policy.restart_window_s < least_s:
         report.say(
             record.mark,
-            f"{where}: the limit of {policy.restarts} restarts within {policy.restart_window_s:g} s is never reached with health checks every {checks.every_s:g} s, so the resource would be restarted forever",
+            f"{where}: the limit of {policy.restarts} restarts within {policy.restart_window_s:g} s is never reached "
+            f"with health checks every {checks.every_s:g} s, so the resource would be restarted forever",
             f"make restart_window longer than {least_s:g}s",
             WARNING,
         )

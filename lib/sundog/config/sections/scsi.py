@@ -45,7 +45,9 @@ _DISKS = ListOf(Scalar(AbsPath), least=1)
 KEYS: Mapping[str, Key] = {
     "disks": Key(_DISKS, False, "raw devices, with the same paths on every node", "`devices` is required"),
     "devices": Key(Named(_DISKS, least=1), False, "the raw devices of each node", "`disks` is required"),
-    "method": Key(Scalar(Method), False, "`preempt` is for disks that do not support `preempt-abort`", "`preempt-abort`"),
+    "method": Key(
+        Scalar(Method), False, "`preempt` is for disks that do not support `preempt-abort`", "`preempt-abort`"
+    ),
 }
 
 
@@ -138,7 +140,9 @@ def _check_disks(node: str, where: str, disks: Found, unfenceable: dict[devices.
         if disk in seen:
             report.say(found.mark, f"fence.{node}: disk {disk} is listed twice", "remove the duplicate")
         seen.add(disk)
-        user = next((name for (at, other_disk), name in unfenceable.items() if other_disk == disk and where in ("", at)), "")
+        user = next(
+            (name for (at, other_disk), name in unfenceable.items() if other_disk == disk and where in ("", at)), ""
+        )
         if user:
             report.say(
                 found.mark,

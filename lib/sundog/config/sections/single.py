@@ -17,7 +17,9 @@ class Mode(Word):
 
 def shape_for(tree: Node, top: Section) -> Section:
     """Return the shape `top`, with nodes and links made optional if the file sets `mode: single`."""
-    if not isinstance(tree, MappingNode) or ("mode", SINGLE) not in [(key.value, value.value) for key, value in tree.value]:
+    if not isinstance(tree, MappingNode) or ("mode", SINGLE) not in [
+        (key.value, value.value) for key, value in tree.value
+    ]:
         return top
     groups = top.keys["groups"]
     assert isinstance(groups.shape, Named) and isinstance(groups.shape.item, Section)

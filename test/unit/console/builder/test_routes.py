@@ -90,10 +90,10 @@ def test_a_file_from_windows_is_read(ask, encoding):
         ("export", {"draft": {**SHOP, "../x": ""}}, "not a path inside"),
         ("member", {"draft": SHOP, "kind": "node", "name": "n1", "value": {"addresses": ["10.77.0.9"]}}, "already"),
         ("member", {"draft": SHOP, "kind": "node", "name": "n4", "value": {"addresses": ["10.77.0"]}}, "10.77.0"),
-        ("member", {"draft": SHOP, "kind": "quorum", "name": "n1"}, "no vote holder n1"),
+        ("member", {"draft": SHOP, "kind": "quorum", "name": "n1"}, "no quorum device n1"),
         ("check", {"draft": {}}, "no cluster.yaml"),
         ("edit", {"source": "a: [", "path": ["a"], "value": "b"}, "cluster.yaml:1"),
-        ("edit", {"source": "a: b", "path": [], "value": "b"}, "cannot change"),
+        ("edit", {"source": "a: b", "path": [], "value": "b"}, "cannot be edited automatically"),
         ("edit", {"source": "a: b", "path": ["a"], "value": [1]}, "not made of texts"),
     ],
 )

@@ -56,20 +56,24 @@ def test_ping_for_two_nodes_is_good_and_its_risks_are_said() -> None:
 @pytest.mark.parametrize(
     ("old", "new", "what"),
     [
-        ("arbiter: ping, ", "", "quorum.targets without 'arbiter: ping'"),
+        ("arbiter: ping, ", "", "quorum.targets requires 'arbiter: ping'"),
         (", targets: [10.0.0.254, 10.0.0.253]", "", "arbiter ping has no targets"),
-        ("10.0.0.254", "10.0.0.2", "target 10.0.0.2 is node n2's own"),
+        ("10.0.0.254", "10.0.0.2", "target 10.0.0.2 is an address of node n2"),
         ("10.0.0.254", "10.0.0.100", "target 10.0.0.100 is an address of group web"),
-        ("10.0.0.254", "10.0.0.253", "target 10.0.0.253 is there twice"),
+        ("10.0.0.254", "10.0.0.253", "target 10.0.0.253 is listed twice"),
         ("threshold: 1", "threshold: 3", "quorum.threshold is 3, of 2 targets"),
-        ("quorum: {", "quorum: {holders: {d: {type: disk, device: /dev/d}}, ", "arbiter ping beside d"),
+        (
+            "quorum: {",
+            "quorum: {holders: {d: {type: disk, device: /dev/d}}, ",
+            "arbiter ping cannot be combined with d",
+        ),
         (
             "192.168.7.2]}",
             "192.168.7.2]}\n  n3: {addresses: [10.0.0.3, 192.168.7.3]}",
             "here are 3 nodes, 3 with a vote",
         ),
         ("192.168.7.2]", "192.168.7.2], votes: 0", "here are 2 nodes, 1 with a vote"),
-        ("n2: {", "arbiter: {", "arbiter is the name of the arbiter's vote"),
+        ("n2: {", "arbiter: {", "the name arbiter is reserved for the tie-breaker"),
     ],
 )
 def test_what_ping_cannot_be_is_an_error(old: str, new: str, what: str) -> None:
@@ -82,7 +86,7 @@ def test_of_two_that_would_shoot_each_other_the_first_by_name_has_a_head_start()
         "fence: {n1: [{type: agent, trust: cuts-power, agent: fence_a}], "
         "n2: [{type: agent, trust: cuts-power, agent: fence_b}, {type: manual}]}\n"
     )
-    assert any("risk: arbiter ping beside fence devices" in line for line in said(GOOD + devices))
+    assert any("risk: arbiter ping with fence devices" in line for line in said(GOOD + devices))
 
     def delays(text: str) -> "dict[str, list[float]]":
         cluster = examine(text, name="c.yaml", types={"floating-ip": Ip}, fetch=str).cluster

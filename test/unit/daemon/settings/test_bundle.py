@@ -213,7 +213,7 @@ def test_what_travels_takes_the_place_of_no_secret(tmp_path):
         assert (tmp_path / "etc/files/keys/shop").read_text() == text
         reading = examine_file(str(tmp_path / "etc/cluster.yaml"), parameters())
         assert reading.cluster.files == {"keys/shop": text}
-        assert f"{secret} is a file of this host's own: the cluster's is {tmp_path}/etc/files/keys/shop" in str(
+        assert f"{secret} is a local file and is ignored: the cluster uses {tmp_path}/etc/files/keys/shop" in str(
             reading.problems[-1]
         )
     secret.unlink()
