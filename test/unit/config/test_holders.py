@@ -108,7 +108,7 @@ def test_an_ensemble_votes_alone() -> None:
         (DISK % ("d", "/dev/rdsk//c0t1d0s6"), "it has an empty or '.' component"),
         (
             DISK % ("d1", "/dev/rdsk/c0t1d0s6}, d2: {type: disk, device: /dev/rdsk/c0t1d0s5"),
-            "warning: holders d1 and d2 are both on disk c0t1d0: they fail together",
+            "warning: quorum devices d1 and d2 are both on disk c0t1d0: they fail together",
         ),
         (BEAT % ("n2", "/dev/rdsk/c0t1d0s6"), "error: link n2 has the same name as an unrelated node"),
         (
@@ -130,7 +130,7 @@ def test_an_ensemble_votes_alone() -> None:
         ),
         (
             DEVICES.replace("}}}\n", "}, d2: {type: disk, device: /dev/rdsk/c3t5d0s5}}}\n") % EACH,
-            "holders d1 and d2 are both on disk c3t5d0: they fail together",
+            "quorum devices d1 and d2 are both on disk c3t5d0: they fail together",
         ),
         (
             BEAT % ("d1", "/dev/rdsk/c1t5d0s6") + DEVICES[len(TWO) :] % EACH,

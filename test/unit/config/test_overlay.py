@@ -28,7 +28,7 @@ def test_whole_names_and_the_narrowest_network_are_replaced_in_one_pass():
 @pytest.mark.parametrize(
     "text, said",
     [
-        ("names:\n  n9: m9", "o.yaml:2: the configuration has no n9"),
+        ("names:\n  n9: m9", "o.yaml:2: the configuration does not contain n9"),
         ("nodes: {}", "unknown key"),
         ("[a]", "a mapping"),
         ("names: {n1: 'a, b'}", "a single word"),

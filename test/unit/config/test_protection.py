@@ -63,7 +63,7 @@ def test_the_watchdogs_time_is_several_timeouts():
 @pytest.mark.parametrize(
     ("section", "said"),
     [
-        ("{expiry: halt}", "f:9:22: error: protection.expiry: 'halt' is not one of"),
+        ("{expiry: halt}", "f:9:22: error: protection.expiry: 'halt' is not an allowed value"),
         ("{expire: panic}", "f:9:14: error: unknown key 'expire' in protection; did you mean 'expiry'?"),
         ("{watchdog: {type: ilo}}", "f:9:31: error: protection.watchdog: unknown type 'ilo'"),
         ("{watchdog: {type: ipmi, interface: lanplus}}", "f:9:14: error: protection.watchdog has no 'addresses'"),

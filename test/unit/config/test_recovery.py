@@ -74,7 +74,7 @@ def test_the_nearest_recovery_counts_key_by_key():
         ("watch: 30s", "write off"),
         ("watch: {interval: 10s}", "did you mean 'every'"),
         ("watch: {timeout: 10s}", "did you mean 'within'"),
-        ("recovery: {script: tell}", "write it like /opt/ha/tell"),
+        ("recovery: {script: tell}", "write it like /opt/ha/notify"),
         ("recovery: {script: /opt/ha/tell --mail ann}", "must not have arguments"),
         ("recovery: {window: 1h}", "it belongs in recovery of the whole cluster"),
         ("watch: {evry: 10s}", "did you mean 'every'"),

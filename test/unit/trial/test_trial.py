@@ -345,7 +345,7 @@ def test_a_host_does_what_it_is_asked_and_cleans_up_when_the_line_is_cut(folder:
     told = line.answer()
     assert told["answer"] == {} and told["commands"][0][0] == ["/usr/sbin/zoneadm", "list", "-cp"]
     line.ask({"do": "fit", "given": {"known": {}}})
-    assert "zone.cfg is not there" in line.answer()["error"]
+    assert "zone.cfg does not exist" in line.answer()["error"]
     line.ask({"do": "end"}, {"do": "known", "given": {}})
     assert line.answer() == {"ended": True, "commands": []}
     os.close(line.to)
