@@ -75,7 +75,8 @@ def test_an_agent_has_the_time_that_it_takes(keys: str, timeout_s: float) -> Non
 
 def test_less_time_than_an_agent_takes_is_a_warning() -> None:
     assert said("agent: fence_azure_arm, timeout: 1m", "warning") == [
-        "fence.n1: fence_azure_arm may take 150 s, but is killed and restarted after 1m; set 'timeout: 150s', or remove the key"
+        "fence.n1: fence_azure_arm may take 150 s, but is killed and restarted after 1m; set 'timeout: 150s', or "
+        "remove the key"
     ]
 
 

@@ -144,7 +144,12 @@ MISTAKES = [
     ("192.168.7.2]", "10.0.0.1]", "10.0.0.1]", "address 10.0.0.1 of node n2 is already used by node n1 on line 5"),
     ("192.168.7.2]", "192.168.8.2]", "192.168.8.2", "address 192.168.8.2 of node n2 is in no link's network (private"),
     ("10.0.0.2, ", "10.0.0.2/24, ", "10.0.0.2/24", "it has a prefix"),
-    ("192.168.7.2]}", "192.168.7.2], votes: 2}", "2}\nlinks", "nodes.n2.votes is 2, which is out of range; write a whole number from 0 to 1"),
+    (
+        "192.168.7.2]}",
+        "192.168.7.2], votes: 2}",
+        "2}\nlinks",
+        "nodes.n2.votes is 2, which is out of range; write a whole number from 0 to 1",
+    ),
     ("192.168.7.2]}", "192.168.7.2], votes: one}", "one}", "nodes.n2.votes is 'one', not a whole number"),
     ("  n2: {", "  n1: {}\n  n2: {", "n1: {}", "nodes has 'n1' twice, first on line 5"),
     ("  n2: {", "  no: {}\n  n2: {", "no: {}", "put the key in quotes"),
@@ -162,7 +167,12 @@ MISTAKES = [
     ("needs: [zone]", "needs: [zon]", "zon]", "needs 'zon', which is not in group web; did you mean 'zone'?"),
     ("needs: [zone]", "needs: [ip]", "ip]", "resource web.ip needs itself"),
     ("needs: [zone]", "needs: [zone, zone]", "zone]}", "needs zone twice"),
-    ("mounts: [/web, /log]", "needs: [ip]", "data]", "group web: dependency cycle: data needs ip needs zone needs data"),
+    (
+        "mounts: [/web, /log]",
+        "needs: [ip]",
+        "data]",
+        "group web: dependency cycle: data needs ip needs zone needs data",
+    ),
     ("10.0.0.100/24", "10.0.1.100/24", "10.0.1.100/24", "outside every network of the cluster (private 192.168.7.0/24"),
     ("10.0.0.100/24", "10.0.0.100", "10.0.0.100", "it has no prefix length"),
     (

@@ -80,6 +80,7 @@ def test_no_error_repeats_what_a_command_is_given() -> None:
 def test_a_file_that_travels_is_no_hosts_own_secret() -> None:
     said = [str(one) for one in read(file="bmc").problems if "is copied to" in one.text]
     assert said == [
-        "cluster.yaml:12:46: error: web.zone: 'bmc' is copied to every node, but line 7 uses /etc/sundog/bmc as a local file of each host; rename one of the files"
+        "cluster.yaml:12:46: error: web.zone: 'bmc' is copied to every node, but line 7 uses /etc/sundog/bmc as a "
+        "local file of each host; rename one of the files"
     ]
     assert not [one for one in read().problems if "is copied to" in one.text]

@@ -64,7 +64,9 @@ STOPS = "every group stops"
             [
                 "votes: n1, n2, n3, disk d1 and disk d2; 3 of 5 are a majority",
                 "protects from: the loss of any 2 of them",
-                f"does not protect from: the loss of 3 of them at once: {STOPS}; a network failure that isolates the leader: with disk d1 and disk d2 it keeps quorum, and takes over the other nodes' groups; fewer disks avoid that",
+                f"does not protect from: the loss of 3 of them at once: {STOPS}; a network failure that isolates the "
+                "leader: with disk d1 and disk d2 it keeps quorum, and takes over the other nodes' groups; fewer disks "
+                "avoid that",
             ],
         ),
         (
@@ -96,8 +98,11 @@ STOPS = "every group stops"
             PING,
             [
                 "votes: n1, n2 and the ping arbiter, for which 1 of 2 targets must answer; 2 of 3 are a majority",
-                "protects from: the failure of either node, or its isolation (it resets itself), while the other reaches the targets; unreachable targets, while the nodes reach each other",
-                f"does not protect from: both nodes reaching the targets but not each other: both continue, and a group may run on both; the loss of a node while the other does not reach the targets: {STOPS}; the loss of changes that one node made alone, if it fails before the other has received them",
+                "protects from: the failure of either node, or its isolation (it resets itself), while the other "
+                "reaches the targets; unreachable targets, while the nodes reach each other",
+                "does not protect from: both nodes reaching the targets but not each other: both continue, and a "
+                f"group may run on both; the loss of a node while the other does not reach the targets: {STOPS}; the "
+                "loss of changes that one node made alone, if it fails before the other has received them",
             ],
         ),
     ],
@@ -144,7 +149,8 @@ def test_as_data(text: str, voters: Any, majority: int, may_fail: int) -> None:
 def test_a_single_vote_is_a_warning() -> None:
     [problem] = read(ONE).problems
     assert str(problem) == (
-        "c.yaml:2:1: warning: n1 has the only vote: when it fails, every group stops on every node; use three voting nodes, or two and a quorum disk or witness under quorum.holders"
+        "c.yaml:2:1: warning: n1 has the only vote: when it fails, every group stops on every node; use three voting "
+        "nodes, or two and a quorum disk or witness under quorum.holders"
     )
     alone = TWO.replace("  n2: {addresses: [10.0.0.2, 10.1.0.2]}\n", "")
     assert not [one for one in read(alone).problems if "only vote" in one.text]

@@ -61,7 +61,7 @@ def test_ping_for_two_nodes_is_good_and_its_risks_are_said() -> None:
         ("10.0.0.254", "10.0.0.2", "target 10.0.0.2 is an address of node n2"),
         ("10.0.0.254", "10.0.0.100", "target 10.0.0.100 is an address of group web"),
         ("10.0.0.254", "10.0.0.253", "target 10.0.0.253 is listed twice"),
-        ("threshold: 1", "threshold: 3", "quorum.threshold is 3, of 2 targets"),
+        ("threshold: 1", "threshold: 3", "quorum.threshold is 3, but there are only 2 targets"),
         (
             "quorum: {",
             "quorum: {holders: {d: {type: disk, device: /dev/d}}, ",
