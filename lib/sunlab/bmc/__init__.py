@@ -1,6 +1,6 @@
-"""A node's baseboard management controller: IPMI by OpenIPMI's ipmi_sim and Redfish, on a network of the lab.
+"""A node's baseboard management controller, which offers IPMI (OpenIPMI's ipmi_sim) and Redfish on a lab network.
 
-It has standby power: it answers while its node is off, and dies only with the plug (`sunlab kill --plug`).
+The controller runs on standby power. It answers while its node is off, and stops only on `sunlab kill --plug`.
 """
 
 import os
@@ -12,14 +12,14 @@ from pathlib import Path
 from sunlab import cgroups, network, power
 from sunlab.places import Places
 
-#: Where the package is, for a Python that is started anew.
+#: The directory that contains the package, for the PYTHONPATH of a new interpreter.
 _LIB = Path(__file__).resolve().parent.parent.parent
 
 
 def start(places: Places, node: str) -> None:
-    """Start the node's controller; returns when it answers. Raises RuntimeError when it cannot be started."""
-    folder = places.node(node)
-    with open(folder / "bmc.log", "ab") as log:
+    """Start the node's controller, and return when it answers. Raise RuntimeError if it cannot be started."""
+    directory = places.node(node)
+    with open(directory / "bmc.log", "ab") as log:
         board = subprocess.Popen(
             [sys.executable, "-m", "sunlab.bmc.board", places.lab, node],
             cwd="/",
@@ -32,21 +32,21 @@ def start(places: Places, node: str) -> None:
     assert board.stdout is not None
     with board.stdout as pipe:
         if pipe.readline() != b"ready\n":
-            raise RuntimeError(f"the controller of node {node} did not start: see {folder}/bmc.log")
+            raise RuntimeError(f"the controller of node {node} did not start: see {directory}/bmc.log")
 
 
-def pid_of(folder: Path) -> int:
-    """The pid of the controller of the node with this folder; 0 when it does not run."""
+def pid_of(directory: Path) -> int:
+    """Return the pid of the controller of the node whose directory is `directory`, or 0 if it is not running."""
     try:
-        pid = int((folder / "bmc.pid").read_text())
-        words = Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0")
+        pid = int((directory / "bmc.pid").read_text())
+        argv = Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0")
     except (OSError, ValueError):
         return 0
-    return pid if b"sunlab.bmc.board" in words else 0
+    return pid if b"sunlab.bmc.board" in argv else 0
 
 
 def end(places: Places, node: str) -> None:
-    """Take its power away: the controller, and what it was about to do. One that does not run is no error."""
+    """Cut the controller's power, which also kills any action in progress. Do nothing if it is not running."""
     pid = pid_of(places.node(node))
     if pid:
         os.killpg(pid, signal.SIGKILL)

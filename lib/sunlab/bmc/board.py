@@ -1,8 +1,10 @@
-"""The board under a node's controller: a daemon on the host that runs ipmi_sim and does what it wants done.
+"""The system board behind a node's controller: a daemon on the host that runs ipmi_sim and executes its power actions.
 
-usage: python -m sunlab.bmc.board LAB NODE; prints `ready` when the controller answers.
-ipmi_sim asks for the chassis by a program that speaks to this daemon's socket, a line each way. What its watchdog does
-comes by the serial line between a virtual machine and its controller (OpenIPMI, lanserv/README.vm).
+Usage: python -m sunlab.bmc.board LAB NODE. The daemon prints `ready` when the controller answers.
+
+ipmi_sim controls the chassis through a helper program, which exchanges one line in each direction with this daemon's
+socket. Watchdog actions arrive over the serial protocol between a virtual machine and its controller (OpenIPMI,
+lanserv/README.vm).
 """
 
 import os
@@ -31,12 +33,12 @@ _CAPABILITIES = 0x08
 _POWEROFF = 0x03
 _RESET = 0x04
 _BUTTON = 0x09
-#: Protocol version 1; the board can be switched off (1) and reset (2), and has a power button (20h).
+#: Announces protocol version 1, and that the board supports power off (1), reset (2) and a power button (20h).
 _HELLO = bytes((_VERSION, 1, _END_OF_COMMAND, _CAPABILITIES, 0x01 | 0x02 | 0x20, _END_OF_COMMAND))
 
 
 def commands(stream: IO[bytes]) -> Iterator[int]:
-    """The first byte of each command that the controller sends; messages to the host's system interface are let by."""
+    """Yield the first byte of each command that the controller sends. Skip messages for the host's system interface."""
     frame = bytearray()
     escaped = False
     while True:
@@ -56,27 +58,32 @@ def commands(stream: IO[bytes]) -> Iterator[int]:
 
 
 def answer(chassis: Chassis, line: str) -> str:
-    """To a line of ipmi_sim's chassis program (lanserv's extcmd): `NAME:VALUE` for get, an empty line for set."""
-    doings: dict[str, Callable[[], None]] = {
+    """Execute a line from ipmi_sim's chassis program (lanserv's extcmd).
+
+    Return `NAME:VALUE` for get, and "" for set.
+    """
+    actions: dict[str, Callable[[], None]] = {
         "power 0": chassis.off,
         "power 1": chassis.on,
         "reset 1": chassis.reset,
         "shutdown 1": chassis.button,
     }
-    verb, _, what = line.partition(" ")
-    if (verb, what) == ("get", "power"):
+    verb, _, argument = line.partition(" ")
+    if (verb, argument) == ("get", "power"):
         return f"power:{int(chassis.is_on())}"
-    if verb != "set" or what not in doings:
+    if verb != "set" or argument not in actions:
         return f"error: not modelled: {line}"
     try:
-        doings[what]()
-    except Refused as problem:
-        return f"error: {problem}"
+        actions[argument]()
+    except Refused as error:
+        return f"error: {error}"
     return ""
 
 
 class Asked(socketserver.StreamRequestHandler):
-    chassis: Chassis  # set before the server is made
+    """Handles one connection from ipmi_sim's chassis program."""
+
+    chassis: Chassis  # set before the server is created
 
     def handle(self) -> None:
         line = self.rfile.readline().decode().strip()
@@ -84,7 +91,7 @@ class Asked(socketserver.StreamRequestHandler):
 
 
 def listen_for_program(path: Path, chassis: Chassis) -> None:
-    """Answer ipmi_sim's chassis program, in a thread."""
+    """Serve ipmi_sim's chassis program in a thread."""
     Asked.chassis = chassis
     path.unlink(missing_ok=True)
     server = socketserver.ThreadingUnixStreamServer(str(path), Asked)
@@ -92,28 +99,31 @@ def listen_for_program(path: Path, chassis: Chassis) -> None:
     threading.Thread(target=server.serve_forever, daemon=True).start()
 
 
-def serial_line(simulation: "subprocess.Popen[bytes]", within_s: float = 20.0) -> socket.socket:
-    """Connected to ipmi_sim, in whose namespace this thread must be. Raises RuntimeError when it ends or is silent."""
-    deadline = time.monotonic() + within_s
+def serial_line(simulation: "subprocess.Popen[bytes]", timeout_s: float = 20.0) -> socket.socket:
+    """Connect to ipmi_sim's serial port. The calling thread must be in ipmi_sim's network namespace.
+
+    Raise RuntimeError if ipmi_sim exits or does not accept the connection in time.
+    """
+    deadline = time.monotonic() + timeout_s
     while simulation.poll() is None and time.monotonic() < deadline:
         try:
             return socket.create_connection(("127.0.0.1", simulator.BOARD_PORT))
         except ConnectionRefusedError:
-            time.sleep(0.01)  # there is no sign of it but this
+            time.sleep(0.01)  # ipmi_sim gives no other sign that it is ready
     raise RuntimeError(f"ipmi_sim does not answer (its exit status: {simulation.poll()})")
 
 
 def obey(line: socket.socket, chassis: Chassis) -> None:
-    """Do what comes by the serial line until it ends."""
+    """Execute the commands that arrive on the serial line, until the line is closed."""
     line.sendall(_HELLO)
-    doings: dict[int, Callable[[], None]] = {_POWEROFF: chassis.off, _RESET: chassis.reset, _BUTTON: chassis.button}
+    actions: dict[int, Callable[[], None]] = {_POWEROFF: chassis.off, _RESET: chassis.reset, _BUTTON: chassis.button}
     for command in commands(line.makefile("rb")):
-        doing: Optional[Callable[[], None]] = doings.get(command)
-        if doing is not None:
+        action: Optional[Callable[[], None]] = actions.get(command)
+        if action is not None:
             try:
-                doing()
-            except Refused as problem:
-                print(f"{doing.__name__}: {problem}", file=sys.stderr, flush=True)
+                action()
+            except Refused as error:
+                print(f"{action.__name__}: {error}", file=sys.stderr, flush=True)
 
 
 def run(lab: str, node: str) -> None:
@@ -121,14 +131,14 @@ def run(lab: str, node: str) -> None:
     spec = Spec.load(places.spec.read_text(encoding="utf-8"))
     bmc = spec.nodes[node].bmc
     assert bmc is not None
-    folder = places.node(node) / "bmc"
-    folder.mkdir(exist_ok=True)
+    directory = places.node(node) / "bmc"
+    directory.mkdir(exist_ok=True)
     (places.node(node) / "bmc.pid").write_text(str(os.getpid()))
     chassis = Chassis(places, node)
     name = network.bmc(node)
-    listen_for_program(folder / "board", chassis)
+    listen_for_program(directory / "board", chassis)
     group = cgroups.make(places.client_cgroup(name))
-    cgroups.kill(group)  # of a controller whose board has been killed
+    cgroups.kill(group)  # processes may remain from a controller whose board was killed
     netns = f"/run/netns/{places.client_netns(name)}"
     simulation = subprocess.Popen(
         [
@@ -140,7 +150,7 @@ def run(lab: str, node: str) -> None:
             "--pdeathsig",
             "KILL",
             "--",
-            *simulator.prepare(folder, spec.nodes[node], bmc),
+            *simulator.prepare(directory, spec.nodes[node], bmc),
         ],
         stdin=subprocess.DEVNULL,
         stdout=sys.stderr,
@@ -148,7 +158,7 @@ def run(lab: str, node: str) -> None:
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
     with linux.in_network(netns):
         line = serial_line(simulation)
-        redfish.serve(folder, bmc, node, chassis)
+        redfish.serve(directory, bmc, node, chassis)
     print("ready", flush=True)
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
     obey(line, chassis)

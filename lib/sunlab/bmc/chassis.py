@@ -1,4 +1,4 @@
-"""What a controller does to its node: power on, off, cycle, reset, and the power button."""
+"""The power actions of a controller: on, off, cycle, reset and the power button."""
 
 import subprocess
 import sys
@@ -10,11 +10,11 @@ from sunlab.places import Places
 
 
 class Refused(Exception):
-    """The node cannot do that now; the text says why."""
+    """The power action is not possible now. The message gives the reason."""
 
 
 class Chassis:
-    """One node's. Its calls may come from several threads; one acts at a time."""
+    """The chassis of one node. Several threads may call it; a lock serialises on, off and reset."""
 
     def __init__(self, places: Places, node: str) -> None:
         self.places = places
@@ -25,19 +25,19 @@ class Chassis:
         return bool(power.pid_of(self.places, self.node))
 
     def on(self) -> None:
-        """Nothing to do for a node that is on."""
+        """Power the node on, unless it is on already."""
         with self._one:
             if not self.is_on():
                 self._sunlab("boot")
 
     def off(self) -> None:
-        """As pulling the plug. Returns when nothing of the node runs; raises Refused when that was not reached."""
+        """Cut the node's power, and return when all its processes are gone. Raise `Refused` if that fails."""
         with self._one:
             if self.is_on():
                 self._sunlab("kill")
 
     def reset(self) -> None:
-        """Everything in the node is dead at once, then it boots. Raises Refused when it is off (IPMI 2.0, 28.3)."""
+        """Kill the node at once and boot it again. Raise `Refused` if the node is off (IPMI 2.0, 28.3)."""
         with self._one:
             if not self.is_on():
                 raise Refused("the node is off")
@@ -45,25 +45,25 @@ class Chassis:
             self._sunlab("boot")
 
     def cycle(self, pause_s: float = 1.0) -> None:
-        """Off for at least the chassis's power cycle interval, then on."""
+        """Power the node off, wait for the chassis's power cycle interval, and power it on."""
         self.off()
         time.sleep(pause_s)
         self.on()
 
     def button(self) -> None:
-        """The power button, pressed shortly: the node's own orderly end, as power.conf(5) has it."""
+        """Press the power button briefly, which starts an orderly shutdown as in power.conf(5)."""
         if not self.is_on():
             raise Refused("the node is off")
         self._sunlab("exec", "--", "/usr/sbin/init", "5")
 
-    def _sunlab(self, verb: str, *words: str) -> None:
-        # A program of its own, for it forks, which a process with threads should not.
-        done = subprocess.run(
-            [sys.executable, "-m", "sunlab.cli", "--lab", self.places.lab, verb, self.node, *words],
+    def _sunlab(self, verb: str, *args: str) -> None:
+        # Run sunlab as a separate program, because it forks, which is unsafe in a process with threads.
+        result = subprocess.run(
+            [sys.executable, "-m", "sunlab.cli", "--lab", self.places.lab, verb, self.node, *args],
             capture_output=True,
             text=True,
             check=False,
             stdin=subprocess.DEVNULL,
         )
-        if done.returncode != 0:
-            raise Refused(done.stderr.strip() or f"sunlab {verb} {self.node}: exit {done.returncode}")
+        if result.returncode != 0:
+            raise Refused(result.stderr.strip() or f"sunlab {verb} {self.node}: exit {result.returncode}")

@@ -1,5 +1,6 @@
-"""A node's Redfish service (DMTF DSP0266, schema ComputerSystem): power state and reset, by HTTPS with Basic
-authentication, port 443, a certificate of its own making.
+"""A node's Redfish service (DMTF DSP0266, schema ComputerSystem), which offers the power state and reset actions.
+
+The service uses HTTPS on port 443, with Basic authentication and a self-signed certificate.
 """
 
 import base64
@@ -23,7 +24,7 @@ RESET = f"{SYSTEM}/Actions/ComputerSystem.Reset"
 
 
 def resets(chassis: Chassis) -> Mapping[str, Callable[[], None]]:
-    """ResetType -> what it does (schema Resource, ResetType)."""
+    """Return the action for each ResetType (schema Resource, ResetType)."""
     return {
         "On": chassis.on,
         "ForceOff": chassis.off,
@@ -45,7 +46,7 @@ def _collection(path: str, kind: str, members: tuple[str, ...]) -> dict[str, Any
 
 
 def resources(node: str, hostname: str, chassis: Chassis) -> Mapping[str, dict[str, Any]]:
-    """Path -> what a GET of it answers now."""
+    """Return the current document for each path that a GET can request."""
     state = "On" if chassis.is_on() else "Off"
     return {
         "/redfish": {"v1": f"{ROOT}/"},
@@ -86,7 +87,7 @@ def resources(node: str, hostname: str, chassis: Chassis) -> Mapping[str, dict[s
 
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
-    node: str  # these three are set in a class made for the node
+    node: str  # These three attributes are set in a subclass for each node.
     bmc: BmcSpec
     chassis: Chassis
 
@@ -94,11 +95,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         path = self.path.rstrip("/")
         if path not in ("/redfish", ROOT) and not self._allowed():
             return
-        found = resources(self.node, self.node, self.chassis).get(path)
-        if found is None:
+        document = resources(self.node, self.node, self.chassis).get(path)
+        if document is None:
             self._wrong(HTTPStatus.NOT_FOUND, f"there is no resource {self.path}")
         else:
-            self._answer(HTTPStatus.OK, found)
+            self._answer(HTTPStatus.OK, document)
 
     def do_POST(self) -> None:
         text = self.rfile.read(int(self.headers.get("Content-Length", 0)))
@@ -107,24 +108,25 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.path != RESET:
             self._wrong(HTTPStatus.NOT_FOUND, f"there is no action {self.path}")
             return
-        doings = resets(self.chassis)
+        actions = resets(self.chassis)
         try:
-            wanted = json.loads(text)["ResetType"]
-            doing = doings[wanted]
+            reset_type = json.loads(text)["ResetType"]
+            action = actions[reset_type]
         except (ValueError, KeyError, TypeError):
-            self._wrong(HTTPStatus.BAD_REQUEST, f"ResetType is one of {', '.join(doings)}")
+            self._wrong(HTTPStatus.BAD_REQUEST, f"ResetType is one of {', '.join(actions)}")
             return
         try:
-            doing()
-        except Refused as problem:
-            self._wrong(HTTPStatus.CONFLICT, f"{wanted}: {problem}")
+            action()
+        except Refused as error:
+            self._wrong(HTTPStatus.CONFLICT, f"{reset_type}: {error}")
         else:
             self._answer(HTTPStatus.NO_CONTENT, None)
 
     def _allowed(self) -> bool:
+        """Return whether the request has the right credentials. If it does not, send the error response."""
         given = self.headers.get("Authorization", "")
-        right = "Basic " + base64.b64encode(f"{self.bmc.user}:{self.bmc.password}".encode()).decode()
-        if hmac.compare_digest(given.encode(), right.encode()):
+        expected = "Basic " + base64.b64encode(f"{self.bmc.user}:{self.bmc.password}".encode()).decode()
+        if hmac.compare_digest(given.encode(), expected.encode()):
             return True
         self._wrong(
             HTTPStatus.UNAUTHORIZED,
@@ -159,19 +161,19 @@ class Server(http.server.ThreadingHTTPServer):
         super().__init__(("0.0.0.0", 443), handler)
 
     def finish_request(self, request: Any, client_address: Any) -> None:
-        # In the request's own thread: a client that never says hello holds up nobody else.
+        # The TLS handshake runs in the request's own thread, so a silent client does not block other clients.
         request.settimeout(30)
         with self.context.wrap_socket(request, server_side=True) as secure:
             super().finish_request(secure, client_address)
 
     def handle_error(self, request: Any, client_address: Any) -> None:
-        """A client that hangs up or does not trust the certificate is no error of the service."""
+        """Ignore the error. A client that disconnects or rejects the certificate is not a failure of the service."""
 
 
-def certificate(folder: Path, node: str) -> tuple[Path, Path]:
-    """A key and a certificate signed by it, made once."""
-    key = folder / "bmc.key"
-    cert = folder / "bmc.crt"
+def certificate(directory: Path, node: str) -> tuple[Path, Path]:
+    """Return the paths of a key and its self-signed certificate, and create them if they do not exist."""
+    key = directory / "bmc.key"
+    cert = directory / "bmc.crt"
     if not cert.exists():
         kind = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "3650"]
         subprocess.run(
@@ -182,9 +184,9 @@ def certificate(folder: Path, node: str) -> tuple[Path, Path]:
     return key, cert
 
 
-def serve(folder: Path, bmc: BmcSpec, node: str, chassis: Chassis) -> None:
-    """Bind in the network namespace that this thread is in, and answer in another thread."""
-    key, cert = certificate(folder, node)
+def serve(directory: Path, bmc: BmcSpec, node: str, chassis: Chassis) -> None:
+    """Listen in the calling thread's network namespace, and serve requests in another thread."""
+    key, cert = certificate(directory, node)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(cert, key)
     server = Server(context, type("NodeHandler", (Handler,), {"node": node, "bmc": bmc, "chassis": chassis}))

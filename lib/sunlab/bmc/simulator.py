@@ -1,14 +1,14 @@
-"""What ipmi_sim is told: its LAN side (ipmi_lan(5)) and the management controller that it plays (ipmi_sim_cmd(5))."""
+"""The configuration of ipmi_sim: its LAN interface (ipmi_lan(5)) and the simulated controller (ipmi_sim_cmd(5))."""
 
 from pathlib import Path
 from typing import Sequence
 
 from sunlab.spec import BmcSpec, NodeSpec
 
-#: The serial line between the controller and its board, as QEMU's ipmi-bmc-extern has it; on the loopback.
+#: The loopback port of the serial line between the controller and its board, as QEMU's ipmi-bmc-extern uses it.
 BOARD_PORT = 9002
 
-# Sensor 0 is the watchdog's (IPMI 2.0, table 42-3, type 23h): a countdown that ends is an entry in the event log.
+# Sensor 0 is the watchdog sensor (IPMI 2.0, table 42-3, type 23h), so an expired countdown appears in the event log.
 CONTROLLER = """mc_setbmc 0x20
 mc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02
 sel_enable 0x20 1000 0x0a
@@ -20,7 +20,9 @@ mc_enable 0x20
 
 
 def lan(node: NodeSpec, bmc: BmcSpec, control: Path) -> str:
-    """lan.conf: UDP port 623, RMCP+ (which wants a GUID) for one administrator, the chassis by that program."""
+    """Return lan.conf: UDP port 623, RMCP+ (which requires a GUID), one administrator, and the chassis program
+    `control`.
+    """
     levels = "".join(f"  allowed_auths_{level} md5\n" for level in ("user", "operator", "admin"))
     return (
         f'name "{node.name}"\nset_working_mc 0x20\n'
@@ -32,7 +34,10 @@ def lan(node: NodeSpec, bmc: BmcSpec, control: Path) -> str:
 
 
 def control(socket: Path) -> str:
-    """A program for ipmi_sim: `get power`, `set power 0|1`, `set reset 1`, `set shutdown 1`, passed to the board."""
+    """Return ipmi_sim's chassis program, a script that passes its arguments to the board.
+
+    The arguments are `get power`, `set power 0|1`, `set reset 1` or `set shutdown 1`.
+    """
     return (
         "#!/bin/sh\n"
         f'answer=$(echo "$*" | socat -t 30 - UNIX-CONNECT:{socket}) || exit 1\n'
@@ -41,15 +46,15 @@ def control(socket: Path) -> str:
     )
 
 
-def prepare(folder: Path, node: NodeSpec, bmc: BmcSpec) -> Sequence[str]:
-    """Write its files into `folder`; the command that runs it."""
-    program = folder / "chassis_control"
-    settings = folder / "lan.conf"
-    commands = folder / "controller.emu"
-    program.write_text(control(folder / "board"), encoding="utf-8")
+def prepare(directory: Path, node: NodeSpec, bmc: BmcSpec) -> Sequence[str]:
+    """Write ipmi_sim's files into `directory`. Return the command that runs ipmi_sim."""
+    program = directory / "chassis_control"
+    settings = directory / "lan.conf"
+    commands = directory / "controller.emu"
+    program.write_text(control(directory / "board"), encoding="utf-8")
     program.chmod(0o755)
     settings.touch(0o600)
     settings.write_text(lan(node, bmc, program), encoding="utf-8")
     commands.write_text(CONTROLLER, encoding="utf-8")
-    (folder / "state").mkdir(exist_ok=True)
-    return ["ipmi_sim", "-c", str(settings), "-f", str(commands), "-s", str(folder / "state"), "-n"]
+    (directory / "state").mkdir(exist_ok=True)
+    return ["ipmi_sim", "-c", str(settings), "-f", str(commands), "-s", str(directory / "state"), "-n"]

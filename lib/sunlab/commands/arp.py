@@ -1,4 +1,4 @@
-"""arp(8): what this host knows of its IPv4 neighbours: `arp HOST`, `arp -an`."""
+"""arp(8): shows the IPv4 neighbour cache. Only `arp HOST` and `arp -an` are modelled."""
 
 from __future__ import annotations
 
@@ -10,24 +10,24 @@ COMPLETE = 0x2
 
 
 def table() -> list[tuple[str, str, str, bool]]:
-    """Address, MAC address as Solaris prints it, interface, is it known?"""
+    """Return the address, the MAC address in Solaris format, the interface and the resolved flag of each entry."""
     rows = []
     with open("/proc/net/arp") as file:
         next(file)
         for line in file:
             address, _, bits, mac, _, interface = line.split()
-            known = bool(int(bits, 16) & COMPLETE)
-            rows.append((address, ":".join(f"{int(part, 16):x}" for part in mac.split(":")), interface, known))
+            is_resolved = bool(int(bits, 16) & COMPLETE)
+            rows.append((address, ":".join(f"{int(part, 16):x}" for part in mac.split(":")), interface, is_resolved))
     return rows
 
 
 def own(address: str) -> str:
-    """The MAC address that this host itself answers with; "" if the address is not here."""
-    present = objects.links()
-    for held in netlink.addresses():
-        if held.address == address:
+    """Return the MAC address that this host uses for the address, or "" if the address is not local."""
+    links = objects.links()
+    for assigned in netlink.addresses():
+        if assigned.address == address:
             return next(
-                (":".join(f"{byte:x}" for byte in link.mac) for link in present.values() if link.index == held.index),
+                (":".join(f"{byte:x}" for byte in link.mac) for link in links.values() if link.index == assigned.index),
                 "",
             )
     return ""
@@ -39,9 +39,12 @@ def main(argv: list[str]) -> int:
             "Net to Media Table: IPv4\nDevice   IP Address               Mask      Flags      Phys Addr\n"
             "------ -------------------- --------------- -------- ---------------\n"
         )
-        for address, mac, interface, known in table():
-            shown = f"{interface:<6} {address:<20} 255.255.255.255 {'' if known else 'U':<8} {mac if known else ''}"
-            sys.stdout.write(shown.rstrip() + "\n")
+        for address, mac, interface, is_resolved in table():
+            line = (
+                f"{interface:<6} {address:<20} 255.255.255.255 {'' if is_resolved else 'U':<8} "
+                f"{mac if is_resolved else ''}"
+            )
+            sys.stdout.write(line.rstrip() + "\n")
         return 0
     if len(argv) != 1 or argv[0].startswith("-"):
         sys.stderr.write("arp: sunlab: only `arp HOST` and `arp -an` are modelled in this lab\n")
@@ -50,8 +53,8 @@ def main(argv: list[str]) -> int:
     if mac:
         sys.stdout.write(f"{argv[0]} ({argv[0]}) at {mac} permanent published\n")
         return 0
-    for address, mac, _, known in table():
-        if address == argv[0] and known:
+    for address, mac, _, is_resolved in table():
+        if address == argv[0] and is_resolved:
             sys.stdout.write(f"{address} ({address}) at {mac}\n")
             return 0
     sys.stdout.write(f"{argv[0]} ({argv[0]}) -- no entry\n")

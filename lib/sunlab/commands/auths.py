@@ -1,4 +1,4 @@
-"""auths(1): the authorisations of users."""
+"""auths(1): prints the authorisations of users."""
 
 import os
 import sys
@@ -17,11 +17,11 @@ def main(argv: list[str]) -> int:
             sys.stderr.write(f"auths: {user} : No such user\n")
             status = 1
             continue
-        found = auths_of(database, user)
-        if not found:
+        authorisations = auths_of(database, user)
+        if not authorisations:
             sys.stderr.write(f"auths: {user} : No authorizations\n")
             status = 1
             continue
-        text = "solaris.*" if set(found) & set(ALL) else ",".join(found)
+        text = "solaris.*" if set(authorisations) & set(ALL) else ",".join(authorisations)
         sys.stdout.write((f"{user} : " if len(argv) > 1 else "") + text + "\n")
     return status

@@ -1,7 +1,7 @@
-"""What pam_unix_cred(7) gives a user, for pam_setcred of the stand-in libpam.so.1.
+"""Computes a user's credentials as pam_unix_cred(7) does, for pam_setcred of the stand-in libpam.so.1.
 
-Prints the soft and the hard limit on descriptors (0: as it is) and whether the user has net_privaddr (0 or 1). With
-status 1 it prints the module's error message instead.
+The command prints the soft and hard limits on file descriptors (0 means unchanged) and whether the user has
+net_privaddr (0 or 1). On failure it prints the PAM module's error message instead and exits with status 1.
 """
 
 from __future__ import annotations
@@ -33,13 +33,22 @@ def main(argv: list[str]) -> int:
 
 
 def default_privileges(database: Database, user: str) -> list[str]:
-    """The first defaultpriv of the user or of a profile, else that of policy.conf (_enum_attrs)."""
-    holders = [database.users.get(user, {}), *(database.profiles.get(name, {}) for name in profiles_of(database, user))]
-    found = next((one["defaultpriv"] for one in holders if "defaultpriv" in one), database.policy.get("PRIV_DEFAULT"))
-    return records.listed(found or "basic")
+    """Return the first defaultpriv of the user or of the user's profiles, or else that of policy.conf (_enum_attrs)."""
+    attribute_sets = [
+        database.users.get(user, {}),
+        *(database.profiles.get(name, {}) for name in profiles_of(database, user)),
+    ]
+    privileges = next(
+        (attributes["defaultpriv"] for attributes in attribute_sets if "defaultpriv" in attributes),
+        database.policy.get("PRIV_DEFAULT"),
+    )
+    return records.listed(privileges or "basic")
 
 
 def has_privilege(names: list[str], privilege: str) -> bool:
-    """priv_str_to_set(3C): from left to right; !NAME or -NAME takes one away."""
+    """Return whether the list grants the privilege.
+
+    As in priv_str_to_set(3C), the list is read from left to right, and !NAME or -NAME removes a privilege.
+    """
     last = next((name for name in reversed(names) if name.lstrip("!-") in (privilege, "all")), "!")
     return not last.startswith(("!", "-"))

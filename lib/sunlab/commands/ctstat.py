@@ -1,4 +1,4 @@
-"""ctstat(1): the process contracts of svc.startd, also those that it has abandoned (cmd/contract/ctstat.c)."""
+"""ctstat(1): lists the process contracts of svc.startd, including abandoned ones (cmd/contract/ctstat.c)."""
 
 import os
 import sys
@@ -16,23 +16,26 @@ def main(argv: "list[str]", contracts: str = CONTRACTS) -> int:
         sys.stderr.write(f"ctstat: sunlab: in a zone, or with other options than -v -t process: not modelled\n{USAGE}")
         return 2
     sys.stdout.write("".join(f"{word:<8}" for word in HEADER) + "\n")
-    for number in sorted(int(name) for name in os.listdir(contracts) if name.isdigit()):
+    for contract_id in sorted(int(name) for name in os.listdir(contracts) if name.isdigit()):
         try:
-            sys.stdout.write(told(f"{contracts}/{number}", number, bool(argv)))
+            sys.stdout.write(told(f"{contracts}/{contract_id}", contract_id, bool(argv)))
         except OSError:
-            continue  # it has ended meanwhile
+            continue  # the contract has just ended
     return 0
 
 
-def told(folder: str, number: int, verbose: bool) -> str:
-    orphan = "user.orphan" in os.listxattr(folder)
+def told(directory: str, contract_id: int, verbose: bool) -> str:
+    """Return the output for the contract whose cgroup is `directory`."""
+    orphan = "user.orphan" in os.listxattr(directory)
     state, holder = ("orphan", "-") if orphan else ("owned", str(STARTD))
-    line = " ".join(f"{word:<7}" for word in (str(number), "0", "process", state, holder, "0", "-")) + f" {'-':<8}\n"
+    line = (
+        " ".join(f"{word:<7}" for word in (str(contract_id), "0", "process", state, holder, "0", "-")) + f" {'-':<8}\n"
+    )
     if not verbose:
         return line
-    with open(f"{folder}/cgroup.procs") as file:
+    with open(f"{directory}/cgroup.procs") as file:
         members = sorted(int(pid) for pid in file)
-    method = os.getxattr(folder, "user.aux").decode()
+    method = os.getxattr(directory, "user.aux").decode()
     fields = {
         "cookie": "0x20" if method == "start" else "0x21",
         "informative event set": "none",
@@ -41,8 +44,8 @@ def told(folder: str, number: int, verbose: bool) -> str:
         "parameter set": "inherit regent",
         "member processes": " ".join(map(str, members)) or "none",
         "inherited contracts": "none",
-        "service fmri": os.getxattr(folder, "user.fmri").decode(),
-        "service fmri ctid": str(number),
+        "service fmri": os.getxattr(directory, "user.fmri").decode(),
+        "service fmri ctid": str(contract_id),
         "creator": "svc.startd",
         "aux": method,
     }

@@ -1,4 +1,4 @@
-"""df(8): free space of what is mounted, with -F -h -k -l -n -t -b -e -a -Z; the other options are not modelled."""
+"""df(8): reports the free space of mounted file systems. Only -F -h -k -l -n -t -b -e -a and -Z are modelled."""
 
 from __future__ import annotations
 
@@ -14,98 +14,98 @@ USAGE = "Usage: df [-F FSType] [-abeghklntVvZ] [-o FSType-specific_options] [dir
 def main(argv: list[str]) -> int:
     try:
         pairs, operands = getopt.getopt(argv, "F:o:abehkVtgnlvZP")
-    except getopt.GetoptError as problem:
-        sys.stderr.write(f"df: unknown option: {problem.opt}\n{USAGE}")
+    except getopt.GetoptError as error:
+        sys.stderr.write(f"df: unknown option: {error.opt}\n{USAGE}")
         return 1
-    said = dict(pairs)
+    opts = dict(pairs)
     for name in ("-g", "-o", "-V", "-v", "-P"):
-        if name in said:
+        if name in opts:
             sys.stderr.write(f"df: sunlab: {name} is not modelled in this lab\n")
             return 1
     mounts = table.read()
     chosen: list[table.Mounted] = []
     errors = 0
     for operand in operands:
-        found = named(mounts, operand)
-        if found is None:
+        match = named(mounts, operand)
+        if match is None:
             sys.stderr.write(f"df: ({operand:<10}) not a block device, directory or mounted resource\n")
             errors += 1
         else:
-            chosen.append(found)
+            chosen.append(match)
     if not operands:
         chosen = mounts
-    kept = []
-    for one in chosen:
-        warning = unwanted(one, said)
+    included = []
+    for mount in chosen:
+        warning = unwanted(mount, opts)
         if warning and operands:
             sys.stderr.write(f"df: Warning: {warning}\n")
             errors += 1
         elif not warning:
-            kept.append(one)
-    return errors + show(kept, said)
+            included.append(mount)
+    return errors + show(included, opts)
 
 
 def named(mounts: list[table.Mounted], operand: str) -> table.Mounted | None:
-    """A file or directory stands for what it is on; else it is a device or a resource."""
-    found = table.last(mounts, special=operand)
-    if found is not None or operand.startswith(("/dev/dsk/", "/dev/rdsk/")):
-        return found
+    """Return the mount that an operand names, or None. The operand is a device, a resource, or a path in the mount."""
+    match = table.last(mounts, special=operand)
+    if match is not None or operand.startswith(("/dev/dsk/", "/dev/rdsk/")):
+        return match
     try:
         device = os.stat(operand).st_dev
     except OSError:
         return None
-    place = os.path.realpath(operand)
-    held = [one for one in mounts if one.device == device]
+    path = os.path.realpath(operand)
+    on_device = [mount for mount in mounts if mount.device == device]
     return max(
-        (one for one in held if place == one.place or place.startswith(one.place.rstrip("/") + "/")),
-        key=lambda one: len(one.place),
-        default=held[-1] if held else None,
+        (mount for mount in on_device if path == mount.place or path.startswith(mount.place.rstrip("/") + "/")),
+        key=lambda mount: len(mount.place),
+        default=on_device[-1] if on_device else None,
     )
 
 
-def unwanted(one: table.Mounted, said: dict[str, str]) -> str:
-    """Why the options leave it out, or nothing."""
-    if said.get("-F", one.kind) != one.kind:
-        return f"{one.point} mounted as a {one.kind} file system"
-    return f"{one.point} is not a local file system" if "-l" in said and one.kind in vfstab.remote_kinds() else ""
+def unwanted(mount: table.Mounted, opts: dict[str, str]) -> str:
+    """Return the warning if the options exclude this mount, or "" if they include it."""
+    if opts.get("-F", mount.kind) != mount.kind:
+        return f"{mount.point} mounted as a {mount.kind} file system"
+    return f"{mount.point} is not a local file system" if "-l" in opts and mount.kind in vfstab.remote_kinds() else ""
 
 
-def show(mounts: list[table.Mounted], said: dict[str, str]) -> int:
-    """Rows, the header before the first; how many could not be asked."""
+def show(mounts: list[table.Mounted], opts: dict[str, str]) -> int:
+    """Print the header and a row for each mount. Return the number of mounts for which statvfs(2) failed."""
     posix = platform.here().df_posix
     errors = 0
-    headed = False
-    for one in mounts:
-        if "-n" in said and not {"-h", "-k", "-t", "-b", "-e"} & set(said):
-            sys.stdout.write(f"{one.point:<19}: {one.kind:<8}\n")
+    has_header = False
+    for mount in mounts:
+        if "-n" in opts and not {"-h", "-k", "-t", "-b", "-e"} & set(opts):
+            sys.stdout.write(f"{mount.point:<19}: {mount.kind:<8}\n")
             continue
         try:
-            found = os.statvfs(one.place)
-        except OSError as problem:
-            sys.stderr.write(f"df: cannot statvfs {one.point}: {problem.strerror}\n")
+            stats = os.statvfs(mount.place)
+        except OSError as error:
+            sys.stderr.write(f"df: cannot statvfs {mount.point}: {error.strerror}\n")
             errors += 1
             continue
-        space = usage.Space(found.f_frsize, found.f_blocks, found.f_bfree, found.f_bavail, found.f_files, found.f_ffree)
-        head, line = rows(one, space, said, posix)
-        sys.stdout.write(line if headed else head + line)
-        headed = True
+        space = usage.Space(stats.f_frsize, stats.f_blocks, stats.f_bfree, stats.f_bavail, stats.f_files, stats.f_ffree)
+        header, line = rows(mount, space, opts, posix)
+        sys.stdout.write(line if has_header else header + line)
+        has_header = True
     return errors
 
 
-def rows(one: table.Mounted, space: usage.Space, said: dict[str, str], posix: bool) -> tuple[str, str]:
-    """Header and row, as the first option in this order has them."""
-    if "-h" in said:
-        return usage.header_h(posix), usage.row_h(one.special, one.point, space, posix)
-    if "-k" in said:
-        return usage.header_k(posix), usage.row_k(one.special, one.point, space, posix)
-    if "-t" in said:
-        return "", usage.rows_t(one.special, one.point, space)
+def rows(mount: table.Mounted, space: usage.Space, opts: dict[str, str], posix: bool) -> tuple[str, str]:
+    """Return the header and the row for a mount. If several formats are requested, the first one tested here wins."""
+    if "-h" in opts:
+        return usage.header_h(posix), usage.row_h(mount.special, mount.point, space, posix)
+    if "-k" in opts:
+        return usage.header_k(posix), usage.row_k(mount.special, mount.point, space, posix)
+    if "-t" in opts:
+        return "", usage.rows_t(mount.special, mount.point, space)
     free_kb = space.kilobytes(space.free)
-    if {"-b", "-e"} <= set(said):
-        before = f"{one.point:<19}({one.special:<18}): "
+    if {"-b", "-e"} <= set(opts):
+        before = f"{mount.point:<19}({mount.special:<18}): "
         return "", f"{before}{free_kb:>8} kilobytes\n{before}{space.free_files:>8} files\n"
-    if "-b" in said:
-        return f"{'Filesystem':<20} {'avail':>8}\n", f"{one.special:<20} {free_kb:>8}\n"
-    if "-e" in said:
-        return f"{'Filesystem':<20} {'ifree':>8}\n", f"{one.special:<20} {space.free_files:>8}\n"
-    return "", usage.row(one.special, one.point, space)
+    if "-b" in opts:
+        return f"{'Filesystem':<20} {'avail':>8}\n", f"{mount.special:<20} {free_kb:>8}\n"
+    if "-e" in opts:
+        return f"{'Filesystem':<20} {'ifree':>8}\n", f"{mount.special:<20} {space.free_files:>8}\n"
+    return "", usage.row(mount.special, mount.point, space)

@@ -1,4 +1,4 @@
-"""dladm(8): the links of a lab node: show-link, show-phys, VNICs, etherstubs, rename-link."""
+"""dladm(8): shows the datalinks of a lab node, and manages VNICs and etherstubs."""
 
 from __future__ import annotations
 
@@ -15,39 +15,49 @@ VNIC = {"LINK": 13, "OVER": 13, "SPEED": 7, "MACADDRESS": 18, "MACADDRTYPE": 20,
 
 
 def data_links(names: list[str]) -> dict[str, netlink.Link]:
-    """With those that are lent to zones; loopback is no data link. Raises Refused for a name that is none."""
-    before = loans.read()  # and after: a link may leave or come back meanwhile
-    present = {name: link for name, link in objects.links().items() if name != "lo0"}
+    """Return the named datalinks, or all of them if `names` is empty. Raise `Refused` for an unknown name.
+
+    Links that are assigned to zones are included. The loopback interface is not a datalink.
+    """
+    before = loans.read()  # Read before and after: a link may move to or from a zone in between.
+    links = {name: link for name, link in objects.links().items() if name != "lo0"}
     for name, (_, link) in {**before, **loans.read()}.items():
-        present.setdefault(name, link)
+        links.setdefault(name, link)
     for name in names:
-        if name not in present:
+        if name not in links:
             raise Refused(f"invalid link '{name}': link does not exist")
-    return {name: link for name, link in present.items() if not names or name in names}
+    return {name: link for name, link in links.items() if not names or name in names}
 
 
 def state(link: netlink.Link, under: netlink.Link | None = None) -> str:
-    """A link that nobody has opened does not know whether its cable is plugged in; a VNIC is as the link under it."""
+    """Return the STATE column of a link.
+
+    The state of a link that is not open is unknown. A VNIC that is not open, or is in a zone, has the state of the
+    underlying link.
+    """
     if under is not None and (not link.up or link.name in loans.read()):
         return state(under)
-    return "up" if link.running else "down" if link.up else "unknown"
+    if link.running:
+        return "up"
+    return "down" if link.up else "unknown"
 
 
 def one_at_most(names: list[str], verb: str) -> list[str]:
+    """Return `names`. Raise `Usage` if there is more than one."""
     if len(names) > 1:
         raise Usage(f"{verb} [-p] [-o <field>,...] [<link>]")
     return names
 
 
-def show_link(words: list[str]) -> None:
-    given, names = options(words, "o", "pP")
-    if "P" in given:
+def show_link(args: list[str]) -> None:
+    opts, names = options(args, "o", "pP")
+    if "P" in opts:
         raise Refused("sunlab: show-link -P: not modelled in this lab")
     by_index = {link.index: name for name, link in data_links([]).items()}
-    here = data_links([])
+    links = data_links([])
     under = {
-        name: here[by_index[link.over]]
-        for name, link in here.items()
+        name: links[by_index[link.over]]
+        for name, link in links.items()
         if link.kind == vnic.KIND and link.over in by_index
     }
     rows = [
@@ -61,15 +71,15 @@ def show_link(words: list[str]) -> None:
         }
         for name, link in data_links(one_at_most(names, "show-link")).items()
     ]
-    lent = loans.read() if platform.here().zone_links and not names else {}
-    rows += [{**row, "LINK": f"{lent[row['LINK']][0]}/{row['LINK']}"} for row in rows if row["LINK"] in lent]
-    show(LINK, platform.here().link_columns, rows, given)
+    in_zones = loans.read() if platform.here().zone_links and not names else {}
+    rows += [{**row, "LINK": f"{in_zones[row['LINK']][0]}/{row['LINK']}"} for row in rows if row["LINK"] in in_zones]
+    show(LINK, platform.here().link_columns, rows, opts)
 
 
-def show_phys(words: list[str]) -> None:
-    given, names = options(words, "o", "p")
-    here = data_links(one_at_most(names, "show-phys"))
-    if names and here[names[0]].kind in CLASSES:
+def show_phys(args: list[str]) -> None:
+    opts, names = options(args, "o", "p")
+    links = data_links(one_at_most(names, "show-phys"))
+    if names and links[names[0]].kind in CLASSES:
         raise Refused(f"invalid link name '{names[0]}': not a physical link")
     rows = [
         {
@@ -80,21 +90,21 @@ def show_phys(words: list[str]) -> None:
             "DUPLEX": "full" if link.running else "unknown",
             "DEVICE": name,
         }
-        for name, link in here.items()
+        for name, link in links.items()
         if link.kind not in CLASSES
     ]
-    show(PHYS, ",".join(PHYS), rows, given)
+    show(PHYS, ",".join(PHYS), rows, opts)
 
 
 def mac(raw: bytes) -> str:
-    """As Solaris prints one: no leading zeros."""
+    """Format a MAC address as Solaris does, without leading zeros."""
     return ":".join(f"{byte:x}" for byte in raw)
 
 
-def show_vnic(words: list[str]) -> None:
-    given, names = options(words, "ol", "p")
-    here = data_links(one_at_most(names, "show-vnic"))
-    if names and here[names[0]].kind != vnic.KIND:
+def show_vnic(args: list[str]) -> None:
+    opts, names = options(args, "ol", "p")
+    links = data_links(one_at_most(names, "show-vnic"))
+    if names and links[names[0]].kind != vnic.KIND:
         raise Refused(f"invalid vnic name '{names[0]}': object not found")
     by_index = {link.index: name for name, link in data_links([]).items()}
     rows = [
@@ -106,14 +116,14 @@ def show_vnic(words: list[str]) -> None:
             "MACADDRTYPE": "random",
             "VID": "0",
         }
-        for name, link in here.items()
-        if link.kind == vnic.KIND and given.get("l", by_index.get(link.over)) == by_index.get(link.over)
+        for name, link in links.items()
+        if link.kind == vnic.KIND and opts.get("l", by_index.get(link.over)) == by_index.get(link.over)
     ]
-    show(VNIC, ",".join(VNIC), rows, given)
+    show(VNIC, ",".join(VNIC), rows, opts)
 
 
 def given_mac(text: str) -> bytes:
-    """Of -m: six numbers, or that it be made up. Raises Refused."""
+    """Parse the value of -m. Return b"" if a random address is wanted. Raise `Refused` for an invalid value."""
     if text in ("", "random"):
         return b""
     if text in ("auto", "factory", "vrrp"):
@@ -129,7 +139,7 @@ def given_mac(text: str) -> bytes:
 
 
 def against_vnic(lower: netlink.Link, address: bytes, temporary: bool) -> str:
-    """Why no VNIC can be made over that link (dladm_vnic_create, i_mac_unicast_add); "" if one can."""
+    """Return the reason why a VNIC cannot be created over the link, or "" (dladm_vnic_create, i_mac_unicast_add)."""
     if lower.kind == vnic.STUB and not temporary:  # the lab's etherstubs are all temporary
         return "can't create persistent object on top of temporary object"
     if lower.kind == vnic.KIND:
@@ -140,43 +150,47 @@ def against_vnic(lower: netlink.Link, address: bytes, temporary: bool) -> str:
     return "MAC address is already in use" if any(link.mac == address for link in others) else ""
 
 
-def create_vnic(words: list[str]) -> None:
-    given, names = options(words, "lmvpR", "tf")
-    if len(names) != 1 or "l" not in given:
+def create_vnic(args: list[str]) -> None:
+    opts, names = options(args, "lmvpR", "tf")
+    if len(names) != 1 or "l" not in opts:
         raise Usage("create-vnic [-t] -l <link> [-m <value>] <vnic-link>")
     for letter in "vpR":
-        if letter in given:
+        if letter in opts:
             raise Refused(f"sunlab: create-vnic -{letter}: not modelled in this lab")
     checked_name(names[0])
-    over = given["l"]
+    over = opts["l"]
     data_links([over])
     if names[0] in data_links([]):
         raise Refused(f"vnic creation over {over} failed: object already exists")
     if over in loans.read():
         raise Refused("sunlab: create-vnic over a link that is lent to a zone: not modelled in this lab")
-    wanted = given_mac(given.get("m", ""))
-    objection = against_vnic(data_links([])[over], wanted, "t" in given)
-    if objection:
-        raise Refused(f"vnic creation over {over} failed: {objection}")
-    own = vnic.create(names[0], over, mac=wanted)
-    if "t" not in given:
-        persistent.put("vnic", names[0], over, own.hex(":"))
+    requested_mac = given_mac(opts.get("m", ""))
+    reason = against_vnic(data_links([])[over], requested_mac, "t" in opts)
+    if reason:
+        raise Refused(f"vnic creation over {over} failed: {reason}")
+    vnic_mac = vnic.create(names[0], over, mac=requested_mac)
+    if "t" not in opts:
+        persistent.put("vnic", names[0], over, vnic_mac.hex(":"))
 
 
 def is_busy(name: str) -> bool:
+    """Return whether the link is assigned to a zone or has an IP interface."""
     return name in loans.read() or name in interfaces.plumbed(objects.links())
 
 
 def checked_name(name: str) -> None:
-    """dladm_valid_linkname: the name ends with a number without leading zeros. Linux allows 15 characters."""
+    """Raise `Refused` unless the name is a valid link name.
+
+    A name must end with a number without leading zeros (dladm_valid_linkname). Linux limits it to 15 characters.
+    """
     number = name[len(name.rstrip("0123456789")) :]
-    plain = name.isascii() and name.replace("_", "a").isalnum() and name[0].isalpha()
-    if not plain or not number or number != str(int(number)) or len(name) > 15:
+    is_well_formed = name.isascii() and name.replace("_", "a").isalnum() and name[0].isalpha()
+    if not is_well_formed or not number or number != str(int(number)) or len(name) > 15:
         raise Refused(f"invalid link name '{name}'")
 
 
-def delete_vnic(words: list[str]) -> None:
-    given, names = options(words, "", "t")
+def delete_vnic(args: list[str]) -> None:
+    opts, names = options(args, "", "t")
     if len(names) != 1:
         raise Usage("delete-vnic [-t] <vnic-link>")
     link = data_links(names)[names[0]]
@@ -185,24 +199,24 @@ def delete_vnic(words: list[str]) -> None:
     if is_busy(names[0]):
         raise Refused("vnic deletion failed: link busy")
     netlink.delete_link(link.index)
-    if "t" not in given:
+    if "t" not in opts:
         persistent.drop("vnic", names[0])
 
 
-def show_etherstub(words: list[str]) -> None:
-    _, names = options(words, "", "")
-    here = data_links(one_at_most(names, "show-etherstub"))
-    found = [name for name, link in here.items() if link.kind == vnic.STUB]
-    if names and not found:
+def show_etherstub(args: list[str]) -> None:
+    _, names = options(args, "", "")
+    links = data_links(one_at_most(names, "show-etherstub"))
+    stubs = [name for name, link in links.items() if link.kind == vnic.STUB]
+    if names and not stubs:
         raise Refused(f"invalid etherstub name '{names[0]}': object not found")
-    sys.stdout.write("".join(f"{row}\n" for row in ["LINK", *found]) if found else "")
+    sys.stdout.write("".join(f"{row}\n" for row in ["LINK", *stubs]) if stubs else "")
 
 
-def create_etherstub(words: list[str]) -> None:
-    given, names = options(words, "", "t")
+def create_etherstub(args: list[str]) -> None:
+    opts, names = options(args, "", "t")
     if len(names) != 1:
         raise Usage("create-etherstub [-t] <link>")
-    if "t" not in given:
+    if "t" not in opts:
         raise Refused("sunlab: create-etherstub without -t: not modelled in this lab")
     checked_name(names[0])
     if names[0] in data_links([]):
@@ -210,8 +224,8 @@ def create_etherstub(words: list[str]) -> None:
     netlink.add_bridge(names[0])
 
 
-def delete_etherstub(words: list[str]) -> None:
-    _, names = options(words, "", "t")
+def delete_etherstub(args: list[str]) -> None:
+    _, names = options(args, "", "t")
     if len(names) != 1:
         raise Usage("delete-etherstub [-t] <link>")
     link = objects.links().get(names[0])
@@ -222,9 +236,9 @@ def delete_etherstub(words: list[str]) -> None:
     netlink.delete_link(link.index)
 
 
-def rename_link(words: list[str]) -> None:
-    """Of a VNIC only: the lab gives the physical links their names at every boot."""
-    _, names = options(words, "", "")
+def rename_link(args: list[str]) -> None:
+    """Rename a VNIC. Physical links cannot be renamed, because the lab names them at every boot."""
+    _, names = options(args, "", "")
     if len(names) != 2:
         raise Usage("rename-link <oldlink> <newlink>")
     link = data_links(names[:1])[names[0]]
@@ -236,10 +250,10 @@ def rename_link(words: list[str]) -> None:
     if is_busy(names[0]):
         raise Refused("rename operation failed: link busy")
     netlink.rename(link.index, names[1])
-    kept = persistent.of_kind("vnic").get(names[0])
-    if kept:
+    stored = persistent.of_kind("vnic").get(names[0])
+    if stored:
         persistent.drop("vnic", names[0])
-        persistent.put("vnic", names[1], *kept)
+        persistent.put("vnic", names[1], *stored)
 
 
 SUBCOMMANDS = {
@@ -256,15 +270,15 @@ SUBCOMMANDS = {
 
 
 def main(argv: list[str]) -> int:
-    verb, words = (argv[0], argv[1:]) if argv else ("show-link", [])
-    does = SUBCOMMANDS.get(verb)
-    if does is None:
+    verb, args = (argv[0], argv[1:]) if argv else ("show-link", [])
+    handler = SUBCOMMANDS.get(verb)
+    if handler is None:
         sys.stderr.write(f"dladm: sunlab: {verb}: not modelled in this lab\n")
         return 1
     try:
-        does(words)
-    except Usage as wrong:
-        sys.stderr.write(f"dladm: {wrong}\nusage: dladm {wrong.form}\n")
+        handler(args)
+    except Usage as error:
+        sys.stderr.write(f"dladm: {error}\nusage: dladm {error.form}\n")
         return 1
     except (Refused, netlink.KernelRefused) as refused:
         sys.stderr.write(f"dladm: {refused}\n")

@@ -1,4 +1,4 @@
-"""dumpadm(8) without options: what a panic leaves, in the words of dconf_print (cmd/dumpadm/dconf.c)."""
+"""dumpadm(8) without options: prints the crash dump configuration as dconf_print does (cmd/dumpadm/dconf.c)."""
 
 import sys
 

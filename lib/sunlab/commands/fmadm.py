@@ -1,4 +1,4 @@
-"""fmadm(8): what is faulty, and that it has been repaired. `fmadm sunlab-inject` puts a fault in (sunlab fault)."""
+"""fmadm(8): lists faults and records repairs. The lab's own `fmadm sunlab-inject` adds a fault (see sunlab.fault)."""
 
 from __future__ import annotations
 
@@ -35,57 +35,61 @@ MODULES = (
 
 
 def present() -> list[log.Fault]:
-    """Injected faults that nobody repaired, and services in maintenance, the newest last."""
-    answer = call("svcs", ["-aHo", "fmri,state"]) or []
+    """Return the injected faults that are not repaired and the services in maintenance, oldest first."""
+    reply = call("svcs", ["-aHo", "fmri,state"]) or []
     fmris = [
         line.split()[0]
-        for key, text in answer
+        for key, text in reply
         if key == "out"
         for line in text.splitlines()
         if line.split()[1:] == ["maintenance"]
     ]
     rows = []
     for fmri in fmris:
-        told = call("svcprop", ["-p", "restarter/state_timestamp", fmri]) or []
-        rows.append((fmri, float(next((text for key, text in told if key == "out"), "0"))))
-    found = [fault for fault in log.kept() if fault.status == "faulty"] + log.in_maintenance(rows)
-    return sorted(found, key=lambda fault: fault.at)
+        timestamp_reply = call("svcprop", ["-p", "restarter/state_timestamp", fmri]) or []
+        rows.append((fmri, float(next((text for key, text in timestamp_reply if key == "out"), "0"))))
+    faults = [fault for fault in log.kept() if fault.status == "faulty"] + log.in_maintenance(rows)
+    return sorted(faults, key=lambda fault: fault.at)
 
 
 def row(fault: log.Fault) -> str:
-    at = time.strftime("%b %d %H:%M:%S", time.localtime(fault.at))
-    return f"{at:<15} {fault.uuid:<36}  {fault.code:<14} {fault.severity:<9}\n"
+    timestamp = time.strftime("%b %d %H:%M:%S", time.localtime(fault.at))
+    return f"{timestamp:<15} {fault.uuid:<36}  {fault.code:<14} {fault.severity:<9}\n"
 
 
 def faulty(argv: list[str]) -> int:
+    """Run `fmadm faulty`."""
     letters = "".join(word[1:] for word in argv if word.startswith("-"))
     if set(letters) - set("afgiprsvun"):
         sys.stderr.write(USAGE)
         return 2
     wanted = argv[argv.index("-u") + 1 : argv.index("-u") + 2] if "-u" in argv else []
-    found = [fault for fault in present() if not wanted or fault.uuid in wanted]
-    if not found:
+    faults = [fault for fault in present() if not wanted or fault.uuid in wanted]
+    if not faults:
         return 0
     if "s" in letters:
-        sys.stdout.write(HEADER + "".join(row(fault) for fault in found))
+        sys.stdout.write(HEADER + "".join(row(fault) for fault in faults))
         return 0
-    for fault in found:
+    for fault in faults:
         sys.stdout.write(HEADER + row(fault) + details(fault))
     return 0
 
 
 def details(fault: log.Fault) -> str:
+    """Return the description that `fmadm faulty` prints below a fault's summary row."""
     base = platform.here().messages
-    smf = fault.kind == log.SMF_CLASS
-    resource = fault.resource.replace("svc:/", "svc:///", 1) if smf else fault.resource
-    state = "faulted and taken out of service" if smf else "faulted but still in service"
-    response = "The service has been placed into the maintenance state." if smf else "No automated response will occur."
-    impact = f"{fault.resource} is unavailable." if smf else "The resource may not work as it should."
+    is_service = fault.kind == log.SMF_CLASS
+    resource = fault.resource.replace("svc:/", "svc:///", 1) if is_service else fault.resource
+    state = "faulted and taken out of service" if is_service else "faulted but still in service"
+    response = (
+        "The service has been placed into the maintenance state." if is_service else "No automated response will occur."
+    )
+    impact = f"{fault.resource} is unavailable." if is_service else "The resource may not work as it should."
     action = (
         f"Run 'svcs -xv {fault.resource}' to determine the generic reason\n"
         "              why the service failed, the location of any logfiles, and a list of\n"
         "              other services impacted."
-        if smf
+        if is_service
         else "Use 'fmadm faulty' to identify the resource, and replace it."
     )
     return (
@@ -97,6 +101,7 @@ def details(fault: log.Fault) -> str:
 
 
 def config() -> int:
+    """Run `fmadm config`."""
     sys.stdout.write("MODULE                   VERSION STATUS  DESCRIPTION\n")
     for name, version, text in MODULES:
         sys.stdout.write(f"{name:<24} {version:<7} active  {text}\n")
@@ -104,7 +109,10 @@ def config() -> int:
 
 
 def ended(command: str, argv: list[str]) -> int:
-    """repaired and acquit: by resource or by event; a service in maintenance is cleared (software-response)."""
+    """Run `fmadm repaired` or `fmadm acquit` for a resource or an event UUID.
+
+    A service in maintenance is cleared, as the software-response agent does.
+    """
     if not argv:
         sys.stderr.write(USAGE)
         return 2
@@ -115,11 +123,11 @@ def ended(command: str, argv: list[str]) -> int:
             f"fmadm: failed to record {command} to {argv[0]}: specified resource is not known to be faulty\n"
         )
         return 1
-    every = log.kept()
-    for fault in every:
-        if fault.uuid in [one.uuid for one in chosen]:
+    all_faults = log.kept()
+    for fault in all_faults:
+        if fault.uuid in [other.uuid for other in chosen]:
             fault.status = "repaired" if command == "repaired" else "acquitted"
-    log.keep(every)
+    log.keep(all_faults)
     for fault in chosen:
         if fault.kind == log.SMF_CLASS:
             call("svcadm", ["clear", fault.resource])

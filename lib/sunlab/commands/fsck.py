@@ -1,4 +1,4 @@
-"""fsck(8): the generic half (cmd/fs.d/fsck.c); type ufs is sunlab.fs.check."""
+"""fsck(8): the generic front end (cmd/fs.d/fsck.c). The checker for ufs is in fs/check.py."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ fsck [-F FSType] [-V] [-y|Y|n|N] [-o specific_options] [special ...]
 def main(argv: list[str]) -> int:
     try:
         pairs, operands = getopt.getopt(argv, "F:mnNo:vVyY")
-    except getopt.GetoptError as problem:
-        sys.stderr.write(f"fsck: illegal option -- {problem.opt}\n{USAGE}")
+    except getopt.GetoptError as error:
+        sys.stderr.write(f"fsck: illegal option -- {error.opt}\n{USAGE}")
         return 1
     names = [name for name, _ in pairs]
-    said = dict(pairs)
-    kind = said.get("-F", "")
+    opts = dict(pairs)
+    kind = opts.get("-F", "")
     if len(kind) > 8:
         sys.stderr.write(f"fsck: Fstype {kind} exceeds 8 characters\n")
         return 1
@@ -33,35 +33,42 @@ def main(argv: list[str]) -> int:
         sys.stderr.write(USAGE)
         return 1
     try:
-        chosen = [named(one, kind) for one in operands] if operands else listed(kind)
+        targets = [named(operand, kind) for operand in operands] if operands else listed(kind)
     except OSError:
         sys.stderr.write("fsck: cannot open vfstab\n")
         return 1
-    return max([one_of(special, of, names, said.get("-o", "")) for special, of in chosen], default=0)
+    return max([one_of(special, fs_type, names, opts.get("-o", "")) for special, fs_type in targets], default=0)
 
 
 def listed(kind: str) -> list[tuple[str, str]]:
-    """Devices and types that vfstab has as to be checked. Raises OSError."""
+    """Return the raw device and the type of each vfstab entry that is to be checked.
+
+    Raise OSError if vfstab is unreadable.
+    """
     return [
-        (one.raw, one.kind)
-        for one in vfstab.read()[0]
-        if one.raw and one.fsck_pass.isdigit() and int(one.fsck_pass) >= 1 and kind in ("", one.kind)
+        (entry.raw, entry.kind)
+        for entry in vfstab.read()[0]
+        if entry.raw and entry.fsck_pass.isdigit() and int(entry.fsck_pass) >= 1 and kind in ("", entry.kind)
     ]
 
 
 def named(special: str, kind: str) -> tuple[str, str]:
-    """The device to check and its type: a mount point, a raw or a block device. Raises OSError."""
+    """Return the device and the type for an operand, which is a mount point, a raw device or a block device.
+
+    Raise OSError if vfstab is unreadable.
+    """
     if kind:
         return special, kind
-    found = vfstab.read()[0]
-    entry = vfstab.match(found, point=special)
+    entries = vfstab.read()[0]
+    entry = vfstab.match(entries, point=special)
     if entry is not None:
         return entry.raw or special, entry.kind
-    entry = vfstab.match(found, raw=special) or vfstab.match(found, special=special)
+    entry = vfstab.match(entries, raw=special) or vfstab.match(entries, special=special)
     return special, entry.kind if entry else vfstab.default_kind(special)
 
 
 def one_of(special: str, kind: str, names: list[str], suboptions: str) -> int:
+    """Check one file system. Return the exit status."""
     if "-V" in names:
         flags = [name for name in names if name not in ("-F", "-V", "-o")]
         sys.stdout.write(
@@ -71,21 +78,22 @@ def one_of(special: str, kind: str, names: list[str], suboptions: str) -> int:
     if kind != "ufs":
         sys.stderr.write(f"fsck: operation not applicable to FSType {kind}\n")
         return 1
-    words = suboptions.split(",") if suboptions else []
-    if any(word not in ("p", "f", "w") for word in words):
-        if any(word.startswith("b=") for word in words):
+    suboption_list = suboptions.split(",") if suboptions else []
+    if any(word not in ("p", "f", "w") for word in suboption_list):
+        if any(word.startswith("b=") for word in suboption_list):
             sys.stderr.write("fsck: sunlab: -o b= is not modelled in this lab\n")
         else:
             sys.stderr.write(check.USAGE)
         return check.BAD_USE
-    if "w" in words and not writable(special):
+    if "w" in suboption_list and not writable(special):
         sys.stderr.write(f"not writeable '{special}'\n")
         return check.BAD_USE
     answers = [name for name in names if name in ("-n", "-N", "-y", "-Y")]
     answer = {"n": "no", "y": "yes"}[answers[-1][1].lower()] if answers else ""
-    return check.Check(special, answer, "-m" in names, "p" in words, "f" in words).run()
+    return check.Check(special, answer, "-m" in names, "p" in suboption_list, "f" in suboption_list).run()
 
 
 def writable(special: str) -> bool:
+    """Return whether the file system is writable, which it is unless vfstab has the option `ro` for it."""
     entry = vfstab.match(vfstab.read()[0], special=check.DSK + os.path.basename(special), kind="ufs")
     return entry is None or "ro" not in entry.options.split(",")

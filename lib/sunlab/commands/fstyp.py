@@ -1,4 +1,4 @@
-"""fstyp(8): which file system a device has, ufs or zfs. -a and -v are not modelled."""
+"""fstyp(8): identifies the file system on a device as ufs or zfs. -a and -v are not modelled."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ NO_MATCH = 1
 CANNOT_OPEN = 7
 IO = 8
 TEXTS = {NO_MATCH: "no matches", CANNOT_OPEN: "cannot open device", IO: "I/O error"}
-#: A pool's label: 16 KiB into the disk begins a name-value list, whose head says how it is encoded (vdev_label.c), and
-#: which has the pool's state; that of a destroyed pool is 2.
+#: A pool's label has a name-value list 16 KiB into the disk, and the list's header gives its encoding (vdev_label.c).
+#: The list contains the pool's state, which is 2 for a destroyed pool.
 LABEL_AT = 16 * 1024
 LABEL_SIZE = 112 * 1024
 STATE = b"\0\0\0\x05state\0\0\0\0\0\0\x08\0\0\0\x01\0\0\0\0\0\0\0"
@@ -38,7 +38,7 @@ def main(argv: list[str]) -> int:
 
 
 def identify(device: str) -> tuple[int, str]:
-    """The exit status, and the type."""
+    """Return the exit status and the type of the file system on the device."""
     try:
         descriptor = os.open(device, os.O_RDONLY)
     except OSError:
@@ -54,6 +54,6 @@ def identify(device: str) -> tuple[int, str]:
 
 
 def has_pool(label: bytes) -> bool:
-    """Pure."""
-    at = label.find(STATE)
-    return label[:2] in (b"\1\0", b"\1\1") and at >= 0 and label[at + len(STATE)] != DESTROYED
+    """Return whether the label belongs to a pool that has not been destroyed."""
+    offset = label.find(STATE)
+    return label[:2] in (b"\1\0", b"\1\1") and offset >= 0 and label[offset + len(STATE)] != DESTROYED

@@ -1,6 +1,6 @@
-"""fuser(8): who uses a mounted file system, by `fuser -c[u] MOUNTPOINT…` (cmd/fuser/fuser.c).
+"""fuser(8): lists the processes that use a mounted file system, for `fuser -c[u] MOUNTPOINT…` (cmd/fuser/fuser.c).
 
-Told by the names that /proc has: nothing is asked of the file system itself, which may hang.
+The command compares the path names in /proc. It never accesses the file system itself, which may hang.
 """
 
 from __future__ import annotations
@@ -22,30 +22,34 @@ def places() -> list[str]:
 
 
 def within(path: str, mounted: list[str]) -> str:
-    """The mount point of the file system that has this path."""
-    return max((place for place in mounted if f"{path}/".startswith(f"{place.rstrip('/')}/")), key=len, default="")
+    """Return the mount point of the file system that contains the path."""
+    return max(
+        (mount_point for mount_point in mounted if f"{path}/".startswith(f"{mount_point.rstrip('/')}/")),
+        key=len,
+        default="",
+    )
 
 
 def uses(pid: str, mounted: list[str]) -> dict[str, set[str]]:
-    """Mount point -> the letters by which the process uses it."""
-    found: dict[str, set[str]] = {}
+    """Return, for each mount point that the process uses, fuser's letters for the kinds of use."""
+    usage: dict[str, set[str]] = {}
 
-    def note(letter: str, path: str) -> None:
+    def record_use(letter: str, path: str) -> None:
         if path.startswith("/") and not (letter == "r" and path == "/"):
-            found.setdefault(within(path, mounted), set()).add(letter)
+            usage.setdefault(within(path, mounted), set()).add(letter)
 
     for letter, name in LINKS:
-        note(letter, os.readlink(f"/proc/{pid}/{name}"))
+        record_use(letter, os.readlink(f"/proc/{pid}/{name}"))
     for number in os.listdir(f"/proc/{pid}/fd"):
-        note("o", os.readlink(f"/proc/{pid}/fd/{number}"))
+        record_use("o", os.readlink(f"/proc/{pid}/fd/{number}"))
     with open(f"/proc/{pid}/maps", encoding="utf-8", errors="replace") as file:
         for path in {line.split(None, 5)[5].strip() for line in file if len(line.split(None, 5)) > 5}:
-            note("m", path)
-    return found
+            record_use("m", path)
+    return usage
 
 
 def main(argv: list[str]) -> int:
-    if len(argv) < 2 or argv[0] not in ("-c", "-cu", "-uc") or any(one.startswith("-") for one in argv[1:]):
+    if len(argv) < 2 or argv[0] not in ("-c", "-cu", "-uc") or any(arg.startswith("-") for arg in argv[1:]):
         sys.stderr.write(f"fuser: sunlab: only -c and -cu are modelled in this lab\n{USAGE}")
         return 1
     mounted = places()
@@ -55,20 +59,20 @@ def main(argv: list[str]) -> int:
             if int(pid) != os.getpid():
                 users[int(pid)] = uses(pid, mounted), os.stat(f"/proc/{pid}").st_uid
         except OSError:
-            continue  # it has ended, or is the kernel's
+            continue  # the process has exited, or is a kernel thread
     status = 0
-    for place in argv[1:]:
+    for mount_point in argv[1:]:
         sys.stdout.flush()
-        sys.stderr.write(f"{place}: ")
-        if place not in mounted:
+        sys.stderr.write(f"{mount_point}: ")
+        if mount_point not in mounted:
             sys.stderr.write("fuser: Invalid argument\n")
             status = 1
             continue
-        for pid_, (found, uid) in users.items():
-            if place in found:
+        for pid_, (usage, uid) in users.items():
+            if mount_point in usage:
                 sys.stdout.write(f" {pid_:7d}")
                 sys.stderr.write(
-                    "".join(letter for letter in ORDER if letter in found[place])
+                    "".join(letter for letter in ORDER if letter in usage[mount_point])
                     + (f"({pwd.getpwuid(uid).pw_name})" if "u" in argv[0] else "")
                 )
         sys.stderr.write("\n")

@@ -1,4 +1,4 @@
-"""halt(8), poweroff(8) and reboot(8): processes are killed, disks flushed; no service's stop method runs."""
+"""halt(8), poweroff(8) and reboot(8): kill all processes and flush the disks, without running any stop method."""
 
 import os
 import sys
@@ -6,8 +6,11 @@ import sys
 from sunlab import ending
 
 
-def end(name: str, what: str, argv: "list[str]") -> int:
-    """-q: at once; -n: without flushing; -d, -f, -l, -p and -y change nothing in the lab."""
+def end(name: str, action: str, argv: "list[str]") -> int:
+    """Run the command `name`, whose final step is `action`.
+
+    -q acts at once and -n skips the flush. -d, -f, -l, -p and -y have no effect in the lab.
+    """
     letters = "".join(word[1:] for word in argv if word.startswith("-"))
     if set(letters) - set("dflnpqy"):
         sys.stderr.write(f"usage: {name} [ -dlnqy ]\n")
@@ -20,7 +23,7 @@ def end(name: str, what: str, argv: "list[str]") -> int:
     if "n" not in letters and "q" not in letters:
         ending.flush()
     ending.freeze_devices()
-    ending.act(what)
+    ending.act(action)
     return 1
 
 

@@ -1,4 +1,4 @@
-"""hostid(1): the host's identifier, eight hexadecimal digits, from /etc/hostid."""
+"""hostid(1): prints the host ID from /etc/hostid as eight hexadecimal digits."""
 
 import sys
 

@@ -1,6 +1,7 @@
-"""ifconfig(8): -a, plumb, unplumb, addif, removeif, up, down, an address with netmask; logical names such as net0:1.
+"""ifconfig(8): shows and configures logical interfaces such as net0:1.
 
-Everything is temporary. Not modelled: DHCP, tunnels, groups (use ipadm create-ipmp), ether, mtu, usesrc.
+The lab models -a, plumb, unplumb, addif, removeif, up, down, and an address with a netmask. All changes are temporary.
+It does not model DHCP, tunnels, groups (use ipadm create-ipmp), ether, mtu or usesrc.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from sunlab.net import addresses, interfaces, netlink, objects
 from sunlab.net.columns import Refused, Usage
 from sunlab.net.objects import Address
 
-#: Bits of <net/if.h> in the order that they are printed.
+#: The flags of <net/if.h>, in the order in which they are printed.
 FLAGS = (
     (0x1, "UP"),
     (0x2, "BROADCAST"),
@@ -28,61 +29,72 @@ FORM = "ifconfig -a | <interface> [inet|inet6] [plumb|unplumb|addif <address>|re
 
 
 class Logical:
-    """A logical interface: net0:1 and its address, if it has one."""
+    """A logical interface such as net0:1, and its address object if it has one."""
 
-    __slots__ = ("name", "family", "one")
+    __slots__ = ("name", "family", "addrobj")
 
-    def __init__(self, name: str, family: str, one: "Address | None") -> None:
+    def __init__(self, name: str, family: str, addrobj: "Address | None") -> None:
         self.name = name
         self.family = family
-        self.one = one
+        self.addrobj = addrobj
 
 
-def logical(present: dict[str, netlink.Link], family: str) -> list[Logical]:
-    """Of a family, in order; an interface without an address has one all the same, down."""
-    found = objects.all_addresses(present)
+def logical(links: dict[str, netlink.Link], family: str) -> list[Logical]:
+    """Return the logical interfaces of an address family, in order.
+
+    An interface without an IPv4 address still has one logical interface, which is down.
+    """
+    all_addrobjs = objects.all_addresses(links)
     rows = []
-    for name in interfaces.plumbed(present):
-        mine = [
-            one
-            for one in found
-            if one.interface == name and one.state != "disabled" and (":" in one.address) == (family == "inet6")
+    for name in interfaces.plumbed(links):
+        on_interface = [
+            addrobj
+            for addrobj in all_addrobjs
+            if addrobj.interface == name
+            and addrobj.state != "disabled"
+            and (":" in addrobj.address) == (family == "inet6")
         ]
-        rows += [Logical(f"{name}:{number}" if number else name, family, one) for number, one in enumerate(mine)]
-        if not mine and family == "inet" and name != "lo0":
+        rows += [
+            Logical(f"{name}:{number}" if number else name, family, addrobj)
+            for number, addrobj in enumerate(on_interface)
+        ]
+        if not on_interface and family == "inet" and name != "lo0":
             rows.append(Logical(name, family, None))
     return rows
 
 
 def flags(link: netlink.Link, name: str, row: Logical) -> str:
-    up = row.one is not None and row.one.state in ("ok", "inaccessible")
+    up = row.addrobj is not None and row.addrobj.state in ("ok", "inaccessible")
     bits = 0x800 | (0x1000000 if row.family == "inet" else 0x2000000) | (0x1 if up else 0)
     bits |= 0x40 if link.running or name == "lo0" else 0x10000000
     if name == "lo0":
         bits |= 0x2000000008
     elif row.family == "inet":
         bits |= 0x2
-    if row.one is not None and row.one.deprecated:
+    if row.addrobj is not None and row.addrobj.deprecated:
         bits |= 0x40000
     return f"{bits:x}<{','.join(word for bit, word in FLAGS if bits & bit)}>"
 
 
-def show(row: Logical, present: dict[str, netlink.Link]) -> str:
+def show(row: Logical, links: dict[str, netlink.Link]) -> str:
     name = row.name.partition(":")[0]
-    link = present[name]
-    mtu = (8232 if row.family == "inet" else 8252) if name == "lo0" else link.mtu
+    link = links[name]
+    if name == "lo0":
+        mtu = 8232 if row.family == "inet" else 8252
+    else:
+        mtu = link.mtu
     text = f"{row.name}: flags={flags(link, name, row)} mtu {mtu} index {link.index}\n"
     from sunlab.net import apart
 
-    zone = apart.read().get(row.one.address) if row.one else None
+    zone = apart.read().get(row.addrobj.address) if row.addrobj else None
     text += f"\tzone {zone}\n" if zone else ""
     if row.family == "inet6":
-        text += f"\tinet6 {row.one.cidr if row.one else '::/0'} \n"
-    elif row.one is None:
+        text += f"\tinet6 {row.addrobj.cidr if row.addrobj else '::/0'} \n"
+    elif row.addrobj is None:
         text += "\tinet 0.0.0.0 netmask 0 \n"
     else:
-        text += f"\tinet {row.one.address} netmask {mask(row.one.prefix)} "
-        text += "\n" if name == "lo0" else f"broadcast {broadcast(row.one)}\n"
+        text += f"\tinet {row.addrobj.address} netmask {mask(row.addrobj.prefix)} "
+        text += "\n" if name == "lo0" else f"broadcast {broadcast(row.addrobj)}\n"
     if ":" not in row.name and name != "lo0":
         text += f"\tether {':'.join(f'{byte:x}' for byte in link.mac)} \n"
     return text
@@ -92,14 +104,14 @@ def mask(prefix: int) -> str:
     return f"{(0xFFFFFFFF << (32 - prefix)) & 0xFFFFFFFF:08x}"
 
 
-def broadcast(one: Address) -> str:
+def broadcast(addrobj: Address) -> str:
     from sunlab.net import properties
 
-    return properties.broadcast(one)
+    return properties.broadcast(addrobj)
 
 
 def prefix_of(netmask: str) -> int:
-    """Of 255.255.255.0 or ffffff00. Raises Refused for what is no mask."""
+    """Return the prefix length of a netmask such as 255.255.255.0 or ffffff00. Raise `Refused` if it is invalid."""
     try:
         number = int.from_bytes(netlink.packed(netmask)[1], "big") if "." in netmask else int(netmask, 16)
     except (OSError, ValueError):
@@ -111,157 +123,171 @@ def prefix_of(netmask: str) -> int:
 
 
 def classful(address: str) -> int:
-    """The prefix that an address without one had before CIDR, which ifconfig still uses."""
+    """Return the prefix length of the address's class, which ifconfig still uses when no netmask is given."""
     first = int(address.partition(".")[0])
-    return 8 if first < 128 else 16 if first < 192 else 24
+    if first < 128:
+        return 8
+    return 16 if first < 192 else 24
 
 
-def read(words: list[str]) -> tuple[str, int]:
-    """The address in front of the words, and its prefix: /24, or `netmask` later on; what was read is removed."""
-    text = words.pop(0)
+def read(args: list[str]) -> tuple[str, int]:
+    """Remove an address from the front of `args`. Return the address and its prefix length.
+
+    The prefix length comes from a suffix such as /24, from a `netmask` that follows, or from the address's class.
+    """
+    text = args.pop(0)
     if "/" in text or ":" in text:
         return addresses.read_address(text)
     address, _ = addresses.read_address(text)
-    if words[:1] == ["netmask"] and len(words) > 1:
-        prefix = prefix_of(words[1])
-        del words[:2]
+    if args[:1] == ["netmask"] and len(args) > 1:
+        prefix = prefix_of(args[1])
+        del args[:2]
         return address, prefix
     return address, classful(address)
 
 
-def find(name: str, family: str, present: dict[str, netlink.Link]) -> Logical:
-    for row in logical(present, family):
+def find(name: str, family: str, links: dict[str, netlink.Link]) -> Logical:
+    for row in logical(links, family):
         if row.name == name:
             return row
     raise Refused(f"status: SIOCGLIFFLAGS: {name}: no such interface")
 
 
-def add(interface: str, words: list[str], present: dict[str, netlink.Link]) -> Address:
-    """A new object, down; its name is one of those that ipadm knows only as a name."""
-    address, prefix = read(words)
-    taken = objects.all_addresses(present)
-    if any(one.address == address for one in taken):
+def add(interface: str, args: list[str], links: dict[str, netlink.Link]) -> Address:
+    """Create an address object in the state `down`. Its name is generated, and only ipadm shows it."""
+    address, prefix = read(args)
+    taken = objects.all_addresses(links)
+    if any(addrobj.address == address for addrobj in taken):
         raise Refused(f"{address}: address already in use")
-    name = addresses.free_name(interface, address, {one.name for one in taken})
-    one = Address(name, address, prefix, "down")
-    objects.remember(one)
-    return one
+    name = addresses.free_name(interface, address, {addrobj.name for addrobj in taken})
+    addrobj = Address(name, address, prefix, "down")
+    objects.remember(addrobj)
+    return addrobj
 
 
-def change(name: str, family: str, words: list[str]) -> None:
+def change(name: str, family: str, args: list[str]) -> None:
+    """Plumb, unplumb or configure the logical interface."""
     interface = name.partition(":")[0]
-    if words == ["plumb"]:
+    if args == ["plumb"]:
         interfaces.plumb(interface, objects.links())
         return
-    present = objects.links()
-    row = find(name, family, present)
-    if words == ["unplumb"]:
-        unplumb(row, present)
+    links = objects.links()
+    row = find(name, family, links)
+    if args == ["unplumb"]:
+        unplumb(row, links)
     else:
-        configure(row, words, present)
+        configure(row, args, links)
 
 
-def unplumb(row: Logical, present: dict[str, netlink.Link]) -> None:
+def unplumb(row: Logical, links: dict[str, netlink.Link]) -> None:
     if ":" in row.name:
-        remove(row, present)
+        remove(row, links)
         return
-    interfaces.drop_active(row.name, present)
-    interfaces.unplumb(row.name, present)
+    interfaces.drop_active(row.name, links)
+    interfaces.unplumb(row.name, links)
 
 
-def configure(row: Logical, words: list[str], present: dict[str, netlink.Link]) -> None:
-    """Do the words in their order, each on what the one before left. Raises Refused."""
+def configure(row: Logical, args: list[str], links: dict[str, netlink.Link]) -> None:
+    """Apply the arguments in order, each to the result of the previous one. Raise `Refused` if one fails."""
     name = row.name
     family = row.family
-    one = row.one
+    addrobj = row.addrobj
     interface = name.partition(":")[0]
-    while words:
-        word = words[0]
+    while args:
+        word = args[0]
         if word in ("up", "down"):
-            words.pop(0)
-            one = set_state(name, one, word == "up", present)
-        elif word == "addif" and len(words) > 1:
-            words.pop(0)
-            one = add(interface, words, present)
-            number = next(each.name for each in logical(present, family) if each.one and each.one.name == one.name)
+            args.pop(0)
+            addrobj = set_state(name, addrobj, word == "up", links)
+        elif word == "addif" and len(args) > 1:
+            args.pop(0)
+            addrobj = add(interface, args, links)
+            number = next(
+                other.name for other in logical(links, family) if other.addrobj and other.addrobj.name == addrobj.name
+            )
             sys.stdout.write(f"Created new logical interface {number}\n")
-        elif word == "removeif" and len(words) > 1:
-            address = words[1]
-            del words[:2]
+        elif word == "removeif" and len(args) > 1:
+            address = args[1]
+            del args[:2]
             remove(
                 next(
                     (
-                        each
-                        for each in logical(present, family)
-                        if each.one and each.one.address == address and each.name.partition(":")[0] == interface
+                        other
+                        for other in logical(links, family)
+                        if other.addrobj
+                        and other.addrobj.address == address
+                        and other.name.partition(":")[0] == interface
                     ),
                     Logical(name, family, None),
                 ),
-                present,
+                links,
             )
-        elif word in ("zone", "-zone") and one is not None and (word == "-zone" or len(words) > 1):
-            words.pop(0)
-            into_zone(name, one, words.pop(0) if word == "zone" else "")
-        elif word == "broadcast" and words[1:2] == ["+"]:
-            del words[:2]
+        elif word in ("zone", "-zone") and addrobj is not None and (word == "-zone" or len(args) > 1):
+            args.pop(0)
+            into_zone(name, addrobj, args.pop(0) if word == "zone" else "")
+        elif word == "broadcast" and args[1:2] == ["+"]:
+            del args[:2]
         elif word[0].isdigit() or ":" in word:
-            if one is not None:
+            if addrobj is not None:
                 raise Refused("sunlab: another address instead of the one there: not modelled in this lab")
-            one = add(interface, words, present)
+            addrobj = add(interface, args, links)
         else:
             raise Refused(f"sunlab: {word}: not modelled in this lab")
 
 
-def set_state(name: str, one: Address | None, up: bool, present: dict[str, netlink.Link]) -> Address:
-    if one is None:
+def set_state(name: str, addrobj: Address | None, up: bool, links: dict[str, netlink.Link]) -> Address:
+    if addrobj is None:
         raise Refused(f"sunlab: {name} has no address to bring up or down: not modelled in this lab")
-    if up and one.state in ("down", "duplicate"):
-        one.state = objects.put_up(one, present)
-        if one.state == "duplicate":
+    if up and addrobj.state in ("down", "duplicate"):
+        addrobj.state = objects.put_up(addrobj, links)
+        if addrobj.state == "duplicate":
             raise Refused(f"setifflags: SIOCSLIFFLAGS: {name}: Duplicate address detected")
     elif not up:
-        objects.put_down(one, present)
-        one.state = "down"
-    objects.remember(one)
-    return one
+        objects.put_down(addrobj, links)
+        addrobj.state = "down"
+    objects.remember(addrobj)
+    return addrobj
 
 
-def into_zone(name: str, one: Address, zone: str) -> None:
+def into_zone(name: str, addrobj: Address, zone: str) -> None:
+    """Assign the address to the zone, or to the global zone if `zone` is empty."""
     from sunlab.net import apart
 
     if zone and not apart.is_up(zone):
         raise Refused(f"unknown zone '{zone}'")
-    if zone and ":" not in name and ":" not in one.address:
+    if zone and ":" not in name and ":" not in addrobj.address:
         raise Refused(f"SIOCSLIFZONE: {name}: Operation not supported")
-    apart.place(zone, one.address)
+    apart.place(zone, addrobj.address)
 
 
-def remove(row: Logical, present: dict[str, netlink.Link]) -> None:
-    if row.one is None:
+def remove(row: Logical, links: dict[str, netlink.Link]) -> None:
+    if row.addrobj is None:
         raise Refused("removeif: no such logical interface")
-    objects.put_down(row.one, present)
-    objects.forget(row.one.name)
+    objects.put_down(row.addrobj, links)
+    objects.forget(row.addrobj.name)
 
 
 def main(argv: list[str]) -> int:
-    words = list(argv)
+    args = list(argv)
     try:
-        if not words:
+        if not args:
             raise Usage(FORM)
-        name, present = words.pop(0), objects.links()
-        family = words.pop(0) if words[:1] in (["inet"], ["inet6"]) else ""
-        if words and name != "-a":
-            change(name, family or "inet", words)
+        name, links = args.pop(0), objects.links()
+        family = args.pop(0) if args[:1] in (["inet"], ["inet6"]) else ""
+        if args and name != "-a":
+            change(name, family or "inet", args)
             return 0
-        if words or name.startswith("-") and name != "-a":
+        if args or name.startswith("-") and name != "-a":
             raise Usage(FORM)
-        families = (family,) if family else ("inet", "inet6") if name == "-a" else ("inet",)
-        chosen = [row for each in families for row in logical(present, each) if name in ("-a", row.name)]
+        if family:
+            families = [family]
+        else:
+            families = ["inet", "inet6"] if name == "-a" else ["inet"]
+        chosen = [row for each_family in families for row in logical(links, each_family) if name in ("-a", row.name)]
         if not chosen:
             raise Refused(f"status: SIOCGLIFFLAGS: {name}: no such interface")
-        sys.stdout.write("".join(show(row, present) for row in chosen))
-    except Usage as wrong:
-        sys.stderr.write(f"usage: {wrong.form}\n")
+        sys.stdout.write("".join(show(row, links) for row in chosen))
+    except Usage as error:
+        sys.stderr.write(f"usage: {error.form}\n")
         return 1
     except (Refused, netlink.KernelRefused) as refused:
         sys.stderr.write(f"ifconfig: {refused}\n")

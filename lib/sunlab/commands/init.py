@@ -1,4 +1,4 @@
-"""init(8): asks svc.startd for a run level and returns; 0, 5 and 6 stop all services in order first."""
+"""init(8): requests a run level from svc.startd and returns. Levels 0, 5 and 6 first stop all services in order."""
 
 import sys
 

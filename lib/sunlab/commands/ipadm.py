@@ -1,6 +1,7 @@
-"""ipadm(8): interfaces, IPMP groups and address objects of a lab node, over the kernel of Linux.
+"""ipadm(8): manages the interfaces, IPMP groups and address objects of a lab node, on top of the Linux kernel.
 
-What is not modelled (DHCP, VRRP, protocol and most interface properties) says so. Exit status: 0 done; 1 anything else.
+Features that are not modelled (DHCP, VRRP, protocol properties and most interface properties) fail with a message that
+states this. The exit status is 0 on success and 1 otherwise.
 """
 
 from __future__ import annotations
@@ -12,7 +13,8 @@ from sunlab.net import addresses
 from sunlab.net.columns import Refused, Usage
 from sunlab.net.netlink import KernelRefused
 
-#: Subcommand -> the module of sunlab.net that has it. Of the others, only what an address needs is loaded.
+#: Subcommand -> the module of sunlab.net that implements it, in a function that is named after the subcommand. These
+#: modules are loaded on demand, so that the address subcommands start quickly.
 ELSEWHERE = {
     **dict.fromkeys(("show-if", "create-ip", "delete-ip", "enable-if", "disable-if"), "interfaces"),
     **dict.fromkeys(("create-ipmp", "delete-ipmp", "add-ipmp", "remove-ipmp"), "multipath"),
@@ -32,16 +34,16 @@ OLD = {"create-if": "create-ip", "delete-if": "delete-ip"}
 NOT_MODELLED = ("reset-ifprop", "set-prop", "reset-prop", "show-prop", "create-vni", "delete-vni")
 
 
-def run(verb: str, words: list[str]) -> None:
+def run(verb: str, args: list[str]) -> None:
     if verb in OLD and addresses.here().create_if:
         verb = OLD[verb]
     if verb in NOT_MODELLED:
         raise Refused(f"sunlab: {verb}: not modelled in this lab")
     if verb in HERE:
-        HERE[verb](words)
+        HERE[verb](args)
     elif verb in ELSEWHERE:
         module = __import__(f"sunlab.net.{ELSEWHERE[verb]}", fromlist=["*"])
-        getattr(module, verb.replace("-", "_"))(words)
+        getattr(module, verb.replace("-", "_"))(args)
     else:
         raise Usage("ipadm <subcommand> <args> ...", f"unknown subcommand '{verb}'")
 
@@ -56,8 +58,8 @@ def main(argv: list[str]) -> int:
             addresses.tree()
         else:
             addresses.show_addr([])
-    except Usage as wrong:
-        sys.stderr.write(f"ipadm: {wrong}\nusage: {wrong.form}\n")
+    except Usage as error:
+        sys.stderr.write(f"ipadm: {error}\nusage: {error.form}\n")
         return 1
     except (Refused, KernelRefused, PermissionError) as refused:
         sys.stderr.write(f"ipadm: {refused}\n")

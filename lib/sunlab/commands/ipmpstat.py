@@ -1,4 +1,4 @@
-"""ipmpstat(8): IPMP groups, their addresses and interfaces. -p and -t show probes, which are not modelled."""
+"""ipmpstat(8): shows IPMP groups, their addresses and their interfaces. The probe modes -p and -t are not modelled."""
 
 from __future__ import annotations
 
@@ -13,67 +13,67 @@ INTERFACE = {"INTERFACE": 12, "ACTIVE": 8, "GROUP": 12, "FLAGS": 10, "LINK": 10,
 FORM = "[-n] [-o <field> [-P]] -a|-g|-i|-p|-t"
 
 
-def addresses(present: dict[str, netlink.Link]) -> list[dict[str, str]]:
-    by_index = {link.index: name for name, link in present.items()}
-    where = {held.address: by_index[held.index] for held in netlink.addresses()}
+def addresses(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
+    by_index = {link.index: name for name, link in links.items()}
+    link_of = {assigned.address: by_index[assigned.index] for assigned in netlink.addresses()}
     rows = []
-    known = groups.read()
-    for one in objects.all_addresses(present):
-        if one.interface not in known or one.state == "disabled":
+    groups_by_name = groups.read()
+    for addrobj in objects.all_addresses(links):
+        if addrobj.interface not in groups_by_name or addrobj.state == "disabled":
             continue
-        can = groups.active(known[one.interface], present)
-        up = one.state in ("ok", "inaccessible")
-        bound = where.get(one.address, "")
-        inbound = bound if up and bound in can else ""
+        active = groups.active(groups_by_name[addrobj.interface], links)
+        up = addrobj.state in ("ok", "inaccessible")
+        bound = link_of.get(addrobj.address, "")
+        inbound = bound if up and bound in active else ""
         rows.append(
             {
-                "ADDRESS": one.address,
+                "ADDRESS": addrobj.address,
                 "STATE": "up" if up else "down",
-                "GROUP": one.interface,
+                "GROUP": addrobj.interface,
                 "INBOUND": inbound,
-                "OUTBOUND": " ".join(can) if inbound else "",
+                "OUTBOUND": " ".join(active) if inbound else "",
             }
         )
     return rows
 
 
-def all_groups(present: dict[str, netlink.Link]) -> list[dict[str, str]]:
+def all_groups(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
     rows = []
     for group in groups.read().values():
-        can = groups.active(group, present)
-        idle = [f"({name})" for name in group.members if name not in can and groups.works(present.get(name))]
-        bad = [f"[{name}]" for name in group.members if not groups.works(present.get(name))]
+        active = groups.active(group, links)
+        idle = [f"({name})" for name in group.members if name not in active and groups.works(links.get(name))]
+        failed = [f"[{name}]" for name in group.members if not groups.works(links.get(name))]
         rows.append(
             {
                 "GROUP": group.name,
                 "GROUPNAME": group.name,
-                "STATE": groups.state(group, present),
+                "STATE": groups.state(group, links),
                 "FDT": "",
-                "INTERFACES": " ".join([*can, *idle, *bad]),
+                "INTERFACES": " ".join([*active, *idle, *failed]),
             }
         )
     return rows
 
 
-def interfaces(present: dict[str, netlink.Link]) -> list[dict[str, str]]:
+def interfaces(links: dict[str, netlink.Link]) -> list[dict[str, str]]:
     rows = []
     for group in groups.read().values():
-        can = groups.active(group, present)
+        active = groups.active(group, links)
         for name in group.members:
-            link = present.get(name)
-            works = groups.works(link)
+            link = links.get(name)
+            is_usable = groups.works(link)
             standby = "s" if name in group.standby else "-"
-            inactive = "i" if works and name not in can else "-"
-            chosen = "mbM" if name in can[:1] else "---"
+            inactive = "i" if is_usable and name not in active else "-"
+            multicast_flags = "mbM" if name in active[:1] else "---"
             rows.append(
                 {
                     "INTERFACE": name,
-                    "ACTIVE": "yes" if name in can else "no",
+                    "ACTIVE": "yes" if name in active else "no",
                     "GROUP": group.name,
-                    "FLAGS": f"{inactive}{standby}{chosen}--",
-                    "LINK": "up" if works else "down",
+                    "FLAGS": f"{inactive}{standby}{multicast_flags}--",
+                    "LINK": "up" if is_usable else "down",
                     "PROBE": "disabled",
-                    "STATE": "ok" if works else "failed",
+                    "STATE": "ok" if is_usable else "failed",
                 }
             )
     return rows
@@ -84,8 +84,8 @@ MODES = {"a": (ADDRESS, addresses), "g": (GROUP, all_groups), "i": (INTERFACE, i
 
 def main(argv: list[str]) -> int:
     try:
-        given, rest = options(argv, "o", "nLPagipt")
-        modes = [letter for letter in "agipt" if letter in given]
+        opts, rest = options(argv, "o", "nLPagipt")
+        modes = [letter for letter in "agipt" if letter in opts]
         if len(modes) > 1:
             raise Refused("only one output format may be specified")
         if rest or not modes:
@@ -95,9 +95,9 @@ def main(argv: list[str]) -> int:
         if not mpathd.running():
             raise Refused("cannot contact in.mpathd(1M) -- is IPMP in use?")
         columns, rows = MODES[modes[0]]
-        show(columns, ",".join(columns), rows(objects.links()), given, "P")
-    except Usage as wrong:
-        sys.stderr.write(f"usage: ipmpstat {wrong.form}\n")
+        show(columns, ",".join(columns), rows(objects.links()), opts, "P")
+    except Usage as error:
+        sys.stderr.write(f"usage: ipmpstat {error.form}\n")
         return 1
     except Refused as refused:
         sys.stderr.write(f"ipmpstat: {refused}\n")

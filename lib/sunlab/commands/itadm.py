@@ -1,4 +1,4 @@
-"""itadm(8): iSCSI targets, in the sentences of itadm.c of illumos. Its exit status is the error's number."""
+"""itadm(8): manages iSCSI targets, with the messages of itadm.c of illumos. The exit status is the error number."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ OFFLINE = (
 NAME = r"iqn\.\d{4}-(0\d|1[0-2])\.[a-z0-9.:-]{1,211}|eui\.[0-9A-Fa-f]{16}"
 
 
-def create(host: Comstar, given: dict[str, str], operand: str) -> None:
-    """A new target is online at once, and in no group."""
-    name = given.get("n", operand)
+def create(host: Comstar, opts: dict[str, str], operand: str) -> None:
+    """Create a target. A new target is online at once and belongs to no group."""
+    name = opts.get("n", operand)
     if not name:
         raise Refused("sunlab: a target without a name: not modelled in this lab")
     if not name.startswith(("iqn.", "eui.")):
@@ -34,11 +34,11 @@ def create(host: Comstar, given: dict[str, str], operand: str) -> None:
     print(f"Target {name} successfully created")
 
 
-def delete(host: Comstar, given: dict[str, str], name: str) -> None:
-    """It stays a member of its target group."""
+def delete(host: Comstar, opts: dict[str, str], name: str) -> None:
+    """Delete a target. Its name remains a member of its target group."""
     if name not in host.kept.targets:
         raise Refused(f"Target {name} not found")
-    if host.kernel.targets[name] and "f" not in given:
+    if host.kernel.targets[name] and "f" not in opts:
         raise Refused(
             f"The target is online or busy. Use the -f (force) option, or 'stmfadm offline-target {name}'", errno.EBUSY
         )
@@ -46,15 +46,19 @@ def delete(host: Comstar, given: dict[str, str], name: str) -> None:
     del host.kernel.targets[name]
 
 
-def list_(host: Comstar, given: dict[str, str], name: str) -> None:
+def list_(host: Comstar, opts: dict[str, str], name: str) -> None:
     if name and name not in host.kept.targets:
         raise Refused(f"Target {name} not found!\n")
-    rows = [(one, "online" if on else "offline", "0") for one, on in host.kernel.targets.items() if name in ("", one)]
+    rows = [
+        (target_name, "online" if is_online else "offline", "0")
+        for target_name, is_online in host.kernel.targets.items()
+        if name in ("", target_name)
+    ]
     for target, state, sessions in [("TARGET NAME", "STATE", "SESSIONS"), *rows] if rows else ():
         print(f"{target:<61}" + "\t" * (len(target) > 60) + f"{state:<9}{sessions:<9}")
 
 
-#: Subcommand -> what does it, its flags, its options with a value.
+#: Subcommand -> its handler, its flags, and its options that take a value.
 SUBCOMMANDS = {"create-target": (create, "", "n"), "delete-target": (delete, "f", ""), "list-target": (list_, "", "")}
 
 
@@ -63,14 +67,14 @@ def main(argv: list[str]) -> int:
     if name not in SUBCOMMANDS:
         sys.stderr.write(f"itadm: sunlab: {name or 'the usage text'}: not modelled in this lab\n")
         return 1
-    act, flags, valued = SUBCOMMANDS[name]
+    handler, flags, valued = SUBCOMMANDS[name]
     try:
-        given, operands = options(argv[1:], flags, valued)
+        opts, operands = options(argv[1:], flags, valued)
         with Comstar() as host:
             if not host.kernel.iscsi:
                 sys.stderr.write(OFFLINE)
                 return 1
-            act(host, given, "".join(operands[:1]))
+            handler(host, opts, "".join(operands[:1]))
     except Refused as refused:
         sys.stderr.write(f"{refused}\nitadm {name} failed with error {refused.status}\n")
         return refused.status

@@ -1,4 +1,7 @@
-"""kstat(8) with -p: memory and processes, from the machine's /proc. zfs-fuse has no kernel ARC, zones no caps."""
+"""kstat(8) with -p: reports memory and process statistics from the machine's /proc.
+
+zfs-fuse has no ARC in the kernel, and the lab's zones have no caps.
+"""
 
 from __future__ import annotations
 
@@ -11,9 +14,9 @@ V_PROC = 30000
 
 
 def meminfo() -> dict[str, int]:
-    """In KiB."""
+    """Return the values of /proc/meminfo, in KiB."""
     with open("/proc/meminfo") as file:
-        return {words[0].rstrip(":"): int(words[1]) for words in map(str.split, file)}
+        return {fields[0].rstrip(":"): int(fields[1]) for fields in map(str.split, file)}
 
 
 def statistics() -> dict[str, int]:
@@ -30,17 +33,18 @@ def statistics() -> dict[str, int]:
 
 
 def matches(name: str, operand: str) -> bool:
+    """Return whether the statistic's name matches a module:instance:name:statistic pattern."""
     return all(fnmatchcase(part, pattern or "*") for part, pattern in zip(name.split(":"), operand.split(":")))
 
 
 def main(argv: list[str]) -> int:
-    if argv[:1] != ["-p"] or any(":" not in one for one in argv[1:]):
+    if argv[:1] != ["-p"] or any(":" not in pattern for pattern in argv[1:]):
         sys.stderr.write("kstat: sunlab: only -p [module:instance:name:statistic ...] is modelled in this lab\n")
         return 2
     lines = [
         f"{name}\t{value}\n"
         for name, value in statistics().items()
-        if any(matches(name, one) for one in argv[1:] or [":"])
+        if any(matches(name, pattern) for pattern in argv[1:] or [":"])
     ]
     sys.stdout.write("".join(lines))
     return 0 if lines else 1

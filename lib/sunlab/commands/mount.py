@@ -1,4 +1,4 @@
-"""mount(8): what is mounted, and the generic half of mounting; types are in sunlab.fs (cmd/fs.d/mount.c)."""
+"""mount(8): the generic front end (cmd/fs.d/mount.c). The code for each file system type is in sunlab.fs."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ mount -a [-F FSType ] [-V] [current_options] [-o specific_options]
 
 
 class Refused(Exception):
-    """The text for standard error; `status`: the exit status."""
+    """The command fails. The message goes to standard error, and `status` is the exit status."""
 
     def __init__(self, text: str, status: int = 1) -> None:
         super().__init__(text)
@@ -32,94 +32,98 @@ def main(argv: list[str]) -> int:
     try:
         try:
             pairs, operands = getopt.getopt(argv, "acF:gmno:pqrvVO")
-        except getopt.GetoptError as problem:
-            raise Refused(f"mount: illegal option -- {problem.opt}\n{USAGE}") from None
-        said = dict(pairs)
-        check(said, operands)
-        if not operands and "-a" not in said:
-            show("-v" in said, "-p" in said)
+        except getopt.GetoptError as error:
+            raise Refused(f"mount: illegal option -- {error.opt}\n{USAGE}") from None
+        opts = dict(pairs)
+        check(opts, operands)
+        if not operands and "-a" not in opts:
+            show("-v" in opts, "-p" in opts)
             return 0
-        if "-a" in said and len(operands) != 1:
-            return mount_all(said, operands)
-        return mount_one(said, operands)
+        if "-a" in opts and len(operands) != 1:
+            return mount_all(opts, operands)
+        return mount_one(opts, operands)
     except Refused as refused:
         sys.stderr.write(str(refused))
         return refused.status
 
 
-def check(said: dict[str, str], operands: list[str]) -> None:
-    """Raises Refused."""
-    if "-a" not in said and len(operands) > 2:
+def check(opts: dict[str, str], operands: list[str]) -> None:
+    """Raise `Refused` if the options and operands do not go together."""
+    if "-a" not in opts and len(operands) > 2:
         raise Refused(USAGE)
-    if len({"-p", "-v", "-a"} & set(said)) > 1:
+    if len({"-p", "-v", "-a"} & set(opts)) > 1:
         raise Refused(f"mount: -a, -p, and -v are mutually exclusive\n{USAGE}")
-    if "-a" in said and "-O" in said:
+    if "-a" in opts and "-O" in opts:
         raise Refused(f"mount: -a and -O are mutually exclusive\n{USAGE}")
-    if not operands and "-a" not in said and {"-c", "-m", "-o", "-r", "-q", "-F"} & set(said):
+    if not operands and "-a" not in opts and {"-c", "-m", "-o", "-r", "-q", "-F"} & set(opts):
         raise Refused(USAGE)
-    if operands and {"-p", "-v"} & set(said):
+    if operands and {"-p", "-v"} & set(opts):
         raise Refused(f"mount: Cannot use -p and -v with arguments\n{USAGE}")
-    if "-g" in said:
+    if "-g" in opts:
         raise Refused("mount: sunlab: -g (global file systems) is not modelled in this lab\n")
 
 
 def show(long: bool, as_vfstab: bool) -> None:
+    """Print the mount table: in the format of -v if `long`, and in that of -p if `as_vfstab`."""
     remote = vfstab.remote_kinds()
-    for one in table.read():
-        when = time.strftime("%a %b %e %H:%M:%S %Y", time.localtime(one.time))
-        far = "remote/" if one.kind in remote else ""
+    for mounted in table.read():
+        when = time.strftime("%a %b %e %H:%M:%S %Y", time.localtime(mounted.time))
+        remote_flag = "remote/" if mounted.kind in remote else ""
         if as_vfstab:
-            line = f"{one.special} - {one.point} {one.kind} - no {options.without_device(one.options)}"
+            line = f"{mounted.special} - {mounted.point} {mounted.kind} - no {options.without_device(mounted.options)}"
         elif long:
-            line = f"{one.special} on {one.point} type {one.kind} {far}{options.told(one.options, True)} on {when}"
+            line = (
+                f"{mounted.special} on {mounted.point} type {mounted.kind} "
+                f"{remote_flag}{options.told(mounted.options, True)} on {when}"
+            )
         else:
-            line = f"{one.point} on {one.special} {far}{options.told(one.options, False)} on {when}"
+            line = f"{mounted.point} on {mounted.special} {remote_flag}{options.told(mounted.options, False)} on {when}"
         sys.stdout.write(line + "\n")
 
 
 def known_entries() -> list[vfstab.Entry]:
-    """Those of vfstab; lines that are wrong are told. Raises Refused."""
+    """Return the entries of vfstab, and warn about malformed lines. Raise `Refused` if the file cannot be read."""
     try:
-        found, wrong = vfstab.read()
+        entries, malformed = vfstab.read()
     except OSError:
         raise Refused(f"mount: Cannot open {vfstab.FILE}\n") from None
-    for special, which in wrong:
-        sys.stderr.write(f'mount: Warning: Line for "{special}" in vfstab has too {which} entries\n')
-    return found
+    for special, few_or_many in malformed:
+        sys.stderr.write(f'mount: Warning: Line for "{special}" in vfstab has too {few_or_many} entries\n')
+    return entries
 
 
-def mount_one(said: dict[str, str], operands: list[str]) -> int:
-    """With what vfstab says where the command line does not. Raises Refused."""
-    kind = said.get("-F", "")
-    words = said.get("-o", "")
+def mount_one(opts: dict[str, str], operands: list[str]) -> int:
+    """Mount one file system, taking from vfstab whatever the command line omits.
+
+    Return the exit status or raise `Refused`.
+    """
+    kind = opts.get("-F", "")
+    option_text = opts.get("-o", "")
     special, point = operands if len(operands) == 2 else ("", operands[0])
-    if not (kind and words and special):
-        found = known_entries()
-        entry = vfstab.match(found, special, point, kind)
+    if not (kind and option_text and special):
+        entries = known_entries()
+        entry = vfstab.match(entries, special, point, kind)
         if entry is None and not special:
             special = point
             point = ""
-            entry = vfstab.match(found, special, "", kind)
+            entry = vfstab.match(entries, special, "", kind)
             if entry is None:
-                raise Refused(
-                    f"mount: cannot stat {special}\n"
-                    if not os.path.exists(special)
-                    else "mount: mount point cannot be determined\n"
-                    if special.startswith("/dev/")
-                    else "mount: special cannot be determined\n",
-                    1 if os.path.exists(special) else 2,
-                )
+                if not os.path.exists(special):
+                    raise Refused(f"mount: cannot stat {special}\n", 2)
+                if special.startswith("/dev/"):
+                    raise Refused("mount: mount point cannot be determined\n")
+                raise Refused("mount: special cannot be determined\n")
         if entry is not None:
             kind = kind or entry.kind
             special = special or entry.special
             point = point or entry.point
-            words = words or entry.options
+            option_text = option_text or entry.options
     kind = kind or vfstab.default_kind(special)
-    return of_type(kind, special, checked(kind, point), words, said)
+    return of_type(kind, special, checked(kind, point), option_text, opts)
 
 
 def checked(kind: str, point: str) -> str:
-    """The mount point without symbolic links. Raises Refused."""
+    """Validate the type and the mount point. Return the mount point without symbolic links, or raise `Refused`."""
     if len(kind) > 8:
         raise Refused(f"mount: FSType {kind} exceeds 8 characters\n")
     if not point:
@@ -131,89 +135,97 @@ def checked(kind: str, point: str) -> str:
     return os.path.realpath(point)
 
 
-def of_type(kind: str, special: str, place: str, words: str, said: dict[str, str]) -> int:
-    """Raises Refused."""
-    if "-V" in said:
+def of_type(kind: str, special: str, mount_point: str, option_text: str, opts: dict[str, str]) -> int:
+    """Mount with the code for the file system's type.
+
+    Return the exit status, or raise `Refused` for an unknown type.
+    """
+    if "-V" in opts:
         line = [
             "mount",
             "-F",
             kind,
-            *(flag for flag in ("-m", "-q") if flag in said),
-            *(["-o", words] if words else []),
-            *(flag for flag in ("-O", "-r") if flag in said),
+            *(flag for flag in ("-m", "-q") if flag in opts),
+            *(["-o", option_text] if option_text else []),
+            *(flag for flag in ("-O", "-r") if flag in opts),
             special,
-            place,
+            mount_point,
         ]
         sys.stdout.write(" ".join(line) + "\n")
         return 0
-    chosen = options.split(words) + (["ro"] if "-r" in said else [])
+    mount_opts = options.split(option_text) + (["ro"] if "-r" in opts else [])
     if kind == "ufs":
         from sunlab.fs import ufs
 
-        return ufs.mount(special, place, chosen, "-O" in said, "-q" in said)
+        return ufs.mount(special, mount_point, mount_opts, "-O" in opts, "-q" in opts)
     if kind == "nfs":
         from sunlab.fs import nfs
 
-        return nfs.mount(special, place, chosen, "-O" in said, "-q" in said)
+        return nfs.mount(special, mount_point, mount_opts, "-O" in opts, "-q" in opts)
     if kind == "lofs" or kind == "tmpfs":
-        return plain(kind, special, place, chosen)
+        return plain(kind, special, mount_point, mount_opts)
     if kind == "zfs":
         from sunlab.fs import zfs
 
-        return zfs.mount(special, place)
+        return zfs.mount(special, mount_point)
     raise Refused(f"mount: Operation not applicable to FSType {kind}\n")
 
 
-def plain(kind: str, special: str, place: str, chosen: list[str]) -> int:
-    """A lofs or tmpfs."""
+def plain(kind: str, special: str, mount_point: str, mount_opts: list[str]) -> int:
+    """Mount a lofs or tmpfs. Return the exit status."""
     try:
         if kind == "lofs":
-            linux.mount(os.path.realpath(special), place, "", linux.MS_BIND)
-        flags = options.flags(chosen)
+            linux.mount(os.path.realpath(special), mount_point, "", linux.MS_BIND)
+        flags = options.flags(mount_opts)
         if kind == "tmpfs":
-            sizes = [f"size={word[5:]}" for word in chosen if word.startswith("size=")]
-            linux.mount(special, place, "tmpfs", flags, ",".join(sizes))
+            sizes = [f"size={word[5:]}" for word in mount_opts if word.startswith("size=")]
+            linux.mount(special, mount_point, "tmpfs", flags, ",".join(sizes))
         elif flags:
-            linux.mount("none", place, "", flags | linux.MS_BIND | linux.MS_REMOUNT)
+            linux.mount("none", mount_point, "", flags | linux.MS_BIND | linux.MS_REMOUNT)
         table.note(
-            place,
+            mount_point,
             kind,
             ",".join(
-                ["ro" if flags & linux.MS_RDONLY else "rw", *(word for word in chosen if word not in ("ro", "rw"))]
+                ["ro" if flags & linux.MS_RDONLY else "rw", *(word for word in mount_opts if word not in ("ro", "rw"))]
             ),
             int(time.time()),
             special if kind == "lofs" else "",
         )
-    except OSError as problem:
-        sys.stderr.write(f"mount: {special}: {os.strerror(problem.errno or 0)}\n")
+    except OSError as error:
+        sys.stderr.write(f"mount: {special}: {os.strerror(error.errno or 0)}\n")
         return 32
     return 0
 
 
-def mount_all(said: dict[str, str], points: list[str]) -> int:
-    """What vfstab has as mounted at boot, or at those mount points; upper ones first. Raises Refused."""
-    kind = "" if points else said.get("-F", "")
+def mount_all(opts: dict[str, str], points: list[str]) -> int:
+    """Mount the vfstab entries for `points`, or all that are marked for mounting at boot, parents first.
+
+    Return the exit status, or raise `Refused`.
+    """
+    kind = "" if points else opts.get("-F", "")
     status = 0
-    found = known_entries()
-    chosen = [
-        one
-        for one in found
-        if one.point
-        and one.kind != "swap"
-        and kind in ("", one.kind)
-        and (one.point in points if points else one.at_boot == "yes")
+    entries = known_entries()
+    selected = [
+        item
+        for item in entries
+        if item.point
+        and item.kind != "swap"
+        and kind in ("", item.kind)
+        and (item.point in points if points else item.at_boot == "yes")
     ]
     for point in points:
-        if not any(one.point == point for one in found):
+        if not any(item.point == point for item in entries):
             sys.stderr.write(f"mount: Warning: {point} not found in {vfstab.FILE}\n")
             status = 1
-    if points and not chosen:
+    if points and not selected:
         raise Refused(f"mount: No valid entries found in {vfstab.FILE}\n")
-    for one in sorted(chosen, key=lambda entry: entry.point.rstrip("/").count("/")):
+    for item in sorted(selected, key=lambda entry: entry.point.rstrip("/").count("/")):
         try:
-            if not os.path.exists(one.point):
-                raise Refused(f"mount: Nonexistent mount point: {one.point}\n")
-            failed = of_type(one.kind, one.special, checked(one.kind, one.point), said.get("-o", one.options), said)
+            if not os.path.exists(item.point):
+                raise Refused(f"mount: Nonexistent mount point: {item.point}\n")
+            failed = of_type(
+                item.kind, item.special, checked(item.kind, item.point), opts.get("-o", item.options), opts
+            )
         except Refused as refused:
             sys.stderr.write(str(refused))
             failed = refused.status

@@ -1,4 +1,7 @@
-"""mountall(8): checks and mounts what vfstab has as mounted at boot: -F TYPE, -l (local ones), -r (remote ones)."""
+"""mountall(8): checks and mounts the vfstab entries that are marked for mounting at boot.
+
+-F TYPE selects one type, -l the local file systems, and -r the remote ones.
+"""
 
 from __future__ import annotations
 
@@ -17,39 +20,41 @@ def main(argv: list[str]) -> int:
     except getopt.GetoptError:
         pairs = []
         operands = ["", ""]
-    said = dict(pairs)
-    if len(operands) > 1 or {"-l", "-r"} <= set(said):
+    opts = dict(pairs)
+    if len(operands) > 1 or {"-l", "-r"} <= set(opts):
         sys.stderr.write(USAGE)
         return 2
     if operands:
         sys.stderr.write("mountall: sunlab: another file than /etc/vfstab is not modelled in this lab\n")
         return 1
     remote = vfstab.remote_kinds()
-    found = [
-        one
-        for one in vfstab.read()[0]
-        if one.at_boot == "yes"
-        and one.point
-        and said.get("-F", one.kind) == one.kind
-        and not ("-l" in said and one.kind in remote)
-        and not ("-r" in said and one.kind not in remote)
+    entries = [
+        item
+        for item in vfstab.read()[0]
+        if item.at_boot == "yes"
+        and item.point
+        and opts.get("-F", item.kind) == item.kind
+        and not ("-l" in opts and item.kind in remote)
+        and not ("-r" in opts and item.kind not in remote)
     ]
     status = 0
-    for one in sorted(found, key=lambda entry: entry.point.count("/")):
-        if not table.last(table.read(), special=one.special, point=one.point):
+    for item in sorted(entries, key=lambda entry: entry.point.count("/")):
+        if not table.last(table.read(), special=item.special, point=item.point):
             status = (
-                checked(one)
-                or mount.main(["-F", one.kind, *(["-o", one.options] if one.options else []), one.special, one.point])
+                checked(item)
+                or mount.main(
+                    ["-F", item.kind, *(["-o", item.options] if item.options else []), item.special, item.point]
+                )
             ) or status
     return status
 
 
-def checked(one: vfstab.Entry) -> int:
-    """A UFS that needs it is checked; the exit status of a check that failed."""
-    if one.kind != "ufs" or not one.raw:
+def checked(entry: vfstab.Entry) -> int:
+    """Run fsck on a UFS that needs it. Return 0, or the exit status of a failed check."""
+    if entry.kind != "ufs" or not entry.raw:
         return 0
-    sane = fsck.main(["-F", "ufs", "-m", one.raw])
-    if sane != check.NEEDS_CHECK:
-        return sane
-    sys.stdout.write(f"{one.raw} is being checked.\n")
-    return fsck.main(["-F", "ufs", "-o", "p", one.raw])
+    status = fsck.main(["-F", "ufs", "-m", entry.raw])
+    if status != check.NEEDS_CHECK:
+        return status
+    sys.stdout.write(f"{entry.raw} is being checked.\n")
+    return fsck.main(["-F", "ufs", "-o", "p", entry.raw])

@@ -1,4 +1,7 @@
-"""netadm(8) of Solaris 11.4: which network profile is active. Under Automatic addresses of ipadm are taken away."""
+"""netadm(8) of Solaris 11.4: shows and sets the active network profile.
+
+Under the profile Automatic, addresses that ipadm creates are removed again.
+"""
 
 from __future__ import annotations
 
@@ -10,8 +13,8 @@ from sunlab.net.columns import Refused, Usage, options
 
 def main(argv: list[str]) -> int:
     try:
-        given, names = options(argv[1:], "p", "x")
-        if argv[:1] == ["list"] and given == {"p": "ncp"} and not names:
+        opts, names = options(argv[1:], "p", "x")
+        if argv[:1] == ["list"] and opts == {"p": "ncp"} and not names:
             active = profile.active()
             sys.stdout.write(
                 "TYPE        PROFILE        STATE\n"
@@ -19,7 +22,7 @@ def main(argv: list[str]) -> int:
                     f"ncp         {name:<14} {'online' if name == active else 'disabled'}\n" for name in profile.NAMES
                 )
             )
-        elif argv[:1] == ["enable"] and given == {"p": "ncp"} and len(names) == 1 and names[0] in profile.NAMES:
+        elif argv[:1] == ["enable"] and opts == {"p": "ncp"} and len(names) == 1 and names[0] in profile.NAMES:
             profile.enable(names[0])
             sys.stdout.write(f"Enabling ncp '{names[0]}'\n")
         else:

@@ -1,4 +1,4 @@
-"""netstat(8): -rn (the routing tables), for IPv4. Everything else says that it is not modelled."""
+"""netstat(8): prints the IPv4 routing table for -rn. Any other use fails as not modelled."""
 
 from __future__ import annotations
 
@@ -19,16 +19,20 @@ def main(argv: list[str]) -> int:
         sys.stderr.write("netstat: sunlab: only -rn [-f inet] is modelled in this lab\n")
         return 1
     by_index = {link.index: name for name, link in objects.links().items()}
-    first = {by_index[held.index]: held.address for held in reversed(netlink.addresses()) if ":" not in held.address}
+    first_address = {
+        by_index[assigned.index]: assigned.address
+        for assigned in reversed(netlink.addresses())
+        if ":" not in assigned.address
+    }
     sys.stdout.write(HEADER)
     rows = [
         (
-            one.destination,
-            one.gateway or first.get(one.interface, "--"),
-            ("UG" if one.gateway else "U") + ("H" if one.prefix == 32 else ""),
-            "" if one.gateway else one.interface,
+            route.destination,
+            route.gateway or first_address.get(route.interface, "--"),
+            ("UG" if route.gateway else "U") + ("H" if route.prefix == 32 else ""),
+            "" if route.gateway else route.interface,
         )
-        for one in routes.table()
+        for route in routes.table()
     ]
     rows.append(("127.0.0.1", "127.0.0.1", "UH", "lo0"))
     for destination, gateway, flags, interface in rows:

@@ -1,4 +1,4 @@
-"""newfs(8): a new UFS on a disk, which in the lab is an ext4. Geometry is shown as of a disk with an EFI label."""
+"""newfs(8): creates a UFS, which in the lab is an ext4. The geometry shown is that of a disk with an EFI label."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ where mkfs-options are:
 \t-S print a textual version of the calculated superblock to stdout
 \t-B dump a binary version of the calculated superblock to stdout
 """
-# a track, a cylinder, a group
+# Sectors in a track, tracks in a cylinder, and cylinders in a group.
 SECTORS = 128
 TRACKS = 48
 CYLINDERS = 16
@@ -40,38 +40,38 @@ PER_GROUP = CYLINDERS * SECTORS * TRACKS + 128
 def main(argv: list[str]) -> int:
     try:
         pairs, operands = getopt.getopt(argv, "vNBSs:C:d:t:o:a:b:f:c:m:n:r:i:T")
-    except getopt.GetoptError as problem:
-        sys.stderr.write(f"{USAGE}newfs: -{problem.opt}: unknown flag\n")
+    except getopt.GetoptError as error:
+        sys.stderr.write(f"{USAGE}newfs: -{error.opt}: unknown flag\n")
         return 10
-    said = dict(pairs)
+    opts = dict(pairs)
     if len(operands) != 1:
         sys.stderr.write(USAGE)
         return 1
-    if {"-B", "-S"} & set(said):
+    if {"-B", "-S"} & set(opts):
         sys.stderr.write("newfs: sunlab: -B and -S are not modelled in this lab\n")
         return 1
-    device, wrong, status = raw_device(operands[0])
+    device, message, status = raw_device(operands[0])
     if status:
-        sys.stderr.write(f"newfs: {wrong}\n")
+        sys.stderr.write(f"newfs: {message}\n")
         return status
     size = os.stat(device).st_size // SECTOR
-    asked = said.get("-s", str(size))
-    if not asked.isdigit() or int(asked) < 1024:
-        sys.stderr.write(f"newfs: {asked}: fssize must be at least 1024\n")
+    requested_size = opts.get("-s", str(size))
+    if not requested_size.isdigit() or int(requested_size) < 1024:
+        sys.stderr.write(f"newfs: {requested_size}: fssize must be at least 1024\n")
         return 10
-    size = min(size, int(asked))
+    size = min(size, int(requested_size))
     if size < SECTORS * TRACKS:
         sys.stderr.write(f"newfs: file system size must be at least {SECTORS * TRACKS} sectors\n")
         return 10
-    if sys.stdin.isatty() and "-N" not in said and not confirmed(device):
+    if sys.stdin.isatty() and "-N" not in opts and not confirmed(device):
         return 0
-    return make(device, size, said)
+    return make(device, size, opts)
 
 
 def raw_device(name: str) -> tuple[str, str, int]:
-    """The raw device that is meant; else what is wrong, and the exit status."""
-    for place in (name,) if "/" in name else (f"/dev/rdsk/{name}", f"/dev/{name}"):
-        raw = place.replace("/dev/dsk/", "/dev/rdsk/", 1)
+    """Resolve an operand. Return (raw device, "", 0), or ("", error message, exit status)."""
+    for path in (name,) if "/" in name else (f"/dev/rdsk/{name}", f"/dev/{name}"):
+        raw = path.replace("/dev/dsk/", "/dev/rdsk/", 1)
         if os.path.dirname(raw) == "/dev/rdsk" and os.path.exists(raw):
             return raw, "", 0
     if "/" in name and not os.path.exists(name):
@@ -80,27 +80,29 @@ def raw_device(name: str) -> tuple[str, str, int]:
 
 
 def confirmed(device: str) -> bool:
-    found = superblock.read(device)
-    if found and found.last_mounted:
-        sys.stdout.write(f"newfs: {device} last mounted as {found.last_mounted}\n")
+    """Ask the user at the terminal. Return whether the user agrees to create the file system."""
+    sblock = superblock.read(device)
+    if sblock and sblock.last_mounted:
+        sys.stdout.write(f"newfs: {device} last mounted as {sblock.last_mounted}\n")
     sys.stdout.write(f"newfs: construct a new file system {device}: (y/n)? ")
     sys.stdout.flush()
     return sys.stdin.readline().startswith("y")
 
 
-def make(device: str, size: int, said: dict[str, str]) -> int:
+def make(device: str, size: int, opts: dict[str, str]) -> int:
+    """Create a file system of `size` sectors, unless -N is given, and print its summary. Return the exit status."""
     block = f"/dev/dsk/{os.path.basename(device)}"
-    if table.last(table.read(), special=block) and "-N" not in said:
+    if table.last(table.read(), special=block) and "-N" not in opts:
         sys.stderr.write(f"{block} is mounted, can't mkfs\n")
         return 32
-    inode = said.get("-i", "8192")
-    spare = said.get("-m", "10" if size < 1310720 else "1")
-    if "-v" in said:
+    bytes_per_inode = opts.get("-i", "8192")
+    min_free = opts.get("-m", "10" if size < 1310720 else "1")
+    if "-v" in opts:
         sys.stdout.write(
-            f"mkfs -F ufs {'-o N ' if '-N' in said else ''}{device} {size} {SECTORS} {TRACKS} 8192 1024 "
-            f"{CYLINDERS} {spare} 1 {inode} t 0 -1 1 128 n\n"
+            f"mkfs -F ufs {'-o N ' if '-N' in opts else ''}{device} {size} {SECTORS} {TRACKS} 8192 1024 "
+            f"{CYLINDERS} {min_free} 1 {bytes_per_inode} t 0 -1 1 128 n\n"
         )
-    if "-N" not in said:
+    if "-N" not in opts:
         status, text = spawn.run(
             [
                 "/usr/sbin/mke2fs",
@@ -109,9 +111,9 @@ def make(device: str, size: int, said: dict[str, str]) -> int:
                 "-t",
                 "ext4",
                 "-i",
-                inode,
+                bytes_per_inode,
                 "-m",
-                spare,
+                min_free,
                 "-E",
                 "lazy_itable_init=0,lazy_journal_init=0,nodiscard",
                 device,
@@ -121,13 +123,13 @@ def make(device: str, size: int, said: dict[str, str]) -> int:
         if status != 0:
             sys.stderr.write(text)
             return 32
-    found = superblock.read(device)
-    sys.stderr.write(told(device, size, found.inodes if found else 0))
+    sblock = superblock.read(device)
+    sys.stderr.write(told(device, size, sblock.inodes if sblock else 0))
     return 0
 
 
 def told(device: str, size: int, inodes: int) -> str:
-    """What mkfs says of a new file system (mkfs.c). Pure."""
+    """Return the summary that mkfs prints for a new file system (mkfs.c)."""
     cylinders = -(-size // (SECTORS * TRACKS))
     groups = -(-cylinders // CYLINDERS)
     rest = cylinders * SECTORS * TRACKS - size

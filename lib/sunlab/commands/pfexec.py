@@ -1,4 +1,4 @@
-"""pfexec(1): runs a command with the ids that the caller's profiles name for it; pfexecd starts it."""
+"""pfexec(1): asks pfexecd to run a command with the IDs that the caller's profiles assign to it."""
 
 import array
 import json
@@ -28,21 +28,21 @@ def main(argv: list[str]) -> int:
     path = os.path.abspath(path)
     if os.getuid() == 0:
         os.execv(path, argv)
-    caller = socket.socket(socket.AF_UNIX)
+    connection = socket.socket(socket.AF_UNIX)
     try:
-        caller.connect(DOOR)
+        connection.connect(DOOR)
     except OSError:
         sys.stderr.write("pfexec: pfexecd does not answer: svcs -x svc:/system/pfexec:default\n")
         return 1
     request = json.dumps({"path": path, "argv": argv, "env": dict(os.environ), "folder": os.getcwd()}).encode()
     for number in PASSED_ON:
-        signal.signal(number, lambda got, frame: caller.sendall(bytes([got])))
-    caller.sendmsg(
+        signal.signal(number, lambda signum, frame: connection.sendall(bytes([signum])))
+    connection.sendmsg(
         [struct.pack("<I", len(request))], [(socket.SOL_SOCKET, socket.SCM_RIGHTS, array.array("i", [0, 1, 2]))]
     )
-    caller.sendall(request)
-    said = json.loads(b"".join(iter(lambda: caller.recv(4096), b"")) or b'{"error": "pfexecd has ended"}')
-    if "error" in said:
-        sys.stderr.write(f"pfexec: {said['error']}\n")
+    connection.sendall(request)
+    reply = json.loads(b"".join(iter(lambda: connection.recv(4096), b"")) or b'{"error": "pfexecd has ended"}')
+    if "error" in reply:
+        sys.stderr.write(f"pfexec: {reply['error']}\n")
         return 1
-    return int(said["exit"])
+    return int(reply["exit"])

@@ -1,4 +1,4 @@
-"""ping(8) in its plain form, `ping HOST [TIMEOUT]`: alive or no answer. With options it is the host's own ping."""
+"""ping(8) in its plain form, `ping HOST [TIMEOUT]`. With options, the machine's own ping runs instead."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ def main(argv: list[str]) -> int:
         dict(os.environ),
         file_actions=[(os.POSIX_SPAWN_DUP2, null, 1), (os.POSIX_SPAWN_DUP2, null, 2)],
     )
-    ended = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
-    if ended == 0:
+    status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+    if status == 0:
         sys.stdout.write(f"{host} is alive\n")
         return 0
-    if ended == 1:
+    if status == 1:
         sys.stdout.write(f"no answer from {host}\n")
     else:
         sys.stderr.write(f"ping: unknown host {host}\n")

@@ -17,12 +17,14 @@ from sunlab.ips.repository import Repository
 PARTIAL = 3
 NOTHING_TO_DO = 4
 LOCKED = 7
-#: The lab has no boot environments, licences to accept, catalogue to refresh or search index.
+#: These options are accepted and ignored. The lab has no boot environments, licences to accept, catalogue to refresh or
+#: search index.
 WITHOUT_EFFECT = ("deny-new-be", "no-backup-be", "no-index")
 
 
 @contextmanager
 def _changing() -> Iterator[Installation]:
+    """Lock the image and yield its installation. Raise `PkgError` if the user is not root or the image is locked."""
     if os.geteuid() != 0:
         raise PkgError("Could not operate on /var/pkg/lock because of insufficient permissions.")
     os.makedirs("/var/pkg", exist_ok=True)
@@ -72,6 +74,7 @@ def _execute(
     remove: Sequence[str],
     payload: Callable[[str], bytes],
 ) -> int:
+    """Print the plan and, unless -n is given, apply it with its actuators. Return the exit status."""
     updates = sum(manifest.fmri.name in installation.packages for manifest in install)
     for verb, count in (("remove", len(remove)), ("install", len(install) - updates), ("update", updates)):
         if count:
@@ -84,8 +87,8 @@ def _execute(
     actuators.after()
     if salvaged:
         _say(options, "The following unexpected or editable files and directories were salvaged:")
-    for path, place in salvaged:
-        _say(options, f"  {path} -> {place}")
+    for path, destination in salvaged:
+        _say(options, f"  {path} -> {destination}")
     return 0
 
 
@@ -95,18 +98,20 @@ def _say(options: Options, text: str) -> None:
 
 
 def _select(patterns: Sequence[str], subcommand: str) -> tuple[list[Manifest], int]:
-    """The installed packages that match, and the exit status."""
+    """Return the installed packages that match the patterns, and the exit status."""
     installation = Installation()
-    found = {pattern: plan.installed_matching(installation, pattern) for pattern in patterns or ["*"]}
-    names = sorted({fmri.name for fmris in found.values() for fmri in fmris})
-    unmatched = [pattern for pattern, fmris in found.items() if not fmris]
+    matches = {pattern: plan.installed_matching(installation, pattern) for pattern in patterns or ["*"]}
+    names = sorted({fmri.name for fmris in matches.values() for fmri in fmris})
+    unmatched = [pattern for pattern, fmris in matches.items() if not fmris]
     if unmatched:
         sys.stderr.write(
             f"pkg {subcommand}: no packages matching the following patterns are installed:\n  "
             + "\n  ".join(unmatched)
             + "\n"
         )
-    status = 0 if not unmatched else PARTIAL if names else 1
+    status = 0
+    if unmatched:
+        status = PARTIAL if names else 1
     return [installation.packages[name] for name in names], status
 
 
@@ -152,8 +157,8 @@ def publisher(argv: list[str]) -> int:
     if "-H" not in options:
         _say(options, "PUBLISHER                   TYPE     STATUS P LOCATION")
     for name in names or publishers:
-        for where in [f"origin   online F {origin}" for origin in publishers[name]["origins"]] or [""]:
-            _say(options, f"{name:<27} {where}".rstrip())
+        for location in [f"origin   online F {origin}" for origin in publishers[name]["origins"]] or [""]:
+            _say(options, f"{name:<27} {location}".rstrip())
     return 0
 
 
@@ -165,7 +170,7 @@ def set_publisher(argv: list[str]) -> int:
         raise PkgError("properties to be set must be of the form '<name>=<value>'", USAGE)
     with _changing() as installation:
         entry = installation.publishers.setdefault(names[0], {"origins": [], "properties": {}})
-        # A server is only noted: the attach of a zone asks it, and nothing is installed from it.
+        # A server's URL is only recorded. A zone attach contacts the server, but nothing is installed from it.
         servers = ("http://", "https://") if "--no-refresh" in options else ()
         added = [
             origin if origin.startswith(servers) else f"file://{Repository(origin).path}"

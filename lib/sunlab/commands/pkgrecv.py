@@ -1,4 +1,4 @@
-"""pkgrecv(1) with -a: copy packages from a repository into an archive."""
+"""pkgrecv(1) with -a: copies packages from a repository into an archive."""
 
 from pathlib import Path
 
@@ -15,11 +15,11 @@ def receive(argv: list[str]) -> int:
     target = Path(required(options, "-d"))
     if target.exists():
         raise PkgError(f"Target archive '{target}' already exists.")
-    found = {pattern: [fmri for fmri in repository.fmris() if fmri.matches(pattern)] for pattern in patterns}
-    unmatched = [pattern for pattern, fmris in found.items() if not fmris]
+    matches = {pattern: [fmri for fmri in repository.fmris() if fmri.matches(pattern)] for pattern in patterns}
+    unmatched = [pattern for pattern, fmris in matches.items() if not fmris]
     if unmatched:
         raise PkgError("The following pattern(s) did not match any packages:\n\t" + "\n\t".join(unmatched))
-    repository.archive({fmri for fmris in found.values() for fmri in fmris}, target)
+    repository.archive({fmri for fmris in matches.values() for fmri in fmris}, target)
     return 0
 
 

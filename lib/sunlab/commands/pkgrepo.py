@@ -1,4 +1,4 @@
-"""pkgrepo(1): create a repository, and set its default publisher."""
+"""pkgrepo(1): creates a repository, and sets its default publisher."""
 
 from sunlab.ips.command import USAGE, dispatch, parse, required
 from sunlab.ips.manifest import PkgError

@@ -1,4 +1,4 @@
-"""pkgsend(1): publish a package from its manifest."""
+"""pkgsend(1): publishes a package from its manifest."""
 
 import sys
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""pkill(1) with -z ZONE, from the global zone, and with -c CONTRACT. All else is done by the machine's own."""
+"""pkill(1) with -z ZONE, for use in the global zone, and with -c CONTRACT. The machine's own pkill does the rest."""
 
 from __future__ import annotations
 
@@ -8,32 +8,33 @@ import re
 import signal
 import sys
 
-OWN = "/usr/lib/sunlab/procps/pgrep"  # procps-ng: which of the two it is, it takes from its name
+OWN = "/usr/lib/sunlab/procps/pgrep"  # procps-ng acts as pgrep or as pkill, depending on argv[0].
 
 
 def within(zone: str) -> list[int]:
-    """The zone's processes, by the node's numbers."""
+    """Return the pids of the zone's processes, as the node's pid namespace numbers them."""
     from sunlab.zones.zoneadmd import group
 
-    found = []
-    for folder, _, _ in os.walk(group(zone)):
-        with open(f"{folder}/cgroup.procs") as file:
-            found += [int(line) for line in file]
-    return found
+    pids = []
+    for directory, _, _ in os.walk(group(zone)):
+        with open(f"{directory}/cgroup.procs") as file:
+            pids += [int(line) for line in file]
+    return pids
 
 
 def called(pid: int, pattern: str) -> bool:
+    """Return whether the base name of the process's argv[0] matches the pattern."""
     with open(f"/proc/{pid}/cmdline", "rb") as file:
         return re.search(pattern, os.path.basename(file.read().split(b"\0")[0].decode())) is not None
 
 
 def signal_contract(argv: list[str]) -> int:
-    """pkill [-SIGNAL] -c CONTRACT"""
-    *named, option, contract = argv
-    if option != "-c" or len(named) > 1 or not contract.isdigit():
+    """Run `pkill [-SIGNAL] -c CONTRACT`."""
+    *signal_args, option, contract = argv
+    if option != "-c" or len(signal_args) > 1 or not contract.isdigit():
         sys.stderr.write("pkill: sunlab: with -c only a signal and one contract are modelled in this lab\n")
         return 2
-    number = signal.Signals[f"SIG{named[0][1:]}"] if named else signal.SIGTERM
+    signum = signal.Signals[f"SIG{signal_args[0][1:]}"] if signal_args else signal.SIGTERM
     try:
         with open(f"/system/contract/{contract}/cgroup.procs") as file:
             members = [int(line) for line in file if int(line) not in (0, os.getpid())]
@@ -41,7 +42,7 @@ def signal_contract(argv: list[str]) -> int:
         return 1
     for pid in members:
         with contextlib.suppress(ProcessLookupError):
-            os.kill(pid, number)
+            os.kill(pid, signum)
     return 0 if members else 1
 
 
@@ -50,16 +51,16 @@ def main(argv: list[str]) -> int:
         return signal_contract(argv) if len(argv) > 1 else 2
     if "-z" not in argv:
         os.execv(OWN, ["pkill", *argv])
-    at = argv.index("-z")
-    zone = argv[at + 1]
-    rest = argv[:at] + argv[at + 2 :]
-    number = signal.SIGTERM
+    index = argv.index("-z")
+    zone = argv[index + 1]
+    rest = argv[:index] + argv[index + 2 :]
+    signum = signal.SIGTERM
     if rest[0].startswith("-"):
-        number = signal.Signals[f"SIG{rest.pop(0)[1:]}"]
+        signum = signal.Signals[f"SIG{rest.pop(0)[1:]}"]
     if len(rest) != 1 or rest[0].startswith("-"):
         sys.stderr.write("pkill: sunlab: with -z only a signal and one pattern are modelled in this lab\n")
         return 2
-    hit = [pid for pid in within(zone) if called(pid, rest[0])]
-    for pid in hit:
-        os.kill(pid, number)
-    return 0 if hit else 1
+    matching = [pid for pid in within(zone) if called(pid, rest[0])]
+    for pid in matching:
+        os.kill(pid, signum)
+    return 0 if matching else 1

@@ -1,4 +1,4 @@
-"""poweroff(8): as halt(8), and the power goes off."""
+"""poweroff(8): acts as halt(8), then switches the power off."""
 
 from sunlab.commands.halt import end
 

@@ -1,11 +1,11 @@
-"""priocntl(1), -s alone: scheduling parameters of processes, and of the classes RT, TS, FX and FSS."""
+"""priocntl(1) with -s only: sets the scheduling parameters of processes, for the classes RT, TS, FX and FSS."""
 
 import os
 import sys
 
 from sunlab import getopt
 
-#: What each class takes beside -c, -i and -s (priocntl/{rt,ts,fx,fss}priocntl.c), and its class here.
+#: Class -> its options besides -c, -i and -s (priocntl/{rt,ts,fx,fss}priocntl.c), and the Linux policy that is used.
 CLASSES = {
     "RT": ("p:t:r:q:", os.SCHED_RR),
     "TS": ("m:p:", os.SCHED_OTHER),
@@ -28,15 +28,15 @@ def main(argv: "list[str]") -> int:
         return 1
     letters, policy = CLASSES[name]
     try:
-        found, pids = getopt.getopt(argv, "sc:i:" + letters)
-    except getopt.GetoptError as wrong:
-        sys.stderr.write(f"priocntl: illegal option -- {wrong.opt}\n{USAGE}")
+        pairs, pids = getopt.getopt(argv, "sc:i:" + letters)
+    except getopt.GetoptError as error:
+        sys.stderr.write(f"priocntl: illegal option -- {error.opt}\n{USAGE}")
         return 1
-    options = dict(found)
+    options = dict(pairs)
     if "-s" not in options or options.get("-i", "pid") != "pid":
         sys.stderr.write("priocntl: sunlab: only -s -i pid is modelled in this lab\n")
         return 1
-    urgency = int(options.get("-p", "0")) + os.sched_get_priority_min(policy) if name == "RT" else 0
+    priority = int(options.get("-p", "0")) + os.sched_get_priority_min(policy) if name == "RT" else 0
     for pid in pids:
-        os.sched_setscheduler(int(pid), policy, os.sched_param(urgency))
+        os.sched_setscheduler(int(pid), policy, os.sched_param(priority))
     return 0

@@ -1,4 +1,4 @@
-"""profiles(1): the profiles of users; with -l their commands."""
+"""profiles(1): prints the profiles of users, and with -l the commands of each profile."""
 
 import getopt
 import os
@@ -7,7 +7,7 @@ import sys
 from sunlab.rbac.database import has_account, load, user_named
 from sunlab.rbac.rights import Database, commands_of, profiles_of
 
-COLUMN = 37  # of a command's attributes
+COLUMN = 37  # the column in which a command's attributes begin
 
 
 def main(argv: list[str]) -> int:
@@ -26,14 +26,14 @@ def main(argv: list[str]) -> int:
 
 
 def show(database: Database, user: str, long: bool, indent: str) -> int:
-    found = profiles_of(database, user)
-    if not has_account(user) or not (commands_of(database, user) if long else found):
+    names = profiles_of(database, user)
+    if not has_account(user) or not (commands_of(database, user) if long else names):
         sys.stderr.write(f"profiles: {user}: {'No profiles' if has_account(user) else 'No such user'}\n")
         return 1
     if long:
         sys.stdout.write(long_lines(database, user))
     else:
-        sys.stdout.write("".join(f"{indent}{name}{privileges(database, name)}\n" for name in found))
+        sys.stdout.write("".join(f"{indent}{name}{privileges(database, name)}\n" for name in names))
     return 0
 
 
@@ -45,12 +45,12 @@ def privileges(database: Database, profile: str) -> str:
 def long_lines(database: Database, user: str) -> str:
     text = ""
     current = ""
-    for one in commands_of(database, user):
-        if one.profile != current:
-            current = one.profile
+    for command in commands_of(database, user):
+        if command.profile != current:
+            current = command.profile
             text += f"      {current}{privileges(database, current)}\n"
-        head = f"          {one.path} "
-        pairs = [f"{key}={value}\n" for key, value in one.attributes.items()]
+        head = f"          {command.path} "
+        pairs = [f"{key}={value}\n" for key, value in command.attributes.items()]
         if pairs and len(head) >= COLUMN:
             head += "\n"
         text += head.ljust(COLUMN) if pairs and not head.endswith("\n") else head + " " * COLUMN * bool(pairs)

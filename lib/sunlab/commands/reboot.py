@@ -1,4 +1,4 @@
-"""reboot(8): as halt(8), and the host boots again."""
+"""reboot(8): acts as halt(8), then boots the host again."""
 
 from sunlab.commands.halt import end
 

@@ -1,4 +1,7 @@
-"""route(8): add|delete [-net|-host] DESTINATION GATEWAY, get and -p show for IPv4 through a gateway; monitor."""
+"""route(8): manages IPv4 routes through a gateway.
+
+The lab models `add|delete [-net|-host] DESTINATION GATEWAY`, `get`, `-p show` and `monitor`.
+"""
 
 from __future__ import annotations
 
@@ -14,12 +17,14 @@ FAMILIES = {(): (2, 10), ("-inet",): (2,), ("-inet6",): (10,)}
 
 
 def destination(text: str, host: bool) -> tuple[str, int]:
+    """Return the address and the prefix length of a destination. Raise `Refused` if it is invalid or not IPv4."""
     if text == "default":
         return "0.0.0.0", 0
     address, slash, prefix = text.partition("/")
     try:
         raw = netlink.packed(address)
-        bits = int(prefix) if slash else 32 if host or not address.endswith(".0") else 24
+        default_bits = 32 if host or not address.endswith(".0") else 24
+        bits = int(prefix) if slash else default_bits
     except (OSError, ValueError):
         raise Refused(f"{text}: bad address") from None
     if ":" in address or not 0 <= bits <= 32:
@@ -27,72 +32,74 @@ def destination(text: str, host: bool) -> tuple[str, int]:
     return address, bits
 
 
-def add_or_delete(verb: str, words: list[str], persistent: bool) -> int:
-    kind = words.pop(0) if words and words[0] in ("-net", "-host", "-inet") else ""
-    if len(words) != 2:
-        raise Refused(f"sunlab: route {verb} {' '.join(words)}: not modelled in this lab; usage: {FORM}")
-    network, prefix = destination(words[0], kind == "-host")
-    gateway, _ = destination(words[1], True)
-    shown = "host" if prefix == 32 else "net"
+def add_or_delete(verb: str, args: list[str], persistent: bool) -> int:
+    kind = args.pop(0) if args and args[0] in ("-net", "-host", "-inet") else ""
+    if len(args) != 2:
+        raise Refused(f"sunlab: route {verb} {' '.join(args)}: not modelled in this lab; usage: {FORM}")
+    network, prefix = destination(args[0], kind == "-host")
+    gateway, _ = destination(args[1], True)
+    route_type = "host" if prefix == 32 else "net"
     line = f"{network} {prefix} {gateway}"
-    here = [one for one in routes.table() if (one.network, one.prefix, one.gateway) == (network, prefix, gateway)]
-    said = f"{verb} {shown} {words[0]}: gateway {gateway}"
-    if verb == "add" and here:
-        sys.stderr.write(f"{said}: entry exists\n")
+    existing = [
+        other for other in routes.table() if (other.network, other.prefix, other.gateway) == (network, prefix, gateway)
+    ]
+    message = f"{verb} {route_type} {args[0]}: gateway {gateway}"
+    if verb == "add" and existing:
+        sys.stderr.write(f"{message}: entry exists\n")
         return 1
-    if verb == "delete" and not here:
-        sys.stderr.write(f"{said}: not in table\n")
+    if verb == "delete" and not existing:
+        sys.stderr.write(f"{message}: not in table\n")
         return 1
     if routes.change(verb, network, prefix, gateway) != 0:
-        sys.stderr.write(f"{said}: Network is unreachable\n")
+        sys.stderr.write(f"{message}: Network is unreachable\n")
         return 1
-    sys.stdout.write(f"{said}\n")
+    sys.stdout.write(f"{message}\n")
     if persistent:
-        left = [one for one in routes.kept() if one != line]
-        routes.keep([*left, line] if verb == "add" else left)
-        sys.stdout.write(f"{verb} persistent {shown} {words[0]}: gateway {gateway}\n")
+        remaining = [other for other in routes.kept() if other != line]
+        routes.keep([*remaining, line] if verb == "add" else remaining)
+        sys.stdout.write(f"{verb} persistent {route_type} {args[0]}: gateway {gateway}\n")
     return 0
 
 
 def get(text: str) -> int:
     address, _ = destination(text, True)
-    found = routes.toward(address)
-    if found is None:
+    route = routes.toward(address)
+    if route is None:
         sys.stderr.write(f"{text}: not in table\n")
         return 1
-    flags = "UP,GATEWAY,DONE,STATIC" if found.gateway else "UP,DONE"
-    sys.stdout.write(f"   route to: {text}\ndestination: {found.destination}\n")
-    if found.gateway:
-        sys.stdout.write(f"    gateway: {found.gateway}\n")
-    sys.stdout.write(f"  interface: {found.interface}\n      flags: <{flags}>\n")
+    flags = "UP,GATEWAY,DONE,STATIC" if route.gateway else "UP,DONE"
+    sys.stdout.write(f"   route to: {text}\ndestination: {route.destination}\n")
+    if route.gateway:
+        sys.stdout.write(f"    gateway: {route.gateway}\n")
+    sys.stdout.write(f"  interface: {route.interface}\n      flags: <{flags}>\n")
     return 0
 
 
 def main(argv: list[str]) -> int:
-    words = list(argv)
+    args = list(argv)
     persistent = False
-    while words and words[0] in ("-n", "-p", "-f", "-v", "-q"):
-        letter = words.pop(0)
+    while args and args[0] in ("-n", "-p", "-f", "-v", "-q"):
+        letter = args.pop(0)
         persistent = persistent or letter == "-p"
         if letter == "-f":
             sys.stderr.write("route: sunlab: -f: not modelled in this lab\n")
             return 1
-    verb = words.pop(0) if words else ""
+    verb = args.pop(0) if args else ""
     try:
         if verb in ("add", "delete"):
-            return add_or_delete(verb, words, persistent)
-        if verb == "get" and len(words) == 1:
-            return get(words[0])
-        if verb == "monitor" and tuple(words) in FAMILIES:
+            return add_or_delete(verb, args, persistent)
+        if verb == "get" and len(args) == 1:
+            return get(args[0])
+        if verb == "monitor" and tuple(args) in FAMILIES:
             from sunlab.net import listening
 
-            return listening.run(FAMILIES[tuple(words)])
-        if verb == "show" and persistent and not words:
+            return listening.run(FAMILIES[tuple(args)])
+        if verb == "show" and persistent and not args:
             for line in routes.kept():
                 network, prefix, gateway = line.split()
                 net = f"-host {network}" if prefix == "32" else f"-net {network}/{prefix}"
-                where = "default" if prefix == "0" else net
-                sys.stdout.write(f"persistent: route add {where} {gateway}\n")
+                target = "default" if prefix == "0" else net
+                sys.stdout.write(f"persistent: route add {target} {gateway}\n")
             if not routes.kept():
                 sys.stdout.write("No persistent routes are defined\n")
             return 0

@@ -1,4 +1,4 @@
-"""share and unshare(8) for NFS and SMB: rows of sharetab (sharemgr, sa_legacy_share). Nothing is served."""
+"""share(8) and unshare(8) for NFS and SMB (sharemgr, sa_legacy_share). They edit sharetab, but no data is served."""
 
 from __future__ import annotations
 
@@ -15,84 +15,85 @@ INVALID_PROTOCOL = 13
 
 
 def main(argv: list[str]) -> int:
-    """As share."""
+    """Run share(8)."""
     try:
         pairs, operands = getopt.getopt(argv, "?hF:d:o:p")
     except getopt.GetoptError:
         sys.stderr.write(USAGE)
         return FAILED
-    said = dict(pairs)
-    kind = said.get("-F", "nfs")
-    if kind not in ("nfs", "smb"):
-        sys.stderr.write(f"Invalid protocol specified: {kind}\n")
+    opts = dict(pairs)
+    protocol = opts.get("-F", "nfs")
+    if protocol not in ("nfs", "smb"):
+        sys.stderr.write(f"Invalid protocol specified: {protocol}\n")
         return INVALID_PROTOCOL
-    if not operands and set(said) - {"-F"}:
+    if not operands and set(opts) - {"-F"}:
         sys.stderr.write(USAGE)
         return FAILED
     if not operands:
-        for place, name, _, options, *about in (row for row in shares.rows() if row[2] == kind):
-            sys.stdout.write(f'{name:<14.14}  {place}   {options or "rw"}   "{"".join(about)}"  \n')
+        for path, name, _, options, *description in (row for row in shares.rows() if row[2] == protocol):
+            sys.stdout.write(f'{name:<14.14}  {path}   {options or "rw"}   "{"".join(description)}"  \n')
         return 0
-    place = os.path.realpath(operands[0])
+    path = os.path.realpath(operands[0])
     name = (operands[1:] or ["-"])[0]
-    if kind == "nfs" and "-p" in said:
+    if protocol == "nfs" and "-p" in opts:
         sys.stderr.write("share: sunlab: -p for NFS: not modelled in this lab\n")
         return FAILED
     with shares.Table() as table:
-        wrong = objection(table, kind, place, name)
-        if wrong:
-            sys.stderr.write(f"Could not share: {operands[0]}: {wrong}\n")
+        reason = objection(table, protocol, path, name)
+        if reason:
+            sys.stderr.write(f"Could not share: {operands[0]}: {reason}\n")
             return FAILED
-        if kind == "smb" and not platform.here().smb_names:
-            # Neither a server that does not run nor one that refuses the share is an error (smb_enable_resource).
-            if not smbserver.add(name, place, persistent="-p" in said):
+        if protocol == "smb" and not platform.here().smb_names:
+            # It is not an error if the server is not running or refuses the share (smb_enable_resource).
+            if not smbserver.add(name, path, persistent="-p" in opts):
                 return 0
             name = "-@smb"
-        options = said.get("-o", "rw" if kind == "nfs" else "")
+        options = opts.get("-o", "rw" if protocol == "nfs" else "")
         table[:] = [
-            *(row for row in table if row[:3] != [place, name, kind]),
-            [place, name, kind, options, said.get("-d", "")],
+            *(row for row in table if row[:3] != [path, name, protocol]),
+            [path, name, protocol, options, opts.get("-d", "")],
         ]
     return 0
 
 
-def objection(table: list[list[str]], kind: str, place: str, name: str) -> str:
-    """Why libshare refuses the share, in the words of sa_errorstr; "" if it does not."""
-    if not os.path.isdir(place):
+def objection(table: list[list[str]], protocol: str, path: str, name: str) -> str:
+    """Return the reason why libshare refuses the share, in the text of sa_errorstr, or "" if it accepts the share."""
+    if not os.path.isdir(path):
         return "bad path"
     if "@" in name:
         return "operation not allowed"
-    if kind == "smb" and name == "-":
+    if protocol == "smb" and name == "-":
         return "sunlab: an SMB share without a name: not modelled in this lab"
-    if name != "-" and any(row[1:3] == [name, kind] and row[0] != place for row in table):
+    if name != "-" and any(row[1:3] == [name, protocol] and row[0] != path for row in table):
         return "name in use"
-    if kind == "smb" or any(row[0] == place for row in table):
+    if protocol == "smb" or any(row[0] == path for row in table):
         return ""
     for other, *_ in table:
-        below = f"{place}/".startswith(f"{other}/")
-        above = f"{other}/".startswith(f"{place}/")
-        if (below or above) and os.path.exists(other) and os.stat(other).st_dev == os.stat(place).st_dev:
+        below = f"{path}/".startswith(f"{other}/")
+        above = f"{other}/".startswith(f"{path}/")
+        if (below or above) and os.path.exists(other) and os.stat(other).st_dev == os.stat(path).st_dev:
             return "path is a subpath of share" if below else "path is parent of a share"
     return ""
 
 
 def unshare(argv: list[str]) -> int:
+    """Run unshare(8)."""
     try:
         pairs, operands = getopt.getopt(argv, "?hF:o:p")
     except getopt.GetoptError:
         pairs = []
         operands = []
-    said = dict(pairs)
-    if len(operands) != 1 or "-o" in said:
+    opts = dict(pairs)
+    if len(operands) != 1 or "-o" in opts:
         sys.stdout.write(UNUSAGE)
         return FAILED
-    kind = said.get("-F", "nfs")
-    places = [row[0] for row in shares.rows() if row[2] == kind]
-    place = operands[0] if operands[0] in places else os.path.realpath(operands[0])
-    if place not in places:
+    protocol = opts.get("-F", "nfs")
+    shared_paths = [row[0] for row in shares.rows() if row[2] == protocol]
+    path = operands[0] if operands[0] in shared_paths else os.path.realpath(operands[0])
+    if path not in shared_paths:
         sys.stdout.write(f"{operands[0]}: not shared\n")
         return FAILED
-    shares.unshare([place], kind)
-    if kind == "smb":
-        smbserver.remove(place, persistent="-p" in said)
+    shares.unshare([path], protocol)
+    if protocol == "smb":
+        smbserver.remove(path, persistent="-p" in opts)
     return 0

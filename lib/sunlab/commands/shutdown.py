@@ -1,4 +1,4 @@
-"""shutdown(8): warns, waits, and asks init for the run level (/usr/sbin/shutdown)."""
+"""shutdown(8): warns the users, waits, and requests the run level from init (/usr/sbin/shutdown)."""
 
 import os
 import sys
@@ -8,22 +8,22 @@ from sunlab.smf.client import ask
 
 USAGE = "Usage: shutdown [ -y ] [ -g<grace> ] [ -i<initstate> ] [ message ]\n"
 LEVELS = "0123456sS"
-LAST_S = 60  # before the end the warning comes again
+LAST_S = 60  # the warning is repeated this long before the shutdown
 
 
 def main(argv: "list[str]") -> int:
-    words = list(argv)
+    args = list(argv)
     grace = 60
     level = "s"
-    asks = True
-    while words and words[0][:1] == "-" and len(words[0]) > 1:
-        word = words.pop(0)
-        letter = word[1]
-        value = word[2:]
+    needs_confirmation = True
+    while args and args[0][:1] == "-" and len(args[0]) > 1:
+        arg = args.pop(0)
+        letter = arg[1]
+        value = arg[2:]
         if letter == "y" and not value:
-            asks = False
+            needs_confirmation = False
             continue
-        value = value or (words.pop(0) if words else "")
+        value = value or (args.pop(0) if args else "")
         if letter == "g" and value.isdigit():
             grace = int(value)
         elif letter == "i" and value and value in LEVELS:
@@ -36,21 +36,24 @@ def main(argv: "list[str]") -> int:
         return 2
     sys.stdout.write(f"\nShutdown started.    {now()}\n\n")
     sys.stdout.flush()
-    return come_down(grace, level, asks, " ".join(words))
+    return come_down(grace, level, needs_confirmation, " ".join(args))
 
 
 def now() -> str:
     return time.strftime("%A, %B %e, %Y %I:%M:%S %p UTC", time.gmtime())
 
 
-def come_down(grace: int, level: str, asks: bool, message: str) -> int:
+def come_down(grace: int, level: str, needs_confirmation: bool, message: str) -> int:
+    """Wait for the grace period, ask for confirmation if `needs_confirmation`, and change the run level. Return the
+    exit status.
+    """
     if grace:
         warn(grace, message)
         time.sleep(max(0, grace - LAST_S))
         if grace > LAST_S:
             warn(LAST_S, message)
         time.sleep(min(grace, LAST_S))
-    if asks:
+    if needs_confirmation:
         sys.stdout.write("Do you want to continue? (y or n):   ")
         sys.stdout.flush()
         if sys.stdin.readline().strip().lower() not in ("y", "yes"):

@@ -1,4 +1,4 @@
-"""stmfadm(8): logical units, groups, views and the state of targets, in the sentences of stmfadm.c of illumos."""
+"""stmfadm(8): manages logical units, groups, views and target states, with the messages of stmfadm.c of illumos."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ MOST_LUNS = 16384
 
 
 class Call:
-    """A command line. `kind`: lu, target, hg or tg, from the subcommand's name."""
+    """A parsed command line. `kind` is the object in the subcommand's name, such as lu, target, hg or tg."""
 
     def __init__(self, verb: str, kind: str, given: dict[str, str], operand: str) -> None:
         self.verb = verb
@@ -32,18 +32,18 @@ def guid_of(text: str) -> str:
 
 
 def device_id(text: str) -> str:
-    """As COMSTAR spells it."""
-    form = text[:4]
+    """Return the name of a target or initiator as COMSTAR spells it. Raise `Refused` if it is invalid."""
+    prefix = text[:4]
     rest = text[4:]
-    if form == "iqn." and len(text) <= 223 and all(one.isalnum() or one in "-.:" for one in rest):
+    if prefix == "iqn." and len(text) <= 223 and all(char.isalnum() or char in "-.:" for char in rest):
         return text.lower()
-    if form in ("eui.", "wwn.") and len(rest) == 16 and set(rest.upper()) <= HEX:
-        return form + rest.upper()
+    if prefix in ("eui.", "wwn.") and len(rest) == 16 and set(rest.upper()) <= HEX:
+        return prefix + rest.upper()
     raise Refused(f"{text}: unrecognized device id")
 
 
 def chosen(names: list[str], operand: str) -> list[str]:
-    """All, or the one that a listing asks for."""
+    """Return the names to list: the operand if there is one, or else all. Raise `Refused` for an unknown operand."""
     if operand and operand not in names:
         raise Refused(f"{operand}: not found")
     return [operand] if operand else names
@@ -63,13 +63,13 @@ def delete_unit(host: Comstar, call: Call) -> None:
     registered = host.kernel.units.pop(guid, None)
     if registered:
         host.kept.files.pop(guid, None)
-        host.kernel.offline = [one for one in host.kernel.offline if one != guid]
+        host.kernel.offline = [other for other in host.kernel.offline if other != guid]
     if "k" not in call.given and not host.kept.views.pop(guid, None) and not registered:
         raise Refused(f"{guid.lower()}: not found")
 
 
 def list_units(host: Comstar, call: Call) -> None:
-    """Also those of which only views are left."""
+    """List the logical units, including unregistered ones that still have views."""
     for guid in chosen(list({**host.kernel.units, **host.kept.views}), call.operand.upper()):
         print(f"LU Name: {guid}")
         if "v" not in call.given:
@@ -108,16 +108,16 @@ def list_units(host: Comstar, call: Call) -> None:
 
 
 def switch(host: Comstar, call: Call) -> None:
-    """online- and offline-, of a unit or a target."""
+    """Run online-lu, offline-lu, online-target or offline-target."""
     kernel = host.kernel
-    on = call.verb == "online"
-    if on and not kernel.stmf:
+    is_online = call.verb == "online"
+    if is_online and not kernel.stmf:
         raise Refused("STMF service is offline")
     name = guid_of(call.operand) if call.kind == "lu" else device_id(call.operand)
     if name in kernel.targets:
-        kernel.targets[name] = on
+        kernel.targets[name] = is_online
     elif name in kernel.units:
-        kernel.offline = [one for one in kernel.offline if one != name] + ([] if on else [name])
+        kernel.offline = [other for other in kernel.offline if other != name] + ([] if is_online else [name])
     else:
         raise Refused(f"{call.operand}: not found")
 
@@ -160,17 +160,20 @@ def members(host: Comstar, kind: str, group: str) -> list[str]:
 
 
 def change_member(host: Comstar, call: Call) -> None:
-    """A name is in one group at most; a second one is refused in the same words as the same one."""
+    """Add a member to a group, or remove one.
+
+    A name belongs to at most one group. Adding it to a second group gives the same error as adding it twice.
+    """
     name = device_id(call.operand)
-    adds = call.verb == "add"
+    is_add = call.verb == "add"
     group = members(host, call.kind, call.given["g"])
-    if adds and any(name in other for other in host.kept.groups[call.kind].values()):
+    if is_add and any(name in other for other in host.kept.groups[call.kind].values()):
         raise Refused(f"{call.operand}: already exists")
-    if not adds and name not in group:
+    if not is_add and name not in group:
         raise Refused(f"{call.operand}: not found")
     if call.kind == "tg" and host.kernel.targets.get(name):
         raise Refused("STMF target must be offline")
-    (group.append if adds else group.remove)(name)
+    (group.append if is_add else group.remove)(name)
 
 
 def list_groups(host: Comstar, call: Call) -> None:
@@ -184,25 +187,28 @@ def list_groups(host: Comstar, call: Call) -> None:
 
 
 def add_view(host: Comstar, call: Call) -> None:
-    """The unit need not be registered. Two views meet where both their groups do (lun_map.c, stmf_add_view_entry)."""
+    """Add a view to a logical unit, which need not be registered.
+
+    Two views overlap if both their host groups and their target groups overlap (lun_map.c, stmf_add_view_entry).
+    """
     guid = guid_of(call.operand)
     hosts = call.given.get("h", ALL)
     targets = call.given.get("t", ALL)
     for kind, group in (("hg", hosts), ("tg", targets)):
         if group != ALL and group not in host.kept.groups[kind]:
             raise Refused(f"invalid {TITLES[kind].lower()} group")
-    met = {
+    overlapping = {
         (unit, lun)
         for unit, views in host.kept.views.items()
         for hg, tg, lun in views.values()
         if (hg == hosts or ALL in (hg, hosts)) and (tg == targets or ALL in (tg, targets))
     }
-    taken = {lun for _, lun in met}
+    taken = {lun for _, lun in overlapping}
     wanted = call.given.get("n", str(first_free(taken)))
     number = int(wanted) if wanted.isdigit() else 0
     if number >= MOST_LUNS:
         raise Refused(f"{number}: Logical unit number must be less than {MOST_LUNS}")
-    if any(unit == guid for unit, _ in met):
+    if any(unit == guid for unit, _ in overlapping):
         raise Refused("view entry exists")
     if number in taken:
         raise Refused("LUN already in use")
@@ -215,7 +221,7 @@ def first_free(taken: set[int]) -> int:
 
 
 def views_of(host: Comstar, call: Call) -> dict[int, tuple[str, str, int]]:
-    """Those of the unit that -l names, or the one entry of them that is asked for."""
+    """Return the views of the unit that -l names, or only the entry that the operand names."""
     guid = guid_of(call.given["l"])
     if guid not in host.kept.views:
         raise Refused(f"{guid.lower()}: no views found")
@@ -241,7 +247,7 @@ def remove_views(host: Comstar, call: Call) -> None:
         del host.kept.views[guid]
 
 
-#: Subcommand -> what does it, its flags, its options with a value; must it have an operand?
+#: Subcommand -> its handler, its flags, its options that take a value, and whether it requires an operand.
 SUBCOMMANDS = {
     "create-lu": (add_unit, "", "", True),
     "import-lu": (add_unit, "", "", True),
@@ -260,14 +266,14 @@ SUBCOMMANDS = {
 
 
 def carry_out(name: str, argv: list[str]) -> None:
-    """Raises Refused."""
+    """Parse the arguments and run the subcommand. Raise `Refused` if it fails."""
     if name == "sunlab-method":
         with Comstar() as host:
             host.switch(argv[0], argv[1] == "start")
         return
     if name not in SUBCOMMANDS:
         raise Refused(f"sunlab: {name or 'the usage text'}: not modelled in this lab")
-    act, flags, valued, needs_operand = SUBCOMMANDS[name]
+    handler, flags, valued, needs_operand = SUBCOMMANDS[name]
     given, operands = options(argv, flags, valued)
     if len(operands) > 1:
         raise Refused("sunlab: several operands: not modelled in this lab")
@@ -277,7 +283,7 @@ def carry_out(name: str, argv: list[str]) -> None:
         raise Refused(f"{name} requires an operand")
     verb, kind = name.split("-")[:2]
     with Comstar() as host:
-        act(host, Call(verb, kind, given, "".join(operands)))
+        handler(host, Call(verb, kind, given, "".join(operands)))
 
 
 def main(argv: list[str]) -> int:

@@ -1,4 +1,6 @@
-"""svcbundle(8) of Solaris 11: a manifest or a profile made of name=value pairs, printed, put in a file or installed."""
+"""svcbundle(8) of Solaris 11: builds a manifest or a profile from name=value pairs, and prints, saves or
+installs it.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +33,7 @@ USAGE = "Usage:\n\tsvcbundle [-i | -o output_file] -s name=value ...\n\tsvcbundl
 
 
 class Wrong(Exception):
-    """What the caller is told."""
+    """The bundle cannot be built or installed. The message is printed for the user."""
 
 
 def main(argv: list[str]) -> int:
@@ -41,8 +43,8 @@ def main(argv: list[str]) -> int:
         options, rest = getopt.getopt(argv, "io:s:")
         if rest or not any(flag == "-s" for flag, _ in options):
             raise getopt.GetoptError("")
-    except getopt.GetoptError as problem:
-        sys.stderr.write((f"svcbundle: {problem}\n" if str(problem) else "") + USAGE)
+    except getopt.GetoptError as error:
+        sys.stderr.write((f"svcbundle: {error}\n" if str(error) else "") + USAGE)
         return 2
     flags = [flag for flag, _ in options]
     if "-i" in flags and "-o" in flags:
@@ -52,27 +54,28 @@ def main(argv: list[str]) -> int:
         pairs = read([value for flag, value in options if flag == "-s"])
         text = profile(pairs) if one(pairs, "bundle-type") == "profile" else manifest(pairs)
         return deliver(text, pairs, "-i" in flags, dict(options).get("-o", ""))
-    except Wrong as problem:
-        sys.stderr.write(f"svcbundle: {problem}\n")
-    except OSError as problem:
-        sys.stderr.write(f"svcbundle: {problem.filename}: {problem.strerror}\n")
+    except Wrong as error:
+        sys.stderr.write(f"svcbundle: {error}\n")
+    except OSError as error:
+        sys.stderr.write(f"svcbundle: {error.filename}: {error.strerror}\n")
     return 1
 
 
-def tell(words: list[str]) -> int:
-    unknown = [word for word in words if word not in NAMES]
-    if unknown or len(words) > 1:
+def tell(args: list[str]) -> int:
+    """Run `svcbundle help [name]`."""
+    unknown = [word for word in args if word not in NAMES]
+    if unknown or len(args) > 1:
         sys.stderr.write(f"svcbundle: there is no name {unknown[0]!r}\n" if unknown else USAGE)
         return 2
-    for name in words or NAMES:
+    for name in args or NAMES:
         print(f"{name:<20} {NAMES[name]}")
     return 0
 
 
-def read(given: list[str]) -> dict[str, list[str]]:
-    """Raises Wrong for what cannot be made a bundle."""
+def read(settings: list[str]) -> dict[str, list[str]]:
+    """Parse and validate the name=value pairs. Return the values of each name, or raise `Wrong`."""
     pairs: dict[str, list[str]] = {}
-    for text in given:
+    for text in settings:
         name, equals, value = text.partition("=")
         if not equals or name not in NAMES:
             raise Wrong(f"{text!r} is no name=value of a known name; see `svcbundle help`")
@@ -92,6 +95,7 @@ def read(given: list[str]) -> dict[str, list[str]]:
 
 
 def one(pairs: dict[str, list[str]], name: str) -> str:
+    """Return the first value of the name, or "" if it was not given."""
     return pairs.get(name, [""])[0]
 
 
@@ -143,14 +147,14 @@ def profile(pairs: dict[str, list[str]]) -> str:
 
 
 def wrap(kind: str, name: str, lines: list[str]) -> str:
-    made = time.strftime("%Y-%b-%d %H:%M:%S%z")
+    created = time.strftime("%Y-%b-%d %H:%M:%S%z")
     return "\n".join(
         [
             '<?xml version="1.0" ?>',
             "<!DOCTYPE service_bundle",
             "  SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>",
             "<!--",
-            f"    {kind.capitalize()} created by svcbundle ({made})",
+            f"    {kind.capitalize()} created by svcbundle ({created})",
             "-->",
             f'<service_bundle type="{kind}" name={quoteattr(name)}>',
             f'    <service version="1" type="service" name={quoteattr(name)}>',
@@ -194,14 +198,14 @@ def instance(pairs: dict[str, list[str]]) -> list[str]:
 
 
 def groups(texts: list[str], indent: int, kind: str = "application") -> list[str]:
-    """The property groups that the texts `group:property:type:value` make up."""
-    sorted_: dict[str, list[list[str]]] = {}
+    """Return the XML lines of the property groups for a list of `group:property:type:value` strings."""
+    by_group: dict[str, list[list[str]]] = {}
     for text in texts:
         group, *rest = text.split(":", 3)
-        sorted_.setdefault(group, []).append(rest)
+        by_group.setdefault(group, []).append(rest)
     lines = []
     space = " " * indent
-    for group, properties in sorted_.items():
+    for group, properties in by_group.items():
         lines.append(f'{space}<property_group type="{kind}" name={quoteattr(group)}>')
         lines += [
             f"{space}    <propval type={quoteattr(type_)} name={quoteattr(name)} value={quoteattr(value)}/>"
@@ -212,13 +216,14 @@ def groups(texts: list[str], indent: int, kind: str = "application") -> list[str
 
 
 def deliver(text: str, pairs: dict[str, list[str]], install: bool, path: str) -> int:
+    """Print, save or install the bundle. Return the exit status."""
     if not install and not path:
         sys.stdout.write(text)
         return 0
     if install:
-        folder = PLACES[one(pairs, "bundle-type") or "manifest"]
-        os.makedirs(folder, exist_ok=True)
-        path = f"{folder}/{os.path.basename(one(pairs, 'service-name'))}.xml"
+        directory = PLACES[one(pairs, "bundle-type") or "manifest"]
+        os.makedirs(directory, exist_ok=True)
+        path = f"{directory}/{os.path.basename(one(pairs, 'service-name'))}.xml"
         if os.path.exists(path):
             raise Wrong(f"{path} is there already; remove it first")
     with open(path, "w", encoding="utf-8") as file:

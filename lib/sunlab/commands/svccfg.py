@@ -1,4 +1,4 @@
-"""svccfg: asks svc.startd over its door; commands from -f FILE or standard input are read here."""
+"""svccfg(8): sends the request to svc.startd. Commands from -f FILE or standard input are read here and sent along."""
 
 import os
 import sys
@@ -24,8 +24,8 @@ def main(argv: list[str]) -> int:
         except IsADirectoryError:
             sys.stderr.write(f"svccfg: {file} is not a regular file.\n")
             return 1
-        except OSError as failed:
-            sys.stderr.write(f"svccfg: Could not open {file}: {failed.strerror}.\n")
+        except OSError as error:
+            sys.stderr.write(f"svccfg: Could not open {file}: {error.strerror}.\n")
             return 1
     elif file == "-" or not rest:
         text = sys.stdin.read()

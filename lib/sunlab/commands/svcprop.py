@@ -1,4 +1,4 @@
-"""svcprop: asks svc.startd over its door."""
+"""svcprop(1): sends the request to svc.startd."""
 
 from sunlab.smf.client import ask
 

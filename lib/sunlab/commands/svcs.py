@@ -1,4 +1,4 @@
-"""svcs: asks svc.startd over its door; with -Z each running zone's in turn."""
+"""svcs(1): sends the request to svc.startd. With -Z it queries the svc.startd of each running zone in turn."""
 
 import sys
 
@@ -14,48 +14,53 @@ def main(argv: list[str]) -> int:
 
 
 def flags(argv: list[str]) -> str:
-    """The letters of the options, without their values."""
+    """Return the option letters on the command line, without their values."""
     letters = ""
-    at = 0
-    while at < len(argv) and argv[at][:1] == "-":
-        for number, letter in enumerate(argv[at][1:], 2):
+    position = 0
+    while position < len(argv) and argv[position][:1] == "-":
+        for number, letter in enumerate(argv[position][1:], 2):
             letters += letter
             if letter in VALUED["svcs"]:
-                at += not argv[at][number:]
+                position += not argv[position][number:]
                 break
-        at += 1
+        position += 1
     return letters
 
 
 def every_zone(argv: list[str], letters: str) -> int:
-    """One table of all zones. What does not match in one zone is no error unless it does in none."""
+    """Print one table for all zones. Return the exit status.
+
+    A pattern that matches nothing in one zone is an error only if it matches nothing in any zone.
+    """
     from sunlab.zones import door
     from sunlab.zones.registry import index, inside, running
 
     if inside():
         sys.stderr.write("svcs: svcs -Z may only be used from the global zone\n")
         return 1
-    table = not set(letters) & set("lLxn")
-    if table and set(letters) & set("sS"):
+    is_table = not set(letters) & set("lLxn")
+    if is_table and set(letters) & set("sS"):
         sys.stderr.write("sunlab: svcs -Z with -s or -S: not modelled in this lab\n")
         return 1
-    up = {name: at.number for name in index() if (at := running(name)) is not None and at.state == "running"}
-    # The default sort begins with the zone's name; without it they come as the kernel lists them.
-    named = (
-        sorted(["global", *up])
-        if table and ("o" not in letters or here().sorts_chosen_columns)
-        else (["global", *sorted(up, key=up.__getitem__)])
+    zone_ids = {
+        name: zone.number for name in index() if (zone := running(name)) is not None and zone.state == "running"
+    }
+    # The default sort order begins with the zone's name. Otherwise the zones appear in the order of the kernel's list.
+    zone_names = (
+        sorted(["global", *zone_ids])
+        if is_table and ("o" not in letters or here().sorts_chosen_columns)
+        else (["global", *sorted(zone_ids, key=zone_ids.__getitem__)])
     )
     missing = True
-    for number, name in enumerate(named):
+    for number, name in enumerate(zone_names):
         path = DOOR if name == "global" else door(name)
-        answer = call("svcs", ["-H", *argv] if table and number else argv, door=path)
-        said: dict[str, str] = {}
-        for key, text in answer or []:
-            said[key] = said.get(key, "") + text
-        if said.get("exit") == "2":
-            sys.stderr.write(said.get("err", ""))
+        reply = call("svcs", ["-H", *argv] if is_table and number else argv, door=path)
+        fields: dict[str, str] = {}
+        for key, text in reply or []:
+            fields[key] = fields.get(key, "") + text
+        if fields.get("exit") == "2":
+            sys.stderr.write(fields.get("err", ""))
             return 2
-        missing = missing and said.get("exit") != "0"
-        sys.stdout.write(said.get("out", ""))
+        missing = missing and fields.get("exit") != "0"
+        sys.stdout.write(fields.get("out", ""))
     return 1 if missing else 0

@@ -1,4 +1,4 @@
-"""swap(8) with -s. Virtual swap is the machine's memory and swap devices; Linux reserves nothing ahead."""
+"""swap(8) with -s. Virtual swap is the machine's memory plus its swap devices. Linux reserves none in advance."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""syslogd(8): from /dev/log to files and other hosts as /etc/syslog.conf says; SIGHUP reads that again.
+"""syslogd(8): forwards messages from /dev/log to files and other hosts, according to /etc/syslog.conf.
 
-Options are not modelled. As on Solaris a file that does not exist is not made.
+SIGHUP reloads the configuration. Options are not modelled. As on Solaris, a missing log file is not created.
 """
 
 from __future__ import annotations
@@ -27,56 +27,58 @@ def main(argv: list[str]) -> int:
         return 1
     if os.path.exists(DOOR):
         os.unlink(DOOR)
-    door = _socket.socket(_socket.AF_UNIX, _socket.SOCK_DGRAM)
-    door.bind(DOOR)
+    listener = _socket.socket(_socket.AF_UNIX, _socket.SOCK_DGRAM)
+    listener.bind(DOOR)
     os.chmod(DOOR, 0o666)
     if os.fork():
-        os._exit(0)  # the start method is done: messages are taken
+        os._exit(0)  # the socket accepts messages, so the start method can return
     with open(PID, "w") as file:
         file.write(f"{os.getpid()}\n")
-    serve(door)
+    serve(listener)
     return 0
 
 
-def serve(door: _socket.socket) -> None:
-    wire = _socket.socket(_socket.AF_INET, _socket.SOCK_DGRAM)
-    woken, wake = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
-    _signal.set_wakeup_fd(wake)
+def serve(listener: _socket.socket) -> None:
+    udp_socket = _socket.socket(_socket.AF_INET, _socket.SOCK_DGRAM)
+    wakeup_read, wakeup_write = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
+    _signal.set_wakeup_fd(wakeup_write)
     _signal.signal(_signal.SIGHUP, lambda *_: None)
-    chosen = read()
+    rules = read()
     while True:
-        ready = select.select([door.fileno(), woken], [], [])[0]
-        if woken in ready:
-            os.read(woken, 64)
-            chosen = read()
-        if door.fileno() in ready:
-            deliver(parse(door.recv(65536)), chosen, wire)
+        ready = select.select([listener.fileno(), wakeup_read], [], [])[0]
+        if wakeup_read in ready:
+            os.read(wakeup_read, 64)
+            rules = read()
+        if listener.fileno() in ready:
+            deliver(parse(listener.recv(65536)), rules, udp_socket)
 
 
 def read() -> list[conf.Rule]:
+    """Return the rules of syslog.conf, and report its errors on standard error."""
     try:
         with open(CONF, encoding="utf-8") as file:
-            found, problems = conf.rules(file.read())
-    except OSError as problem:
-        found = []
-        problems = [f"syslogd: {CONF}: {problem.strerror}"]
+            rules, problems = conf.rules(file.read())
+    except OSError as error:
+        rules = []
+        problems = [f"syslogd: {CONF}: {error.strerror}"]
     for problem_line in problems:
         sys.stderr.write(problem_line + "\n")
-    return found
+    return rules
 
 
-def deliver(message: Message, chosen: list[conf.Rule], wire: _socket.socket) -> None:
+def deliver(message: Message, rules: list[conf.Rule], udp_socket: _socket.socket) -> None:
+    """Send the message to the file or host of every rule that matches it."""
     line = message.line(time.strftime("%b %e %H:%M:%S"), os.uname().nodename)
-    for rule in chosen:
+    for rule in rules:
         if not rule.takes(message.facility, message.level):
             continue
         try:
             if rule.action.startswith("@"):
                 text = f"<{message.facility << 3 | message.level}>{line}"
-                wire.sendto(text.encode()[:1024], (rule.action[1:], PORT))
+                udp_socket.sendto(text.encode()[:1024], (rule.action[1:], PORT))
                 continue
             out = os.open(rule.action, os.O_WRONLY | os.O_APPEND | os.O_NOCTTY)
             os.write(out, f"{line}\n".encode())
             os.close(out)
-        except OSError as problem:
-            sys.stderr.write(f"syslogd: {rule.action}: {problem.strerror}\n")
+        except OSError as error:
+            sys.stderr.write(f"syslogd: {rule.action}: {error.strerror}\n")

@@ -1,5 +1,7 @@
-"""uadmin(8): A_DUMP (5) at once, A_REBOOT (1) when no device is being attached, A_SHUTDOWN (2) after the processes are
-killed and disks flushed (uadmin.c, kadmin()). standin/libc.c decides what is refused, such as A_DUMP in a zone.
+"""uadmin(8): panics, reboots or shuts down the node (uadmin.c, kadmin()).
+
+A_DUMP (5) acts at once. A_REBOOT (1) acts when no device is being attached. A_SHUTDOWN (2) first kills the processes
+and flushes the disks. standin/libc.c decides which calls are refused, such as A_DUMP in a zone.
 """
 
 import ctypes
@@ -11,22 +13,22 @@ from sunlab import ending
 
 #: AD_HALT, AD_BOOT, AD_POWEROFF, AD_FASTREBOOT
 FUNCTIONS = {"0": "halt", "1": "reboot", "6": "power off", "8": "reboot"}
-NOSYNC = ["5", "7"]  # A_DUMP, AD_NOSYNC: only for the next panic
+NOSYNC = ["5", "7"]  # A_DUMP with AD_NOSYNC only affects the next panic.
 REFUSALS = {errno.EPERM: "Not owner", errno.ENOTSUP: "Operation not supported", errno.EINVAL: "Invalid argument"}
 NOT_MODELLED = ("3", "4", "7", "15", "16", "23", "25")
 
 
 def main(argv: "list[str]") -> int:
-    words = [word for word in argv if word not in ("-n", "-u", "-nu")]
-    if len(words) not in (2, 3) or not all(word.isdigit() for word in words[:2]):
+    args = [arg for arg in argv if arg not in ("-n", "-u", "-nu")]
+    if len(args) not in (2, 3) or not all(arg.isdigit() for arg in args[:2]):
         sys.stderr.write("Usage: uadmin [-nu] cmd fcn [mdep]\n")
         return 1
-    command, function = words[:2]
+    command, function = args[:2]
     refusal = ctypes.CDLL("libc.so.1").sunlab_uadmin_refusal(int(command), int(function))
     if refusal and not (refusal == errno.EINVAL and command in NOT_MODELLED):
         sys.stderr.write(f"uadmin: {REFUSALS[refusal]}\n")
         return 1
-    if words[:2] == NOSYNC:
+    if args[:2] == NOSYNC:
         os.close(os.open(ending.NOSYNC, os.O_WRONLY | os.O_CREAT, 0o600))
         return 0
     if command not in ("1", "2", "5") or function not in FUNCTIONS:

@@ -1,4 +1,4 @@
-"""umount(8) (cmd/fs.d/umount.c): by mount point or by what is mounted, the newest first."""
+"""umount(8): unmounts by mount point or by device, the most recent mount first (cmd/fs.d/umount.c)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ USAGE = """Usage:
 umount [-f] [-V] [-o specific_options] {special | mount-point}
 umount -a [-f] [-V] [-o specific_options] [mount_point ...]
 """
-#: What -a without operands leaves mounted.
+#: Mount points that -a without operands does not unmount.
 KEPT = (
     "/",
     "/dev",
@@ -36,9 +36,9 @@ KEPT = (
     "/var/adm",
     "/var/run",
 )
-#: zfs-fuse's commands unmount by force with umount -l of Linux, where Solaris has umount2(2).
+#: The commands of zfs-fuse force an unmount with Linux's `umount -l`, where Solaris calls umount2(2).
 ZFS = ("/usr/lib/sunlab/zfs-fuse/zfs", "/usr/lib/sunlab/zfs-fuse/zpool")
-SHUTDOWN = 0x8004587D  # FS_IOC_SHUTDOWN (linux/fs.h): what is not on the disk yet gets there, then nothing more
+SHUTDOWN = 0x8004587D  # FS_IOC_SHUTDOWN (linux/fs.h) flushes pending writes and then blocks all further ones.
 
 
 def main(argv: list[str]) -> int:
@@ -46,97 +46,107 @@ def main(argv: list[str]) -> int:
         os.execv("/bin/umount", ["umount", *argv])
     try:
         pairs, operands = getopt.getopt(argv, "ao:Vf")
-    except getopt.GetoptError as problem:
-        sys.stderr.write(f"umount: illegal option -- {problem.opt}\n{USAGE}")
+    except getopt.GetoptError as error:
+        sys.stderr.write(f"umount: illegal option -- {error.opt}\n{USAGE}")
         return 1
-    said = [name for name, _ in pairs]
-    if "-a" not in said and len(operands) != 1 or said.count("-o") > 1 or said.count("-V") > 1:
+    flags = [name for name, _ in pairs]
+    if "-a" not in flags and len(operands) != 1 or flags.count("-o") > 1 or flags.count("-V") > 1:
         sys.stderr.write(USAGE)
         return 1
     mounts = table.read()
-    if "-a" in said and len(operands) != 1:
-        return all_of(mounts, operands, said)
+    if "-a" in flags and len(operands) != 1:
+        return all_of(mounts, operands, flags)
     name = operands[0]
-    # By its name first: to follow links asks a file system, and that of a dead server would not answer.
-    found = table.last(mounts, point=name) or table.last(mounts, point=os.path.realpath(name))
-    if found is None:
-        found = table.last(mounts, special=name)
-        over = table.last(mounts, point=found.point) if found else None
-        if found and over and over.special != found.special:
+    # Try the literal name first. Resolving links accesses the file system, which hangs if its server is down.
+    mounted = table.last(mounts, point=name) or table.last(mounts, point=os.path.realpath(name))
+    if mounted is None:
+        mounted = table.last(mounts, special=name)
+        topmost = table.last(mounts, point=mounted.point) if mounted else None
+        if mounted and topmost and topmost.special != mounted.special:
             return tell(errno.EBUSY, name)
-    if found is None:
+    if mounted is None:
         sys.stderr.write(f"umount: warning: {name} not in mnttab\n")
-        return 1 if "-V" in said else unlisted(name)
-    return one_of(found, said)
+        return 1 if "-V" in flags else unlisted(name)
+    return one_of(mounted, flags)
 
 
-def all_of(mounts: list[table.Mounted], points: list[str], said: list[str]) -> int:
-    """Lower ones first."""
-    chosen = [one for one in mounts if (one.point in points if points else one.point not in KEPT)]
+def all_of(mounts: list[table.Mounted], points: list[str], flags: list[str]) -> int:
+    """Run `umount -a`, the deepest mount points first. Return the exit status."""
+    chosen = [mounted for mounted in mounts if (mounted.point in points if points else mounted.point not in KEPT)]
     if points and not chosen:
         sys.stderr.write("umount: no valid entries found in /etc/mnttab\n")
         return 1
     status = 0
-    for one in sorted(chosen, key=lambda held: (-held.point.count("/"), -mounts.index(held))):
-        status = one_of(one, said) or status
+    for mounted in sorted(chosen, key=lambda item: (-item.point.count("/"), -mounts.index(item))):
+        status = one_of(mounted, flags) or status
     return status
 
 
-def one_of(found: table.Mounted, said: list[str]) -> int:
-    if "-V" in said:
-        sys.stdout.write(f"umount {'-f ' if '-f' in said else ''}{found.point}\n")
+def one_of(mounted: table.Mounted, flags: list[str]) -> int:
+    """Unmount one file system. Return the exit status."""
+    if "-V" in flags:
+        sys.stdout.write(f"umount {'-f ' if '-f' in flags else ''}{mounted.point}\n")
         return 0
-    if found.place in table.OWN or "-f" not in said and smbserver.holds(found.point, [m.point for m in table.read()]):
-        return tell(errno.EBUSY, found.point)
+    if (
+        mounted.place in table.OWN
+        or "-f" not in flags
+        and smbserver.holds(mounted.point, [other.point for other in table.read()])
+    ):
+        return tell(errno.EBUSY, mounted.point)
     try:
-        if found.kind == "zfs":
-            leave_zfs(found, "-f" in said)
-        elif "-f" in said:
-            force(found)
+        if mounted.kind == "zfs":
+            leave_zfs(mounted, "-f" in flags)
+        elif "-f" in flags:
+            force(mounted)
         else:
-            linux.umount(found.place)
-    except OSError as problem:
-        if found.kind == "nfs" and problem.errno == errno.EBUSY:
-            sys.stderr.write(f"nfs umount: {found.point}: is busy\n")
+            linux.umount(mounted.place)
+    except OSError as error:
+        if mounted.kind == "nfs" and error.errno == errno.EBUSY:
+            sys.stderr.write(f"nfs umount: {mounted.point}: is busy\n")
             return 32
-        return tell(problem.errno or errno.EIO, found.point)
-    table.forget(found.number)
+        return tell(error.errno or errno.EIO, mounted.point)
+    table.forget(mounted.number)
     return 0
 
 
-def leave_zfs(found: table.Mounted, by_force: bool) -> None:
-    """Returns when zfs-fuse has written and closed it, as Solaris does: it can be destroyed at once. Raises OSError."""
+def leave_zfs(mounted: table.Mounted, by_force: bool) -> None:
+    """Unmount a ZFS file system. Raise OSError on failure.
+
+    As on Solaris, the call returns when the file system is written and closed, so it can be destroyed at once.
+    """
     served = Served()
     try:
-        if found.device in table.in_zones():
-            raise OSError(errno.EBUSY, found.point)
-        linux.umount(found.place)
-    except OSError as problem:
-        if not by_force or problem.errno != errno.EBUSY:
+        if mounted.device in table.in_zones():
+            raise OSError(errno.EBUSY, mounted.point)
+        linux.umount(mounted.place)
+    except OSError as error:
+        if not by_force or error.errno != errno.EBUSY:
             raise
-        linux.umount(found.place, linux.MNT_DETACH)  # whoever has a file of it keeps it for zfs-fuse, too
+        # A process that has a file open also keeps the file system open in zfs-fuse.
+        linux.umount(mounted.place, linux.MNT_DETACH)
         return
-    if all(one.device != found.device for one in table.read()):
+    if all(other.device != mounted.device for other in table.read()):
         served.await_fewer(1)
 
 
-def force(found: table.Mounted) -> None:
-    """Whoever still has a file of it gets EIO from now on. Raises OSError."""
-    if found.kind == "ufs":
-        descriptor = os.open(found.place, os.O_RDONLY | os.O_DIRECTORY)
+def force(mounted: table.Mounted) -> None:
+    """Force an unmount, after which processes with open files get EIO. Raise OSError on failure."""
+    if mounted.kind == "ufs":
+        descriptor = os.open(mounted.place, os.O_RDONLY | os.O_DIRECTORY)
         try:
             fcntl.ioctl(descriptor, SHUTDOWN, struct.pack("<I", 0))
         finally:
             os.close(descriptor)
-    linux.umount(found.place, linux.MNT_DETACH | (linux.MNT_FORCE if found.kind == "nfs" else 0))
+    linux.umount(mounted.place, linux.MNT_DETACH | (linux.MNT_FORCE if mounted.kind == "nfs" else 0))
 
 
 def unlisted(name: str) -> int:
-    """What is mounted but not shown, as those of the lab's own, is no business of a node."""
+    """Report the error for a path that is not in the mount table. The lab's hidden mounts count as not mounted."""
     return tell(errno.EINVAL if os.path.exists(name) else errno.ENOENT, name)
 
 
-def tell(number: int, name: str) -> int:
+def tell(error_number: int, name: str) -> int:
+    """Print the message for an errno. Return the exit status."""
     texts = {
         errno.EPERM: "permission denied",
         errno.ENXIO: f"{name} no device",
@@ -145,6 +155,6 @@ def tell(number: int, name: str) -> int:
         errno.EBUSY: f"{name} busy",
         errno.ENOTBLK: f"{name} block device required",
     }
-    text = texts.get(number) or f"{os.strerror(number)}\numount: cannot unmount {name}"
+    text = texts.get(error_number) or f"{os.strerror(error_number)}\numount: cannot unmount {name}"
     sys.stderr.write(f"umount: {text}\n")
     return 1

@@ -1,4 +1,4 @@
-"""uname(1) as illumos answers it; `-v` names the platform that the lab file gives the node."""
+"""uname(1), with the output of illumos. `-v` prints the platform that the lab file sets for the node."""
 
 import os
 import sys
@@ -9,7 +9,7 @@ ORDER = "snrvmpi"
 
 
 def main(argv: "list[str]") -> int:
-    facts = {
+    values = {
         "s": "SunOS",
         "n": os.uname().nodename,
         "r": "5.11",
@@ -23,5 +23,5 @@ def main(argv: "list[str]") -> int:
         sys.stderr.write("usage: uname [-snrvmapiX]\n       uname [-S system_name] (not modelled in this lab)\n")
         return 2
     wanted = ORDER if "a" in letters else letters
-    sys.stdout.write(" ".join(facts[letter] for letter in ORDER if letter in wanted) + "\n")
+    sys.stdout.write(" ".join(values[letter] for letter in ORDER if letter in wanted) + "\n")
     return 0

@@ -1,3 +1,3 @@
-"""unshare(8): see sunlab.commands.share."""
+"""unshare(8). The implementation is in commands/share.py."""
 
 from sunlab.commands.share import unshare as main  # noqa: F401

@@ -1,4 +1,4 @@
-"""useradd, usermod, roleadd, rolemod(8): accounts with their profiles, authorisations and roles."""
+"""useradd(8), usermod(8), roleadd(8) and rolemod(8): manage accounts and their profiles, authorisations and roles."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""zfs share and unshare (zfs(8)): what zfs-fuse has no use for. The other subcommands never come here."""
+"""`zfs share` and `zfs unshare` (zfs(8)), which the lab implements itself. No other subcommand reaches this module."""
 
 from __future__ import annotations
 
@@ -13,18 +13,22 @@ def main(argv: list[str]) -> int:
     if names != ["-a"] and (len(names) != 1 or names[0].startswith("-")):
         sys.stderr.write(f"zfs: sunlab: {verb} {' '.join(names)}: not modelled in this lab\n")
         return 1
-    systems = [one for one in datasets.listed(*(() if names == ["-a"] else names)) if one.mounted and one.protocols]
+    filesystems = [
+        dataset
+        for dataset in datasets.listed(*(() if names == ["-a"] else names))
+        if dataset.mounted and dataset.protocols
+    ]
     if names != ["-a"]:
-        if not systems:
+        if not filesystems:
             sys.stderr.write(f"cannot {verb} '{names[0]}': legacy share\n")
             return 1
-        there = {row[2] for row in shares.rows() if row[0] == systems[0].place}
-        if there >= set(systems[0].protocols) if verb == "share" else not there:
+        shared_protocols = {row[2] for row in shares.rows() if row[0] == filesystems[0].place}
+        if shared_protocols >= set(filesystems[0].protocols) if verb == "share" else not shared_protocols:
             state = "filesystem already" if verb == "share" else "not currently"
             sys.stderr.write(f"cannot {verb} '{names[0]}': {state} shared\n")
             return 1
     if verb == "share":
-        shares.share_all(systems)
+        shares.share_all(filesystems)
     else:
-        shares.unshare([one.place for one in systems])
+        shares.unshare([dataset.place for dataset in filesystems])
     return 0

@@ -1,4 +1,4 @@
-"""zlogin(1): enter a zone, for a command, a session at a terminal, or its console. Sentences and statuses: zlogin.c."""
+"""zlogin(1): enters a zone for a command, a terminal session or the console. Messages and statuses follow zlogin.c."""
 
 from __future__ import annotations
 
@@ -22,24 +22,24 @@ def misused(text: str = "") -> int:
     return 2
 
 
-def objection(given: dict[str, str], words: list[str]) -> str:
-    """Options that do not go together."""
+def objection(opts: dict[str, str], operands: list[str]) -> str:
+    """Return the error message if the options and operands conflict, or "" if they do not."""
     for letter in "lnS":
-        if "C" in given and letter in given:
+        if "C" in opts and letter in opts:
             return f"-{letter} may not be specified for console login"
-    if "S" in given and "l" in given:
+    if "S" in opts and "l" in opts:
         return "-l may not be specified for failsafe login"
-    if len(words) == 1 and "n" in given:
+    if len(operands) == 1 and "n" in opts:
         return "-n may not be specified for interactive login"
-    if len(words) > 1 and "C" in given:
+    if len(operands) > 1 and "C" in opts:
         return "Commands may not be specified for console login."
     return ""
 
 
-def escape(given: dict[str, str]) -> bytes:
-    """The character that begins a command to zlogin itself; empty with -E."""
-    text = given.get("e", "~")
-    if "E" in given:
+def escape(opts: dict[str, str]) -> bytes:
+    """Return the escape character that begins a command to zlogin itself, or b"" with -E."""
+    text = opts.get("e", "~")
+    if "E" in opts:
         return b""
     if text[:1] != "\\":
         return text[:1].encode()
@@ -48,64 +48,67 @@ def escape(given: dict[str, str]) -> bytes:
 
 def main(argv: list[str]) -> int:
     try:
-        given, words = options(argv, "el", "nECSQ")
+        opts, operands = options(argv, "el", "nECSQ")
     except Usage:
         return misused()
-    wrong = objection(given, words)
-    if wrong or not words:
-        return misused(wrong)
+    conflict = objection(opts, operands)
+    if conflict or not operands:
+        return misused(conflict)
     if registry.inside():
         return fail("'zlogin' may only be used from the global zone")
-    zone = words[0]
+    zone = operands[0]
     if zone == "global":
         return fail("'zlogin' not applicable to the global zone")
-    found = registry.index().get(zone)
-    if found is None:
+    entry = registry.index().get(zone)
+    if entry is None:
         return fail(f"zone '{zone}' unknown")
-    at = registry.running(zone)
-    if at is None and found.state in ORDER:
-        return fail(f"cannot login to a zone which is '{found.state}'")
-    if "C" in given:
-        return at_console(zone, given)
-    if at is None or at.state != "running":
-        return fail(f"login allowed only to running zones ({zone} is '{at.state if at else found.state}').")
-    return enter(zone, at.init, given, words[1:])
+    running = registry.running(zone)
+    if running is None and entry.state in ORDER:
+        return fail(f"cannot login to a zone which is '{entry.state}'")
+    if "C" in opts:
+        return at_console(zone, opts)
+    if running is None or running.state != "running":
+        return fail(f"login allowed only to running zones ({zone} is '{running.state if running else entry.state}').")
+    return enter(zone, running.init, opts, operands[1:])
 
 
-def enter(zone: str, init: int, given: dict[str, str], command: list[str]) -> int:
+def enter(zone: str, init: int, opts: dict[str, str], command: list[str]) -> int:
+    """Run a command or a login session in the zone whose init has the pid `init`. Return the exit status."""
     from sunlab.zones import zoneadmd
     from sunlab.zones.boot import birth
     from sunlab.zones.login import Login
 
     login = Login(
-        given.get("l", "root"), " ".join(command) if command else None, os.environ.get("TERM", "dumb"), "S" in given
+        opts.get("l", "root"), " ".join(command) if command else None, os.environ.get("TERM", "dumb"), "S" in opts
     )
     group = zoneadmd.group(zone, "init")
     if command or not os.isatty(0):
-        if "n" in given:
+        if "n" in opts:
             os.dup2(os.open("/dev/null", os.O_RDONLY), 0)
-        # WEXITSTATUS, whatever ended it: a command that was killed counts as done (zlogin.c).
+        # zlogin.c applies WEXITSTATUS in every case, so a command that was killed by a signal gives status 0.
         return birth.run_in(init, group, login) >> 8 & 0xFF
     from sunlab.zones import terminal
 
     master, slave, name = birth.open_terminal(init)  # both stay open until the session has ended
-    say(given, f"[Connected to zone '{zone}' {name.removeprefix('/dev/')}]\n")
+    say(opts, f"[Connected to zone '{zone}' {name.removeprefix('/dev/')}]\n")
     with terminal.Raw(0, master):
         child = birth.begin_in(init, group, login, name)
-        terminal.relay(0, 1, master, escape(given), os.pidfd_open(child))
+        terminal.relay(0, 1, master, escape(opts), os.pidfd_open(child))
     os.close(slave)
-    os.close(master)  # hangs up on what is left of the session
+    os.close(master)  # hangs up the remaining processes of the session
     os.waitpid(child, 0)
-    say(given, f"\n[Connection to zone '{zone}' {name.removeprefix('/dev/')} closed]\n", sys.stderr.fileno())
+    say(opts, f"\n[Connection to zone '{zone}' {name.removeprefix('/dev/')} closed]\n", sys.stderr.fileno())
     return 0
 
 
-def say(given: dict[str, str], text: str, where: int = 1) -> None:
-    if "Q" not in given:
-        os.write(where, text.encode())
+def say(opts: dict[str, str], text: str, descriptor: int = 1) -> None:
+    """Write a status message to a descriptor, unless -Q is given."""
+    if "Q" not in opts:
+        os.write(descriptor, text.encode())
 
 
-def at_console(zone: str, given: dict[str, str]) -> int:
+def at_console(zone: str, opts: dict[str, str]) -> int:
+    """Connect the terminal to the zone's console. Return the exit status."""
     import _socket
 
     from sunlab.zones import calls, terminal
@@ -114,23 +117,23 @@ def at_console(zone: str, given: dict[str, str]) -> int:
     if not os.isatty(0):
         return fail("failed to get user terminal settings: Inappropriate ioctl for device")
     calls.ensure(zone)
-    line = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
+    connection = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
     try:
-        line.connect(console.path(zone))
-    except OSError as failed:
-        return fail(f"Could not connect to zone console: {failed.strerror}")
-    line.sendall(f"IDENT {os.getpid()} C\n".encode())
-    answer = b""
-    while not answer.endswith(b"\n"):
-        piece = line.recv(1)
-        if not piece:
+        connection.connect(console.path(zone))
+    except OSError as error:
+        return fail(f"Could not connect to zone console: {error.strerror}")
+    connection.sendall(f"IDENT {os.getpid()} C\n".encode())
+    reply = b""
+    while not reply.endswith(b"\n"):
+        byte = connection.recv(1)
+        if not byte:
             break
-        answer += piece
-    if answer != b"OK\n":
-        return fail(f"Console is already in use by process ID {answer.decode().strip()}.")
-    say(given, f"[Connected to zone '{zone}' console]\n")
+        reply += byte
+    if reply != b"OK\n":
+        return fail(f"Console is already in use by process ID {reply.decode().strip()}.")
+    say(opts, f"[Connected to zone '{zone}' console]\n")
     with terminal.Raw(0):
-        terminal.relay(0, 1, line.fileno(), escape(given))
-    line.close()
-    say(given, f"\n[Connection to zone '{zone}' console closed]\n")
+        terminal.relay(0, 1, connection.fileno(), escape(opts))
+    connection.close()
+    say(opts, f"\n[Connection to zone '{zone}' console closed]\n")
     return 0

@@ -1,4 +1,4 @@
-"""zoneadm(8): list zones, and take one from state to state. Sentences and states: zoneadm.c, zoneadmd.c of illumos."""
+"""zoneadm(8): lists zones and changes their states. Messages and states follow zoneadm.c and zoneadmd.c of illumos."""
 
 from __future__ import annotations
 
@@ -41,26 +41,26 @@ def usage(verb: str = "") -> int:
     return 2
 
 
-def target(words: list[str]) -> tuple[str, str, list[str]]:
-    """The zone's name or uuid that is asked for, and what follows."""
+def target(args: list[str]) -> tuple[str, str, list[str]]:
+    """Parse -z and -u. Return the zone's name, its UUID and the remaining arguments."""
     name = uuid = ""
-    while words and words[0][:2] in ("-z", "-u"):
-        letter = words[0][1]
-        given = words[0][2:]
-        words = words[1:]
-        if not given:
-            given = words[0] if words else ""
-            words = words[1:]
-        name, uuid = (given, uuid) if letter == "z" else (name, given)
-    return name, uuid, words
+    while args and args[0][:2] in ("-z", "-u"):
+        letter = args[0][1]
+        value = args[0][2:]
+        args = args[1:]
+        if not value:
+            value = args[0] if args else ""
+            args = args[1:]
+        name, uuid = (value, uuid) if letter == "z" else (name, value)
+    return name, uuid, args
 
 
 def main(argv: list[str]) -> int:
-    name, uuid, words = target(argv)
-    if not words or words[0] in ("-?", "-h") or words[0] not in (*SHORT, *PRIVATE):
+    name, uuid, args = target(argv)
+    if not args or args[0] in ("-?", "-h") or args[0] not in (*SHORT, *PRIVATE):
         return usage()
-    verb = words[0]
-    rest = words[1:]
+    verb = args[0]
+    rest = args[1:]
     if verb == "help":
         sys.stdout.write("".join(f"{text}\n" for text in SHORT.values()))
         return 0
@@ -87,7 +87,8 @@ def main(argv: list[str]) -> int:
     return act(zone, verb, rest)
 
 
-def act(zone: Zone, verb: str, words: list[str]) -> int:
+def act(zone: Zone, verb: str, args: list[str]) -> int:
+    """Run a subcommand, which is the function of that name in zones/changes.py. Return the exit status."""
     from sunlab.zones import changes
     from sunlab.zones.changes import Misused
     from sunlab.zones.install.brandhooks import Refused
@@ -98,7 +99,7 @@ def act(zone: Zone, verb: str, words: list[str]) -> int:
         return 1
     os.umask(0o022)
     try:
-        getattr(changes, verb)(zone, words)
+        getattr(changes, verb)(zone, args)
     except Misused:
         return usage(verb if verb in SHORT else "")
     except Refused as refused:
@@ -108,36 +109,42 @@ def act(zone: Zone, verb: str, words: list[str]) -> int:
     except NoRoot as broken:
         sys.stderr.write(f"{broken}\n")
         return 1
-    except OSError as failed:
-        sys.stderr.write(f"zoneadm: zone '{zone.name}': {failed}\n")
+    except OSError as error:
+        sys.stderr.write(f"zoneadm: zone '{zone.name}': {error}\n")
         return 1
     return 0
 
 
-def within(own: str, name: str, verb: str, words: list[str]) -> int:
-    """In a zone itself: it sees itself, and is told what to use instead."""
-    if name and name != own:
+def within(current_zone: str, name: str, verb: str, args: list[str]) -> int:
+    """Run zoneadm inside the non-global zone `current_zone`. It can only list that zone; other subcommands print an
+    error.
+    """
+    if name and name != current_zone:
         sys.stderr.write(f"zoneadm: {name}: No such zone configured\n")
         return 1
     if verb == "list":
-        flags = "".join(word[1:] for word in words)
-        return listing.show([listing.itself(own)], "v" in flags, "p" in flags)
-    who = f"zone '{name}': " if name else ""
-    instead = {"halt": "halt", "shutdown": "shutdown", "reboot": "reboot"}.get(verb)
+        flags = "".join(arg[1:] for arg in args)
+        return listing.show([listing.itself(current_zone)], "v" in flags, "p" in flags)
+    prefix = f"zone '{name}': " if name else ""
+    alternative = {"halt": "halt", "shutdown": "shutdown", "reboot": "reboot"}.get(verb)
     sys.stderr.write(
-        f"zoneadm: {who}"
-        + (f"use {instead}(8) to {verb} this zone.\n" if instead else f"must be in the global zone to {verb} a zone.\n")
+        f"zoneadm: {prefix}"
+        + (
+            f"use {alternative}(8) to {verb} this zone.\n"
+            if alternative
+            else f"must be in the global zone to {verb} a zone.\n"
+        )
     )
     return 1
 
 
-def list_zones(name: str, words: list[str]) -> int:
-    flags = "".join(word[1:] for word in words)
-    if set(flags) - set("pv" if name else "cipvn") or any(word[:1] != "-" or len(word) < 2 for word in words):
+def list_zones(name: str, args: list[str]) -> int:
+    flags = "".join(arg[1:] for arg in args)
+    if set(flags) - set("pv" if name else "cipvn") or any(arg[:1] != "-" or len(arg) < 2 for arg in args):
         return usage("list")
     if "p" in flags and "v" in flags:
-        who = f"zone '{name}': " if name else ""
-        sys.stderr.write(f"zoneadm: {who}list -p and -v are mutually exclusive.\n")
+        prefix = f"zone '{name}': " if name else ""
+        sys.stderr.write(f"zoneadm: {prefix}list -p and -v are mutually exclusive.\n")
         return 1
     rows = listing.rows()
     if name:

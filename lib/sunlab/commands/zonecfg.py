@@ -1,4 +1,7 @@
-"""zonecfg(8): create, change, show, export and delete a zone's configuration; from operands, a file or a terminal."""
+"""zonecfg(8): creates, changes, shows, exports and deletes a zone's configuration.
+
+Commands come from the operands, from a file or from a terminal.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,7 @@ NAMES = (
 
 
 class Reader:
-    """Feeds lines to a session and says what is wrong with them, with the line of the file where that is known."""
+    """Feeds input lines to a session and reports their errors, with the line number if the input is a file."""
 
     def __init__(self, session: Session, file: str = "") -> None:
         self.session = session
@@ -32,53 +35,59 @@ class Reader:
         self.failed = False
 
     def complain(self, text: str) -> None:
+        """Print an error. The first error of a line in a file is preceded by the line number."""
         if self.file and self.said_of != self.line:
             sys.stderr.write(f"On line {self.line}{'' if self.file == '-' else f' of {self.file}'}:\n")
             self.said_of = self.line
         sys.stderr.write(f"{text}\n")
 
-    def syntax(self, wrong: SyntaxWrong) -> None:
+    def syntax(self, error: SyntaxWrong) -> None:
         self.failed = True
         where = f" on line {self.line}" if self.file else ""
-        if wrong.usage:
+        if error.usage:
             if self.file:
                 sys.stderr.write(f"syntax error{where}{'' if self.file == '-' else f' of {self.file}'}\n")
-            sys.stderr.write(f"usage:\n{VERBS[wrong.usage]}\n")
+            sys.stderr.write(f"usage:\n{VERBS[error.usage]}\n")
             return
         sys.stderr.write(
-            f"syntax error{where} at '{wrong.token}'\nCommands:\n\n" + "".join(f"{text}\n" for text in VERBS.values())
+            f"syntax error{where} at '{error.token}'\nCommands:\n\n" + "".join(f"{text}\n" for text in VERBS.values())
         )
 
-    def feed(self, text: str, ended: bool = True) -> None:
-        """Carry out a line, without its last statement unless that is `ended`. Raises Leave."""
+    def feed(self, text: str, is_terminated: bool = True) -> None:
+        """Run the statements of a line, but the last one only if `is_terminated` is true. Raise `Leave` to exit
+        zonecfg.
+        """
         self.line += 1
         try:
-            found = words_of(text.rstrip("\n"))
-        except SyntaxWrong as wrong:
-            self.syntax(wrong)
+            statements = words_of(text.rstrip("\n"))
+        except SyntaxWrong as error:
+            self.syntax(error)
             return
-        for words in found if ended else found[:-1]:
+        for words in statements if is_terminated else statements[:-1]:
             if self.session.leaving or self.failed and self.file and not self.session.interactive:
                 return
             try:
                 self.session.run(statement(words))
-            except SyntaxWrong as wrong:
-                self.syntax(wrong)
-            except Wrong as wrong:
-                for text in wrong.lines:
+            except SyntaxWrong as error:
+                self.syntax(error)
+            except Wrong as error:
+                for text in error.lines:
                     self.complain(text)
-                self.failed = self.failed or wrong.counts
+                self.failed = self.failed or error.counts
 
     def lines(self, text: str) -> None:
-        """Only a newline or a semicolon ends a statement: what follows the last one is dropped (zonecfg_grammar.y)."""
-        *whole, last = text.split("\n")  # a carriage return is part of a word (zonecfg_lex.l)
-        for number, line in enumerate([*whole, last] if last else whole):
+        """Run the statements of a text.
+
+        Only a newline or a semicolon ends a statement, so any text after the last one is dropped (zonecfg_grammar.y).
+        """
+        *complete, last = text.split("\n")  # a carriage return is part of a word (zonecfg_lex.l)
+        for number, line in enumerate([*complete, last] if last else complete):
             if self.session.leaving or self.failed and self.file and not self.session.interactive:
                 return
-            self.feed(line, ended=number < len(whole) or line.rstrip().endswith(";"))
+            self.feed(line, is_terminated=number < len(complete) or line.rstrip().endswith(";"))
 
     def converse(self) -> None:
-        """With whoever sits at the terminal, until the end of input."""
+        """Prompt for commands at the terminal and run them, until the user exits or the input ends."""
         session = self.session
         while not session.leaving:
             scope = f":{session.scope.kind}" if session.scope else ""
@@ -95,9 +104,9 @@ class Reader:
             self.feed(line)
 
     def finish(self) -> bool:
-        """Save what is not saved yet; is the run over? Raises Leave."""
+        """Save any unsaved changes. Return whether the session is over, or raise `Leave`."""
         session = self.session
-        again = session.prompt and session.interactive
+        can_resume = session.prompt and session.interactive
         if session.scope is not None:
             if not session.leaving:
                 self.complain("Resource incomplete.")
@@ -107,11 +116,11 @@ class Reader:
             return True
         try:
             session.verify(save=True)
-        except Wrong as wrong:
-            for text in wrong.lines:
+        except Wrong as error:
+            for text in error.lines:
                 self.complain(text)
             self.failed = True
-            if again and not session.forced and not session.ask("Configuration not saved; really quit", ""):
+            if can_resume and not session.forced and not session.ask("Configuration not saved; really quit", ""):
                 session.leaving = False
                 return False
             self.complain("Configuration not saved.")
@@ -119,6 +128,7 @@ class Reader:
 
 
 def converse(session: Session) -> int:
+    """Run the commands from standard input, with prompts if it is a terminal. Return the exit status."""
     reader = Reader(session)
     terminal = os.isatty(0)
     if session.config is None:
@@ -169,21 +179,21 @@ def main(argv: list[str]) -> int:
         sys.stdout.write("".join(f"{text}\n" for text in VERBS.values()))
         return 0
     try:
-        given, rest = options(argv, "zfR", "r")
+        opts, rest = options(argv, "zfR", "r")
     except Usage:
-        given = {}
+        opts = {}
         rest = []
-    if "z" not in given or "f" in given and rest:
+    if "z" not in opts or "f" in opts and rest:
         sys.stderr.write(USAGE)
         return 2
     for letter in "rR":
-        if letter in given:
+        if letter in opts:
             sys.stderr.write(f"sunlab: zonecfg -{letter}: not modelled in this lab\n")
             return 1
     if os.path.exists("/run/zonename"):
         sys.stderr.write("zonecfg can only be run from the global zone.\n")
         return 1
-    zone = given["z"]
+    zone = opts["z"]
     if zone == "global":
         sys.stderr.write("sunlab: zonecfg -z global: not modelled in this lab\n")
         return 1
@@ -191,14 +201,14 @@ def main(argv: list[str]) -> int:
         sys.stderr.write(f"{zone}: Bogus zone name\n{NAMES}")
         return 2
     try:
-        if "f" in given:
-            return from_file(zone, given["f"])
+        if "f" in opts:
+            return from_file(zone, opts["f"])
         if not rest:
             return converse(Session(zone, os.isatty(0), True))
         return from_operands(zone, rest)
     except Leave as leave:
         sys.stderr.write(f"{leave}\n" if str(leave) else "")
         return 1
-    except OSError as problem:
-        sys.stderr.write(f"zonecfg: {problem}\n")
+    except OSError as error:
+        sys.stderr.write(f"zonecfg: {error}\n")
         return 1

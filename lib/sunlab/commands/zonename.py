@@ -1,4 +1,4 @@
-"""zonename(1): the zone that this runs in."""
+"""zonename(1): prints the name of the current zone."""
 
 from __future__ import annotations
 

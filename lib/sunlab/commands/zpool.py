@@ -1,4 +1,7 @@
-"""zpool(8): zfs-fuse's own command, in the words of this node's system and with what it lacks (storage/)."""
+"""zpool(8): wraps the zpool of zfs-fuse, converts its output to the node's platform, and adds missing features.
+
+The supporting code is in sunlab.storage.
+"""
 
 from __future__ import annotations
 
@@ -16,45 +19,48 @@ OPEN_VOLUMES = "/run/stmf/open"
 
 
 class Done:
+    """The exit status and the output of a finished command."""
+
     def __init__(self, status: int, out: str, err: str) -> None:
         self.status = status
         self.out = out
         self.err = err
 
     def tell(self) -> int:
+        """Print both outputs. Return the exit status."""
         sys.stdout.write(self.out)
         sys.stderr.write(self.err)
         return self.status
 
 
 def run(*argv: str, program: str = REAL) -> Done:
-    """To its end. Its outputs go through files in memory: nothing to wait for but the process."""
-    kept = [os.memfd_create("zpool"), os.memfd_create("zpool")]
-    actions = [(os.POSIX_SPAWN_DUP2, kept[0], 1), (os.POSIX_SPAWN_DUP2, kept[1], 2)]
+    """Run a program until it exits. Its outputs go to in-memory files, so there are no pipes to drain."""
+    outputs = [os.memfd_create("zpool"), os.memfd_create("zpool")]
+    actions = [(os.POSIX_SPAWN_DUP2, outputs[0], 1), (os.POSIX_SPAWN_DUP2, outputs[1], 2)]
     pid = posix.posix_spawn(program, [program, *argv], os.environ, file_actions=actions)
     _, status = os.waitpid(pid, 0)
-    texts = [os.pread(one, os.fstat(one).st_size, 0).decode(errors="replace") for one in kept]
-    for one in kept:
-        os.close(one)
+    texts = [os.pread(descriptor, os.fstat(descriptor).st_size, 0).decode(errors="replace") for descriptor in outputs]
+    for descriptor in outputs:
+        os.close(descriptor)
     return Done(os.waitstatus_to_exitcode(status) & 0xFF, *texts)
 
 
 def options(argv: list[str], flags: str, valued: str) -> tuple[dict[str, list[str]], list[str]] | str:
-    """As getopt(3C); the letter that is wrong as text."""
+    """Parse options as getopt(3C) does. Return the options and the operands, or the invalid letter as a string."""
     try:
         pairs, rest = getopt.getopt(argv, flags + "".join(f"{letter}:" for letter in valued))
-    except getopt.GetoptError as wrong:
-        return wrong.opt
-    found: dict[str, list[str]] = {}
+    except getopt.GetoptError as error:
+        return error.opt
+    opts: dict[str, list[str]] = {}
     for option, value in pairs:
-        found.setdefault(option[1], []).append(value)
-    return found, rest
+        opts.setdefault(option[1], []).append(value)
+    return opts, rest
 
 
-def usage(command: str, why: str) -> int:
-    """zfs-fuse's own usage text of the command, behind what is wrong."""
-    told = run(command, "-!").err
-    sys.stderr.write(why + "\n" + told[told.index("usage:") :])
+def usage(command: str, reason: str) -> int:
+    """Print the error, followed by zfs-fuse's usage text for the subcommand. Return the exit status."""
+    usage_text = run(command, "-!").err
+    sys.stderr.write(reason + "\n" + usage_text[usage_text.index("usage:") :])
     return 2
 
 
@@ -62,33 +68,34 @@ def usage(command: str, why: str) -> int:
 
 
 def import_(argv: list[str]) -> int:
-    given = options(argv, "aCDEfFlmnNV", "c:d:o:rR:tT:X".replace(":", ""))
-    if isinstance(given, str):
-        return usage("import", f"invalid option '{given}'")
-    found, operands = given
-    if "c" in found and "d" in found:
+    parsed = options(argv, "aCDEfFlmnNV", "c:d:o:rR:tT:X".replace(":", ""))
+    if isinstance(parsed, str):
+        return usage("import", f"invalid option '{parsed}'")
+    opts, operands = parsed
+    if "c" in opts and "d" in opts:
         return usage("import", "-c is incompatible with -d")
-    lacking = [letter for letter in "CElmrtTVX" if letter in found]
-    if lacking:
-        sys.stderr.write(f"zpool: sunlab: import -{lacking[0]}: not modelled in this lab\n")
+    unsupported = [letter for letter in "CElmrtTVX" if letter in opts]
+    if unsupported:
+        sys.stderr.write(f"zpool: sunlab: import -{unsupported[0]}: not modelled in this lab\n")
         return 1
-    passed = [
-        w
-        for letter in found
+    forwarded = [
+        arg
+        for letter in opts
         if letter != "N"
-        for value in found[letter]
-        for w in ([f"-{letter}", value] if letter in "cdoR" else [f"-{letter}"])
+        for value in opts[letter]
+        for arg in ([f"-{letter}", value] if letter in "cdoR" else [f"-{letter}"])
     ]
-    if not {"c", "d"} & set(found):
-        passed = ["-d", multihost.DISKS, *passed]
-    if "a" in found:
-        return import_all(passed, found, operands)
+    if not {"c", "d"} & set(opts):
+        forwarded = ["-d", multihost.DISKS, *forwarded]
+    if "a" in opts:
+        return import_all(forwarded, opts, operands)
     if not operands:
-        return importable(passed)
-    return import_one(operands[0], operands[1:], passed, found)
+        return importable(forwarded)
+    return import_one(operands[0], operands[1:], forwarded, opts)
 
 
-def import_one(name: str, rest: list[str], passed: list[str], found: dict[str, list[str]]) -> int:
+def import_one(name: str, rest: list[str], forwarded: list[str], opts: dict[str, list[str]]) -> int:
+    """Import one pool, with the multihost check, mounts and shares of the node's platform. Return the exit status."""
     here = platform.here()
     record = multihost.of_pool(name) if here.multihost else {}
     if record.get("multihost") == "on" and not multihost.hostid():
@@ -97,38 +104,38 @@ def import_one(name: str, rest: list[str], passed: list[str], found: dict[str, l
         )
         return 1
     if multihost.checked(record) and not imported(name) and multihost.active(record):
-        sys.stderr.write(multihost.refused(name, record, "f" in found))
+        sys.stderr.write(multihost.refused(name, record, "f" in opts))
         return 1
-    done = run("import", *passed, name, *rest)
-    if done.status and "cannot mount" not in done.err and "exportfs" not in done.err:
-        done.err = words.refusal(done.err, here.multihost)
-        return done.tell()
+    result = run("import", *forwarded, name, *rest)
+    if result.status and "cannot mount" not in result.err and "exportfs" not in result.err:
+        result.err = words.refusal(result.err, here.multihost)
+        return result.tell()
     pool = (rest or [record.get("pool") or name_of(name)])[0]
-    if "N" in found:
+    if "N" in opts:
         unmount([pool])
-        done.err = ""
+        result.err = ""
     else:
-        systems = datasets.of_pool(pool)
-        for one in datasets.not_mounted_by_import(systems):
-            run("unmount", one.name, program=datasets.ZFS)
-            one.mounted = False
-            datasets.remove_folders(one, systems)
-        shares.share_all(systems)
-    # The result of the mounts is lost (libzfs_mount.c, zpool_enable_datasets).
-    done.status = 0
-    # zfs-fuse has tried to share through Linux's exportfs.
-    done.out, done.err = (
-        "".join(line for line in text.splitlines(True) if "exportfs" not in line) for text in (done.out, done.err)
+        filesystems = datasets.of_pool(pool)
+        for dataset in datasets.not_mounted_by_import(filesystems):
+            run("unmount", dataset.name, program=datasets.ZFS)
+            dataset.mounted = False
+            datasets.remove_folders(dataset, filesystems)
+        shares.share_all(filesystems)
+    # The real command discards the result of the mounts (libzfs_mount.c, zpool_enable_datasets).
+    result.status = 0
+    # Drop the messages from zfs-fuse's attempt to share through Linux's exportfs.
+    result.out, result.err = (
+        "".join(line for line in text.splitlines(True) if "exportfs" not in line) for text in (result.out, result.err)
     )
     if record.get("multihost") == "on":
-        where = disks_of(pool)
-        multihost.mark(pool, record["guid"], True, False, where)
-        multihost.start(pool, where)
-    return done.tell()
+        disks = disks_of(pool)
+        multihost.mark(pool, record["guid"], True, False, disks)
+        multihost.start(pool, disks)
+    return result.tell()
 
 
 def name_of(pool: str) -> str:
-    """The name of an imported pool that is given by its name or its GUID."""
+    """Return the name of an imported pool, given its name or its GUID."""
     if not pool.isdigit():
         return pool
     rows = (line.split("\t") for line in run("list", "-H", "-o", "name,guid").out.splitlines())
@@ -136,41 +143,44 @@ def name_of(pool: str) -> str:
 
 
 def imported(name: str) -> bool:
-    done = run("list", "-H", "-o", "name,guid")
-    return any(name in line.split("\t") for line in done.out.splitlines())
+    result = run("list", "-H", "-o", "name,guid")
+    return any(name in line.split("\t") for line in result.out.splitlines())
 
 
-def import_all(passed: list[str], found: dict[str, list[str]], operands: list[str]) -> int:
-    """Every pool that is to be had, each with its own check, one after the other."""
-    listed = run("import", *[w for w in passed if w not in ("-a", "-f")])
+def import_all(forwarded: list[str], opts: dict[str, list[str]], operands: list[str]) -> int:
+    """Import every available pool in turn, each with its own multihost check. Return the exit status."""
+    listed = run("import", *[arg for arg in forwarded if arg not in ("-a", "-f")])
     names = [line.split(":", 1)[1].strip() for line in listed.out.splitlines() if line.lstrip().startswith("pool:")]
     status = 0
     for name in names:
-        status = import_one(name, [], [w for w in passed if w != "-a"], found) or status
+        status = import_one(name, [], [arg for arg in forwarded if arg != "-a"], opts) or status
     return status
 
 
-def importable(passed: list[str]) -> int:
-    """Without an operand: what could be imported."""
-    done = run("import", *passed)
+def importable(forwarded: list[str]) -> int:
+    """List the pools that can be imported, as `zpool import` without an operand does."""
+    result = run("import", *forwarded)
     here = platform.here()
-    if not done.out and not done.err:
+    if not result.out and not result.err:
         sys.stderr.write("no pools available to import\n")
         return 0
-    text = words.listing(done.out, here.messages, here.multihost)
+    text = words.listing(result.out, here.messages, here.multihost)
     if here.multihost:
         text = "".join(with_activity(block) for block in blocks(text))
-    return Done(done.status, text, done.err).tell()
+    return Done(result.status, text, result.err).tell()
 
 
 def blocks(text: str) -> list[str]:
-    """One for each pool."""
+    """Split the listing into one block for each pool."""
     parts = text.split("   pool: ")
-    return [part if at == 0 else "   pool: " + part for at, part in enumerate(parts) if part]
+    return [part if index == 0 else "   pool: " + part for index, part in enumerate(parts) if part]
 
 
 def with_activity(block: str) -> str:
-    """A pool that another host keeps up is told as that, and as UNAVAIL, whatever its disks are."""
+    """Rewrite a pool's block if another host has the pool imported.
+
+    The state is then UNAVAIL, whatever the disks' state.
+    """
     name = block.partition("   pool: ")[2].partition("\n")[0].strip()
     record = multihost.of_pool(name)
     if not multihost.checked(record) or not multihost.active(record):
@@ -189,83 +199,99 @@ def with_activity(block: str) -> str:
 
 
 def leave(argv: list[str]) -> int:
-    """export and destroy: zfs-fuse takes half a second over an unmount that it does itself; the kernel's takes none."""
+    """Run `zpool export` or `zpool destroy`.
+
+    The file systems are first unmounted through the kernel. That is immediate, whereas zfs-fuse takes half a second.
+    """
     pools = [word for word in argv[1:] if not word.startswith("-")]
     busy = unmount(pools)
     if busy and "-f" not in argv:
         sys.stderr.write(f"cannot unmount '{busy[1]}': Device busy\ncannot {argv[0]} '{busy[0]}': pool is busy\n")
         return 1
     if os.path.exists(OPEN_VOLUMES):
-        from sunlab.storage import comstar  # here: few hosts serve a volume
+        from sunlab.storage import comstar  # imported late: few hosts serve a volume
 
         for pool in filter(comstar.open_in, pools):
             sys.stderr.write(f"cannot {argv[0]} '{pool}': pool is busy\n")
             return 1
-    kept = {pool: disks_of(pool) for pool in pools if os.path.exists(f"{multihost.RUN}/{pool}")}
-    done = run(*argv)
-    for pool, where in kept.items():
-        if not done.status:
+    multihost_disks = {pool: disks_of(pool) for pool in pools if os.path.exists(f"{multihost.RUN}/{pool}")}
+    result = run(*argv)
+    for pool, disks in multihost_disks.items():
+        if not result.status:
             multihost.stop(pool)
             record = multihost.of_pool(pool)
-            multihost.mark(pool, record["guid"], argv[0] == "export", True, where)
-    return done.tell()
+            multihost.mark(pool, record["guid"], argv[0] == "export", True, disks)
+    return result.tell()
 
 
 def unmount(pools: list[str]) -> tuple[str, str] | None:
-    """Unmount all of the pools and wait until zfs-fuse knows; the pool and place that are in use."""
+    """Unmount all file systems of the pools, and wait until zfs-fuse has closed them.
+
+    Return None, or the pool and the mount point of a file system that is busy.
+    """
     mounted = table.read()
-    mine = [(pool, one) for one in mounted for pool in pools if one.kind == "zfs" and one.special.split("/")[0] == pool]
-    if not mine:
+    pool_mounts = [
+        (pool, mount)
+        for mount in mounted
+        for pool in pools
+        if mount.kind == "zfs" and mount.special.split("/")[0] == pool
+    ]
+    if not pool_mounts:
         return None
-    shown_elsewhere = {one.device for one in mounted if one.kind == "lofs" and one.place not in table.OWN}
+    shown_elsewhere = {mount.device for mount in mounted if mount.kind == "lofs" and mount.place not in table.OWN}
     shown_elsewhere |= table.in_zones()
-    shares.unshare([one.point for _, one in mine])
+    shares.unshare([mount.point for _, mount in pool_mounts])
     served = mounts.Served()
-    for pool, one in reversed(mine):
-        held = one.device in shown_elsewhere or smbserver.holds(one.point, [each.point for each in mounted])
-        if held or run(one.place, program=UMOUNT).status:
-            return pool, one.point
-    served.await_fewer(len(mine))
+    for pool, mount in reversed(pool_mounts):
+        is_busy = mount.device in shown_elsewhere or smbserver.holds(mount.point, [other.point for other in mounted])
+        if is_busy or run(mount.place, program=UMOUNT).status:
+            return pool, mount.point
+    served.await_fewer(len(pool_mounts))
     return None
 
 
 def disks_of(pool: str) -> list[str]:
-    """The devices of an imported pool, from its status."""
+    """Return the devices of an imported pool, as `zpool status` lists them."""
     listed = [line.split() for line in run("status", pool).out.splitlines() if line.startswith("\t ")]
     return [f"/dev/{row[0]}" for row in listed if row and row[0].startswith("dsk/")]
 
 
-# --- looking
+# --- list, get, status
 
 
 def list_(argv: list[str]) -> int:
-    given = options(argv, "HpPv", "oT")
-    if isinstance(given, str):
-        return usage("list", f"invalid option '{given}'")
-    found, pools = given
+    parsed = options(argv, "HpPv", "oT")
+    if isinstance(parsed, str):
+        return usage("list", f"invalid option '{parsed}'")
+    opts, pools = parsed
     here = platform.here()
-    if "v" in found or "T" in found or any(word.isdigit() for word in pools):
+    if "v" in opts or "T" in opts or any(word.isdigit() for word in pools):
         sys.stderr.write("zpool: sunlab: list -v, -T and an interval: not modelled in this lab\n")
         return 1
-    columns = (",".join(found["o"]) if "o" in found else words.DEFAULT[here.name]).lower().split(",")
-    wrong = [c for c in columns if c not in words.HEADERS or (not here.multihost and words.property_of(c) in newer())]
-    if wrong:
-        return usage("list", f"bad property list: invalid property '{wrong[0]}'")
-    asked = ["name", *dict.fromkeys(p for p in map(words.property_of, columns) if p in words.KNOWN)]
-    done = run("list", "-H", "-o", ",".join(asked), *pools)
-    if not done.out and not done.err and not pools:
+    columns = (",".join(opts["o"]) if "o" in opts else words.DEFAULT[here.name]).lower().split(",")
+    invalid = [
+        column
+        for column in columns
+        if column not in words.HEADERS or (not here.multihost and words.property_of(column) in newer())
+    ]
+    if invalid:
+        return usage("list", f"bad property list: invalid property '{invalid[0]}'")
+    requested = ["name", *dict.fromkeys(name for name in map(words.property_of, columns) if name in words.KNOWN)]
+    result = run("list", "-H", "-o", ",".join(requested), *pools)
+    if not result.out and not result.err and not pools:
         sys.stdout.write("no pools available\n")
         return 0
-    known = [dict(zip(asked, line.split("\t"))) for line in done.out.splitlines()]
-    if here.tells_suspended and "health" in asked:
+    pool_values = [dict(zip(requested, line.split("\t"))) for line in result.out.splitlines()]
+    if here.tells_suspended and "health" in requested:
         waiting = words.suspended(run("status", "-x").out)
-        known = [{**one, "health": "SUSPENDED"} if one["name"] in waiting else one for one in known]
-    rows = [values(one, columns, "p" in found) for one in known]
-    done.out = words.table(columns, rows, "H" in found) if rows else ""
-    return done.tell()
+        pool_values = [{**pool, "health": "SUSPENDED"} if pool["name"] in waiting else pool for pool in pool_values]
+    rows = [values(pool, columns, "p" in opts) for pool in pool_values]
+    result.out = words.table(columns, rows, "H" in opts) if rows else ""
+    return result.tell()
 
 
 def newer() -> set[str]:
+    """Return the properties that illumos has and zfs-fuse does not."""
     return {*words.NEWER, "multihost"}
 
 
@@ -280,39 +306,41 @@ def values(known: dict[str, str], columns: list[str], exact: bool) -> list[str]:
 
 
 def get(argv: list[str]) -> int:
-    given = options(argv, "Hp", "o")
-    if isinstance(given, str):
-        return usage("get", f"invalid option '{given}'")
-    found, operands = given
+    parsed = options(argv, "Hp", "o")
+    if isinstance(parsed, str):
+        return usage("get", f"invalid option '{parsed}'")
+    opts, operands = parsed
     if not operands:
         return usage("get", "missing property argument")
     here = platform.here()
-    fields = (found["o"][0] if "o" in found else "name,property,value,source").split(",")
-    every = [*words.KNOWN, *(sorted(newer()) if here.multihost else [])]
-    wanted = every if operands[0] == "all" else [words.property_of(p) for p in operands[0].lower().split(",")]
-    wrong = [p for p in wanted if p not in every]
-    if wrong:
-        return usage("get", f"bad property list: invalid property '{wrong[0]}'")
+    fields = (opts["o"][0] if "o" in opts else "name,property,value,source").split(",")
+    all_properties = [*words.KNOWN, *(sorted(newer()) if here.multihost else [])]
+    wanted = (
+        all_properties if operands[0] == "all" else [words.property_of(name) for name in operands[0].lower().split(",")]
+    )
+    invalid = [name for name in wanted if name not in all_properties]
+    if invalid:
+        return usage("get", f"bad property list: invalid property '{invalid[0]}'")
     pools = operands[1:] or [line for line in run("list", "-H", "-o", "name").out.splitlines() if line]
     rows = []
     status = 0
     for pool in pools:
-        done = run("get", ",".join([p for p in wanted if p in words.KNOWN] or ["health"]), pool)
-        sys.stderr.write(done.err)
-        status = done.status or status
-        told = {line.split()[1]: line.split()[2:] for line in done.out.splitlines()[1:]}
-        for prop in wanted if not done.status else ():
-            rows.append(one_property(pool, prop, told, "p" in found))
-    show_properties(fields, rows, "H" in found)
+        result = run("get", ",".join([name for name in wanted if name in words.KNOWN] or ["health"]), pool)
+        sys.stderr.write(result.err)
+        status = result.status or status
+        reported = {line.split()[1]: line.split()[2:] for line in result.out.splitlines()[1:]}
+        for prop in wanted if not result.status else ():
+            rows.append(one_property(pool, prop, reported, "p" in opts))
+    show_properties(fields, rows, "H" in opts)
     return status
 
 
-def one_property(pool: str, prop: str, told: dict[str, list[str]], exact: bool) -> dict[str, str]:
+def one_property(pool: str, prop: str, reported: dict[str, list[str]], exact: bool) -> dict[str, str]:
     if prop == "multihost":
         value = multihost.of_pool(pool).get("multihost", "off")
         source = "local" if value == "on" else "default"
     elif prop in words.KNOWN:
-        value, source = (told[prop] + ["-"])[:2]
+        value, source = (reported[prop] + ["-"])[:2]
     else:
         value = words.NEWER[prop]
         source = "-"
@@ -321,22 +349,22 @@ def one_property(pool: str, prop: str, told: dict[str, list[str]], exact: bool) 
 
 def show_properties(fields: list[str], rows: list[dict[str, str]], scripted: bool) -> None:
     if scripted:
-        sys.stdout.write("".join("\t".join(row[f] for f in fields) + "\n" for row in rows))
+        sys.stdout.write("".join("\t".join(row[field] for field in fields) + "\n" for row in rows))
         return
-    cells = [{f: f.upper() for f in fields}, *rows] if rows else []
-    widths = {f: max(len(row[f]) for row in cells) for f in fields} if cells else {}
+    cells = [{field: field.upper() for field in fields}, *rows] if rows else []
+    widths = {field: max(len(row[field]) for row in cells) for field in fields} if cells else {}
     for row in cells:
-        sys.stdout.write("  ".join(row[f].ljust(widths[f]) for f in fields).rstrip() + "\n")
+        sys.stdout.write("  ".join(row[field].ljust(widths[field]) for field in fields).rstrip() + "\n")
 
 
 def status(argv: list[str]) -> int:
-    done = run("status", *argv)
+    result = run("status", *argv)
     here = platform.here()
-    done.out = words.status(done.out, here.messages, here.tells_suspended)
-    return done.tell()
+    result.out = words.status(result.out, here.messages, here.tells_suspended)
+    return result.tell()
 
 
-# --- changing
+# --- set, create
 
 
 def set_(argv: list[str]) -> int:
@@ -344,47 +372,50 @@ def set_(argv: list[str]) -> int:
         return run("set", *argv).tell()
     value = argv[0].partition("=")[2]
     pool = argv[1]
-    told = run("list", "-H", "-o", "guid", pool)
-    if told.status:
-        return told.tell()
+    guid_result = run("list", "-H", "-o", "guid", pool)
+    if guid_result.status:
+        return guid_result.tell()
     if value not in ("on", "off"):
         sys.stderr.write(f"cannot set property for '{pool}': 'multihost' must be one of 'on | off'\n")
         return 1
     if value == "on" and not multihost.hostid():
         sys.stderr.write(f"cannot set property for '{pool}': requires a non-zero system hostid\n")
         return 1
-    where = disks_of(pool)
+    disks = disks_of(pool)
     multihost.stop(pool)
-    multihost.mark(pool, told.out.strip(), value == "on", False, where)
+    multihost.mark(pool, guid_result.out.strip(), value == "on", False, disks)
     if value == "on":
-        multihost.start(pool, where)
+        multihost.start(pool, disks)
     return 0
 
 
 def with_devices(argv: list[str]) -> Done:
-    done = run(argv[0], *devices.whole(argv[1:]))
-    if not done.status and argv[0] in ("create", "add", "attach", "replace"):
+    """Run a subcommand that takes devices, and convert the device names in its arguments and its output."""
+    result = run(argv[0], *devices.whole(argv[1:]))
+    if not result.status and argv[0] in ("create", "add", "attach", "replace"):
         devices.relabel(argv[1:])
-    done.out, done.err = devices.told(done.out, argv), devices.told(done.err, argv)
-    return done
+    result.out, result.err = devices.told(result.out, argv), devices.told(result.err, argv)
+    return result
 
 
 def create(argv: list[str]) -> int:
-    """-o multihost=on is taken out and set afterwards."""
-    wanted = [at for at in range(len(argv) - 1) if argv[at] == "-o" and argv[at + 1].startswith("multihost=")]
+    """Run `zpool create`. The option `-o multihost=on` is removed from the arguments and applied afterwards."""
+    wanted = [
+        index for index in range(len(argv) - 1) if argv[index] == "-o" and argv[index + 1].startswith("multihost=")
+    ]
     if not wanted or not platform.here().multihost:
         return with_devices(["create", *argv]).tell()
     setting = argv[wanted[0] + 1]
     rest = argv[: wanted[0]] + argv[wanted[0] + 2 :]
-    done = with_devices(["create", *rest])
-    given = options(rest, "dfn", "oOmRt")
-    if done.status or isinstance(given, str):
-        return done.tell()
-    return set_([setting, given[1][0]])
+    result = with_devices(["create", *rest])
+    parsed = options(rest, "dfn", "oOmRt")
+    if result.status or isinstance(parsed, str):
+        return result.tell()
+    return set_([setting, parsed[1][0]])
 
 
 def after_boot() -> None:
-    """The host has imported its pools by itself: those with multihost are kept up from now on."""
+    """Start the multihost heartbeat for the pools that the host has imported at boot."""
     for pool in run("list", "-H", "-o", "name").out.split():
         record = multihost.of_pool(pool)
         if record.get("multihost") == "on":
@@ -392,13 +423,13 @@ def after_boot() -> None:
 
 
 def main(argv: list[str]) -> int:
-    act = {"import": import_, "list": list_, "get": get, "status": status, "set": set_, "create": create}
+    handlers = {"import": import_, "list": list_, "get": get, "status": status, "set": set_, "create": create}
     command = argv[0] if argv else ""
     if command == "sunlab-after-boot":
         after_boot()
         return 0
-    if command in devices.COMMANDS and command not in act:
+    if command in devices.COMMANDS and command not in handlers:
         return with_devices(argv).tell()
-    if command not in (*act, "export", "destroy"):
+    if command not in (*handlers, "export", "destroy"):
         os.execv(REAL, [REAL, *argv])
-    return act[command](argv[1:]) if command in act else leave(argv)
+    return handlers[command](argv[1:]) if command in handlers else leave(argv)

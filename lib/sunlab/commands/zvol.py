@@ -1,4 +1,4 @@
-"""zfs(8) for volumes (storage/volumes.py): create -V, the property sync, and whether one may be destroyed."""
+"""zfs(8) for volumes (storage/volumes.py): `create -V`, the property sync, and the busy check before a destroy."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ SYNC = ("standard", "always", "disabled")
 
 
 def answer(argv: list[str]) -> tuple[int, str]:
-    """Status and words."""
+    """Run the subcommand. Return its exit status and its output."""
     verb = argv[0]
     name = argv[-1]
     if verb == "busy":
-        held = comstar.open_in(name)
-        return (1, f"cannot destroy '{held[0]}': dataset is busy\n") if held else (0, "")
+        open_volumes = comstar.open_in(name)
+        return (1, f"cannot destroy '{open_volumes[0]}': dataset is busy\n") if open_volumes else (0, "")
     if verb == "create" and argv[1:-2] == ["-V"]:
         return volumes.create(name, argv[2])
-    found = {} if verb == "create" else volumes.properties(name)
-    if verb != "create" and not found:
+    properties = {} if verb == "create" else volumes.properties(name)
+    if verb != "create" and not properties:
         os.execv(volumes.ZFS, [volumes.ZFS, *argv])
     if verb == "get" and "".join(argv[1:-1]) in ("-H-ovaluesync", "-Hovaluesync"):
-        return 0, found.get(volumes.SYNC, SYNC[0]) + "\n"
+        return 0, properties.get(volumes.SYNC, SYNC[0]) + "\n"
     if verb == "set" and len(argv) == 3:
         value = argv[1].partition("=")[2]
         if value not in SYNC:
@@ -33,6 +33,6 @@ def answer(argv: list[str]) -> tuple[int, str]:
 
 
 def main(argv: list[str]) -> int:
-    status, said = answer(argv)
-    (sys.stderr if status else sys.stdout).write(said)
+    status, output = answer(argv)
+    (sys.stderr if status else sys.stdout).write(output)
     return status

@@ -1,1 +1,1 @@
-"""The lab's shared disks as a node sees them, and what can be wrong with one."""
+"""The lab's shared disks as a node sees them, and the faults that can be injected into them."""

@@ -1,7 +1,7 @@
-"""A disk array of the lab: a client of the lab file that serves disks by iSCSI, with tgtd (Debian's tgt).
+"""A disk array: a client in the lab file that serves disks over iSCSI with tgtd (Debian's tgt).
 
-One target for each array; its logical units are numbered from 1 in the order of the lab file. It keeps persistent
-reservations in memory, and knows no PREEMPT AND ABORT, no READ FULL STATUS and no keys that outlast a loss of power.
+Each array has one target, whose logical units are numbered from 1 in the order of the lab file. tgtd keeps persistent
+reservations in memory. It does not support PREEMPT AND ABORT, READ FULL STATUS, or keys that survive a power loss.
 """
 
 import contextlib
@@ -21,12 +21,13 @@ TGTD = "/usr/sbin/tgtd"
 TGTADM = "/usr/sbin/tgtadm"
 NAME = "iqn.2026-01.lab.sundog"
 READY_S = 10.0
-#: Joins the control group whose cgroup.procs is named next, and leaves the caller's session.
+#: A command prefix that leaves the caller's session and joins the control group whose cgroup.procs is the next
+#: argument.
 ENTER = ("/usr/bin/setsid", "--fork", "/bin/sh", "-c", 'echo $$ > "$0" && exec "$@"')
 
 
 class ArrayFailed(RuntimeError):
-    """The array does not serve; the text says why."""
+    """The array could not be started. The message gives the reason."""
 
 
 def names(spec: Spec) -> list[str]:
@@ -38,24 +39,24 @@ def disks_of(spec: Spec, array: str) -> list[str]:
 
 
 def units(spec: Spec, node: str) -> dict[str, Lun]:
-    """Where each of the node's disks is that an array has."""
-    found = {}
+    """Return the logical unit for each of the node's disks that is on an array."""
+    luns = {}
     for disk in spec.nodes[node].disks:
         if disk in spec.arrays:
             array = spec.arrays[disk]
             address = next(iter(spec.clients[array].values())).partition("/")[0]
-            found[disk] = Lun(address, f"{NAME}:{array}", 1 + disks_of(spec, array).index(disk), f"{NAME}:{node}")
-    return found
+            luns[disk] = Lun(address, f"{NAME}:{array}", 1 + disks_of(spec, array).index(disk), f"{NAME}:{node}")
+    return luns
 
 
 def start(spec: Spec, places: Places, array: str) -> None:
-    """Switch it on; returns when it serves. Raises ArrayFailed."""
+    """Start the array, and return when it serves its disks. Raise `ArrayFailed` on failure."""
     if not os.access(TGTD, os.X_OK) or shutil.which("sg_persist") is None:
         raise ArrayFailed("an array needs the Debian packages tgt and sg3-utils: bin/bootstrap test")
-    folder = _folder(places, array)
-    folder.mkdir(parents=True, exist_ok=True)
+    directory = _folder(places, array)
+    directory.mkdir(parents=True, exist_ok=True)
     procs = cgroups.make(places.client_cgroup(array)) / "cgroup.procs"
-    with (folder / "log").open("a") as log:
+    with (directory / "log").open("a") as log:
         subprocess.run(
             [
                 *ENTER,
@@ -74,20 +75,20 @@ def start(spec: Spec, places: Places, array: str) -> None:
             stdin=subprocess.DEVNULL,
             stdout=log,
             stderr=log,
-            env=_environment(folder),
+            env=_environment(directory),
         )
     deadline = time.monotonic() + READY_S
     while True:
         with contextlib.suppress(ArrayFailed):
-            _admin(folder, "--op", "show", "--mode", "target")
+            _admin(directory, "--op", "show", "--mode", "target")
             break
         if time.monotonic() > deadline:
-            raise ArrayFailed(f"array {array} does not answer; see {folder}/log")
+            raise ArrayFailed(f"array {array} does not answer; see {directory}/log")
         time.sleep(0.01)
-    _admin(folder, "--op", "new", "--mode", "target", "--tid", "1", "-T", f"{NAME}:{array}")
+    _admin(directory, "--op", "new", "--mode", "target", "--tid", "1", "-T", f"{NAME}:{array}")
     for number, disk in enumerate(disks_of(spec, array), 1):
         _admin(
-            folder,
+            directory,
             "--op",
             "new",
             "--mode",
@@ -99,24 +100,24 @@ def start(spec: Spec, places: Places, array: str) -> None:
             "-b",
             str(places.disks / disk),
         )
-    _admin(folder, "--op", "bind", "--mode", "target", "--tid", "1", "-I", "ALL")
+    _admin(directory, "--op", "bind", "--mode", "target", "--tid", "1", "-I", "ALL")
 
 
 def _folder(places: Places, array: str) -> Path:
     return places.top / "arrays" / array
 
 
-def _environment(folder: Path) -> dict[str, str]:
-    return {**os.environ, "TGT_IPC_SOCKET": str(folder / "socket")}
+def _environment(directory: Path) -> dict[str, str]:
+    return {**os.environ, "TGT_IPC_SOCKET": str(directory / "socket")}
 
 
-def _admin(folder: Path, *words: str) -> None:
-    done = subprocess.run(
-        [TGTADM, "-C", "0", "--lld", "iscsi", *words],
+def _admin(directory: Path, *args: str) -> None:
+    result = subprocess.run(
+        [TGTADM, "-C", "0", "--lld", "iscsi", *args],
         capture_output=True,
         text=True,
         check=False,
-        env=_environment(folder),
+        env=_environment(directory),
     )
-    if done.returncode != 0:
-        raise ArrayFailed(f"tgtadm {' '.join(words)}: {done.stderr.strip()}")
+    if result.returncode != 0:
+        raise ArrayFailed(f"tgtadm {' '.join(args)}: {result.stderr.strip()}")

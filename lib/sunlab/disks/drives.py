@@ -1,4 +1,4 @@
-"""A node's disk driver from the host's side: starting it with the node, and what is wrong with its disks."""
+"""Controls a node's disk driver from the host: starts it with the node, and sets the faults of its disks."""
 
 import contextlib
 import os
@@ -14,11 +14,14 @@ _AGAIN_S = 0.02
 
 
 class DriverFailed(RuntimeError):
-    """The node's disk driver did not do as told; the text says what it answered."""
+    """The node's disk driver rejected a request. The message contains its reply."""
 
 
 def start(spec: Spec, places: Places, node: NodeSpec, root: str) -> None:
-    """Called by the node's first process, in its namespaces; a node without disks has no driver."""
+    """Start the node's disk driver, unless the node has no disks.
+
+    The node's first process calls this in its namespaces.
+    """
     if node.disks:
         server.start(
             root,
@@ -31,44 +34,46 @@ def start(spec: Spec, places: Places, node: NodeSpec, root: str) -> None:
 
 
 def faults(places: Places, node: str) -> dict[str, str]:
-    """Disk -> its fault, of those that have one."""
-    found = {}
+    """Return the fault of each of the node's disks that has one."""
+    by_disk = {}
     for path in sorted(places.faults(node).glob("*")):
-        with contextlib.suppress(FileNotFoundError):  # healed meanwhile
-            found[path.name] = path.read_text()
-    return found
+        with contextlib.suppress(FileNotFoundError):  # the fault has just been cleared
+            by_disk[path.name] = path.read_text()
+    return by_disk
 
 
 def set_fault(places: Places, node: str, disk: str, fault: str, pid: int, seen: str = "") -> None:
-    """From now on, and over a boot. `pid`: the node's init; 0 when it is off; `seen`: what the node calls the disk.
+    """Set the fault of a disk for one node. The fault takes effect at once and survives a reboot.
 
-    Raises DriverFailed, OSError.
+    `pid` is the node's init, or 0 if the node is off. `seen` is the disk's name on that node. Raise `DriverFailed` or
+    OSError on failure.
     """
-    mark = places.faults(node) / disk
-    mark.parent.mkdir(exist_ok=True)
+    fault_file = places.faults(node) / disk
+    fault_file.parent.mkdir(exist_ok=True)
     if fault == "ok":
-        mark.unlink(missing_ok=True)
+        fault_file.unlink(missing_ok=True)
     else:
-        fresh = mark.parent.with_name(f"fault.{os.getpid()}")
-        fresh.write_text(fault)
-        os.replace(fresh, mark)  # a node that boots meanwhile must not find half of it
-    wrong = _ask(pid, f"fault {seen or disk} {fault}") if pid else ""
-    if wrong:
-        raise DriverFailed(f"node {node}: {wrong}")
+        temp_path = fault_file.parent.with_name(f"fault.{os.getpid()}")
+        temp_path.write_text(fault)
+        os.replace(temp_path, fault_file)  # atomic, because a booting node must not read a partial file
+    error = _ask(pid, f"fault {seen or disk} {fault}") if pid else ""
+    if error:
+        raise DriverFailed(f"node {node}: {error}")
 
 
 def _ask(pid: int, message: str) -> str:
-    """Tell the driver of the node that has this init; what is wrong. A node that ends meanwhile need not be told.
+    """Send a message to the driver of the node whose init is `pid`. Return the error message, or "".
 
-    Raises OSError when the driver of a node that boots does not come up.
+    It is not an error if the node goes down in the meantime. Raise OSError if the driver of a booting node does not
+    start.
     """
-    until = time.monotonic() + _DRIVER_WITHIN_S
+    deadline = time.monotonic() + _DRIVER_WITHIN_S
     while True:
         try:
             return server.ask(f"/proc/{pid}/root{server.SOCKET}", message)
         except (FileNotFoundError, ConnectionError, NotADirectoryError):
             if not alive(pid):
                 return ""
-            if time.monotonic() > until:
+            if time.monotonic() > deadline:
                 raise
             time.sleep(_AGAIN_S)

@@ -1,4 +1,4 @@
-"""What is wrong with a disk, as one node sees it, and when a request to it is carried out. Pure."""
+"""The faults of a disk as one node sees it, and the parser for their names."""
 
 from __future__ import annotations
 
@@ -8,9 +8,12 @@ FORM = "slow MILLISECONDS, hang, fail, volatile, lose or ok"
 
 
 class Fault:
-    """`delay_s`: how long a request waits (inf: until healed); `fails`: it then ends with EIO.
+    """The effect of a fault on the requests to a disk.
 
-    `volatile`: what is written stays in the disk's cache until it is flushed; `loses`: the cache is empty now.
+    * `delay_s`: the time for which a request waits. If it is infinite, the request waits until the fault is changed.
+    * `fails`: the request then fails with EIO.
+    * `volatile`: written data stays in the disk's cache until it is flushed.
+    * `loses`: the contents of the cache are lost when the fault is set.
     """
 
     def __init__(self, delay_s: float = 0.0, fails: bool = False, volatile: bool = False, loses: bool = False) -> None:
@@ -35,7 +38,7 @@ NAMED = {
 
 
 def fault_of(text: str) -> Fault:
-    """`slow 200`, or one of NAMED. Raises ValueError, whose text says what is wrong."""
+    """Parse a fault such as `slow 200` or a key of `NAMED`. Raise ValueError with a message for the user."""
     words = text.split()
     if len(words) == 1 and words[0] in NAMED:
         return NAMED[words[0]]

@@ -1,7 +1,7 @@
-"""The node's side of iSCSI: one session with a target, as a host bus adapter keeps it. Never blocks.
+"""A non-blocking iSCSI initiator, which keeps one session with a target as a host bus adapter does.
 
-What may be sent is sent at once, answers are called back. Source: RFC 7143; one connection, no digests, no
-authentication, error recovery level 0: a session that fails fails what was under way.
+Commands are sent as soon as possible, and their results are delivered to callbacks. The session has one connection, no
+digests, no authentication, and error recovery level 0: if it fails, all outstanding commands fail. Source: RFC 7143.
 """
 
 from __future__ import annotations
@@ -29,11 +29,11 @@ READS = 0x40
 WRITES = 0x20
 SIMPLE = 0x01
 HAS_STATUS = 0x01
-#: From the operational stage of a login straight to the full feature phase.
+#: The login flags for a transition from the operational stage directly to the full feature phase.
 TRANSIT = 0x80 | 1 << 2 | 3
 NOBODY = 0xFFFFFFFF
 HEADER = 48
-#: What a target takes in one PDU unless it says more, and what it may send us.
+#: The data that a target accepts in one PDU by default, and the most that it may send to this initiator.
 SEGMENT = 8192
 ROOM = 1 << 18
 KEYS = {
@@ -52,7 +52,7 @@ KEYS = {
 
 
 class Answer:
-    """Of a SCSI command: `status` as SAM-5 has it, or None when the session failed."""
+    """The result of a SCSI command. `status` is the SAM-5 status, or None if the session failed."""
 
     def __init__(self, status: Optional[int], data: bytes = b"", sense: bytes = b"") -> None:
         self.status = status
@@ -61,17 +61,22 @@ class Answer:
 
 
 class Command:
-    def __init__(self, lun: int, cdb: bytes, out: bytes, room: int, done: Callable[[Answer], None]) -> None:
+    """An outstanding SCSI command. It writes `out`, or reads at most `room` bytes into `data`."""
+
+    def __init__(self, lun: int, cdb: bytes, out: bytes, read_length: int, callback: Callable[[Answer], None]) -> None:
         self.lun = lun
         self.cdb = cdb
         self.out = out
-        self.room = room
-        self.done = done
+        self.room = read_length
+        self.done = callback
         self.data = bytearray()
 
 
 class Session:
-    """With `target` (its name) at `address`, as initiator `name`. `poll` is told what to wait for."""
+    """A session of the initiator `name` with the target named `target` at `address`.
+
+    It registers its socket in `poll`.
+    """
 
     def __init__(self, address: str, target: str, name: str, poll: "select.poll") -> None:
         self.address = address
@@ -81,15 +86,15 @@ class Session:
         self.socket: Optional[socket.socket] = None
         self.ready = False  # in the full feature phase
         self._tags = itertools.count(1)
-        self._waiting: list[Command] = []  # for the login
+        self._waiting: list[Command] = []  # commands that wait for the login
         self._running: dict[int, Command] = {}
         self._in = bytearray()
         self._out = bytearray()
         self._command_sn = self._status_sn = 0
 
-    def do(self, lun: int, cdb: bytes, out: bytes, room: int, done: Callable[[Answer], None]) -> None:
-        """Carry out a command that sends `out` or gives at most `room` bytes; `done` is called once."""
-        command = Command(lun, cdb, out, room, done)
+    def do(self, lun: int, cdb: bytes, out: bytes, room: int, callback: Callable[[Answer], None]) -> None:
+        """Submit a command that writes `out` or reads at most `room` bytes. `callback` is called exactly once."""
+        command = Command(lun, cdb, out, room, callback)
         if self.ready:
             self._send_command(command)
             return
@@ -101,7 +106,7 @@ class Session:
         return -1 if self.socket is None else self.socket.fileno()
 
     def on_ready(self, events: int) -> None:
-        """What poll has found about the socket."""
+        """Handle the events that poll has reported for the socket."""
         assert self.socket is not None
         try:
             if events & select.POLLOUT:
@@ -117,14 +122,14 @@ class Session:
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_STREAM)
         self.socket.setblocking(False)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        found = self.socket.connect_ex((self.address, PORT))
-        if found not in (0, errno.EINPROGRESS):
+        status = self.socket.connect_ex((self.address, PORT))
+        if status not in (0, errno.EINPROGRESS):
             self._fail()
             return
         self._command_sn = self._status_sn = 0
-        words = {"InitiatorName": self.name, "TargetName": self.target, **KEYS}
-        text = b"".join(f"{key}={value}\0".encode() for key, value in words.items())
-        # Bytes 8 to 13 are the ISID: the same after every boot, as the port's name has to be.
+        keys = {"InitiatorName": self.name, "TargetName": self.target, **KEYS}
+        text = b"".join(f"{key}={value}\0".encode() for key, value in keys.items())
+        # Bytes 8 to 13 are the ISID. It is constant, because the port's name must be the same after every boot.
         header = struct.pack(
             ">BBBBI6sHIHHII",
             LOGIN | IMMEDIATE,
@@ -143,12 +148,12 @@ class Session:
         self._put(header, text)
 
     def _fail(self) -> None:
-        """The session is no more; the next command begins another."""
+        """Close the session and fail all outstanding commands. The next command opens a new session."""
         if self.socket is not None:
             try:
                 self.poll.unregister(self.socket)
             except KeyError:
-                pass  # nothing was waited for yet
+                pass  # the socket was not registered yet
             self.socket.close()
         self.socket = None
         self.ready = False
@@ -161,7 +166,7 @@ class Session:
             command.done(Answer(None))
 
     def _put(self, header: bytes, data: bytes = b"") -> None:
-        """Send a PDU: as much as the socket takes now, the rest when it is writable."""
+        """Send as much of a PDU as the socket accepts now. The rest is sent when the socket is writable."""
         self._out += header.ljust(HEADER, b"\0") + data + b"\0" * (-len(data) % 4)
         try:
             self._flush()
@@ -175,12 +180,12 @@ class Session:
                 del self._out[: self.socket.send(self._out)]
             except (BlockingIOError, InterruptedError):
                 pass
-            except OSError as problem:
-                if problem.errno not in (errno.ENOTCONN, errno.EINPROGRESS):
+            except OSError as error:
+                if error.errno not in (errno.ENOTCONN, errno.EINPROGRESS):
                     raise
         self.poll.register(self.socket, select.POLLIN | (select.POLLOUT if self._out else 0))
 
-    # ---- what we say
+    # ---- sending
 
     def _send_command(self, command: Command) -> None:
         if self.socket is None:
@@ -188,14 +193,18 @@ class Session:
             return
         tag = next(self._tags) & 0x7FFFFFFF
         self._running[tag] = command
-        flags = FINAL | SIMPLE | (WRITES if command.out else READS if command.room else 0)
-        now = command.out[:SEGMENT]
+        flags = FINAL | SIMPLE
+        if command.out:
+            flags |= WRITES
+        elif command.room:
+            flags |= READS
+        immediate_data = command.out[:SEGMENT]
         header = struct.pack(
             ">BBHIQIIII16s",
             COMMAND,
             flags,
             0,
-            len(now),
+            len(immediate_data),
             command.lun << 48,
             tag,
             len(command.out) or command.room,
@@ -204,10 +213,10 @@ class Session:
             command.cdb,
         )
         self._command_sn += 1
-        self._put(header, now)
+        self._put(header, immediate_data)
 
     def _send_data(self, packet: bytes) -> None:
-        """The target is ready for a part of what a command writes."""
+        """Answer an R2T with the requested part of a command's data."""
         tag, transfer = struct.unpack_from(">II", packet, 16)
         offset, length = struct.unpack_from(">II", packet, 40)
         command = self._running[tag]
@@ -233,7 +242,7 @@ class Session:
                 part,
             )
 
-    # ---- what we hear
+    # ---- receiving
 
     def _receive(self) -> None:
         assert self.socket is not None
@@ -308,6 +317,7 @@ class Session:
             )
 
     def _count(self, packet: bytes) -> None:
+        """Update the expected status sequence number from a PDU of the target."""
         self._status_sn = (int.from_bytes(packet[24:28], "big") + 1) & 0xFFFFFFFF
 
     def _end(self, tag: int, status: Optional[int], sense: bytes) -> None:

@@ -1,7 +1,7 @@
-"""A disk of a node that is a logical unit of an array: what the node reads, writes and asks goes there by iSCSI.
+"""A node's disk that is a logical unit of an array. Its reads, writes and SCSI commands go to the array over iSCSI.
 
-SCSI commands of programs in the node come by the socket of sgio.c, over the same session (one I_T nexus for the host,
-as with a real adapter), so a persistent reservation counts for both.
+SCSI commands from programs in the node arrive through the socket of sgio.c and use the same session. The host thus has
+one I_T nexus, as with a real adapter, and a persistent reservation applies to both kinds of access.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from typing import Callable, NamedTuple
 from sunlab.disks import wire
 from sunlab.disks.iscsi import Answer, Session
 
-#: In the node; sgio.c connects to it once for each open of a disk.
+#: The path in the node. sgio.c connects once for each open of a disk.
 SOCKET = "/run/sunlab-scsi"
 BLOCK = 512
 GOOD = 0x00
@@ -26,16 +26,18 @@ READ_16 = 0x88
 WRITE_16 = 0x8A
 SYNCHRONIZE = 0x35
 UNIT_ATTENTION = 6
-#: Name of the disk, command, its length, whether it writes (else reads), bytes that it gives at most; then its data.
+#: The header of a request from sgio.c: the disk's name, the CDB, its length, whether the command writes, and the length
+#: of the transfer. The data to write follows.
 ASKED = struct.Struct("=32s16sBBHI")
-#: Status, length of the sense data, bytes of data; then both. Status LOST: the disk could not be reached.
+#: The header of a reply: the status, the length of the sense data, and the length of the data. The sense data and the
+#: data follow. The status `LOST` means that the disk could not be reached.
 TOLD = struct.Struct("=BBHI")
 LOST = 0xFF
 LARGEST = 1 << 16
 
 
 class Lun(NamedTuple):
-    """Where a disk is: number `number` of `target` at `address`; `initiator` is what the node calls itself."""
+    """The location of a disk: unit `number` of `target` at `address`. `initiator` is the node's iSCSI name."""
 
     address: str
     target: str
@@ -43,7 +45,7 @@ class Lun(NamedTuple):
     initiator: str
 
 
-Reply = Callable[[bytes, int], None]  # what a request gives, or an errno
+Reply = Callable[[bytes, int], None]  # receives the result of a request and an errno, which is 0 on success
 
 
 class Unit:
@@ -55,7 +57,7 @@ class Unit:
         self.size = size
 
     def carry_out(self, request: wire.Request, reply: Reply) -> None:
-        """A READ, WRITE or FSYNC of the node."""
+        """Execute a FUSE READ, WRITE or FSYNC request, and pass the result to `reply`."""
         if request.opcode == wire.FSYNC:
             self._block(bytes([SYNCHRONIZE]).ljust(10, b"\0"), b"", 0, lambda data: reply(b"", 0), reply)
             return
@@ -75,44 +77,47 @@ class Unit:
         if not size:
             reply(b"", 0)
             return
-        before = offset % BLOCK
-        room = before + size + -(before + size) % BLOCK
+        skip = offset % BLOCK
+        read_length = skip + size + -(skip + size) % BLOCK
         self._block(
-            moving(READ_16, offset - before, room),
+            moving(READ_16, offset - skip, read_length),
             b"",
-            room,
-            lambda data: reply(data[before : before + size], 0),
+            read_length,
+            lambda data: reply(data[skip : skip + size], 0),
             reply,
         )
 
-    def _block(self, cdb: bytes, out: bytes, room: int, done: Callable[[bytes], None], reply: Reply) -> None:
-        """A command of the disk driver: what a unit attention has kept from being done is done again."""
+    def _block(self, cdb: bytes, out: bytes, read_length: int, done: Callable[[bytes], None], reply: Reply) -> None:
+        """Submit a command of the disk driver. A command that fails with a unit attention is submitted again."""
 
-        def ended(answer: Answer) -> None:
-            if answer.status == CHECK_CONDITION and answer.sense[2:3] == bytes([UNIT_ATTENTION]):
-                self._block(cdb, out, room, done, reply)
-            elif answer.status == GOOD:
-                done(answer.data)
+        def on_result(result: Answer) -> None:
+            if result.status == CHECK_CONDITION and result.sense[2:3] == bytes([UNIT_ATTENTION]):
+                self._block(cdb, out, read_length, done, reply)
+            elif result.status == GOOD:
+                done(result.data)
             else:
-                # As sd(4D) has it.
-                reply(b"", errno.EACCES if answer.status == RESERVATION_CONFLICT else errno.EIO)
+                # sd(4D) returns the same errors.
+                reply(b"", errno.EACCES if result.status == RESERVATION_CONFLICT else errno.EIO)
 
-        self.session.do(self.number, cdb.ljust(16, b"\0"), out, room, ended)
+        self.session.do(self.number, cdb.ljust(16, b"\0"), out, read_length, on_result)
 
 
 def moving(code: int, offset: int, size: int) -> bytes:
-    """READ(16) or WRITE(16), SBC-3."""
+    """Return the CDB of a READ(16) or WRITE(16) command (SBC-3)."""
     return struct.pack(">BBQIBB", code, 0, offset // BLOCK, size // BLOCK, 0, 0)
 
 
 class Caller:
-    """A program in the node that has a disk open through sgio.c."""
+    """The connection of a program in the node that has opened a disk through sgio.c."""
 
     def __init__(self, connection: socket.socket) -> None:
         self.connection = connection
 
     def asked(self) -> tuple[str, bytes, bytes, int] | None:
-        """Disk, command, data, room for an answer; None when it is gone or talks nonsense."""
+        """Receive a request. Return the disk, the CDB, the data to write and the length to read.
+
+        Return None if the program has disconnected or the request is malformed.
+        """
         try:
             packet = self.connection.recv(ASKED.size + LARGEST)
         except OSError:
@@ -123,16 +128,17 @@ class Caller:
         disk = os.path.basename(name.rstrip(b"\0").decode("ascii", "replace"))
         return disk, cdb, packet[ASKED.size :] if writes else b"", 0 if writes else min(length, LARGEST)
 
-    def tell(self, answer: Answer) -> None:
-        status = LOST if answer.status is None else answer.status
-        sense = answer.sense[:252]
-        data = answer.data[:LARGEST]
+    def tell(self, result: Answer) -> None:
+        """Send the result of a command to the program."""
+        status = LOST if result.status is None else result.status
+        sense = result.sense[:252]
+        data = result.data[:LARGEST]
         try:
             self.connection.send(TOLD.pack(status, len(sense), 0, len(data)) + sense + data)
         except OSError:
-            return  # it has gone away meanwhile
+            return  # the program has disconnected
 
 
 def sessions(luns: dict[str, Lun], poll: "select.poll") -> dict[tuple[str, str], Session]:
-    """One for each target."""
+    """Return one session for each target, by address and target name."""
     return {(lun.address, lun.target): Session(lun.address, lun.target, lun.initiator, poll) for lun in luns.values()}

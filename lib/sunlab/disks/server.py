@@ -1,8 +1,8 @@
-"""A node's disk driver: a process that carries out requests to the node's disks, each when the disk's fault allows.
+"""A node's disk driver: a process that executes the requests to the node's disks and applies each disk's fault.
 
-It is in the node's pid namespace, so a power cut ends it: the kernel then fails what it had not answered, and nothing
-that was not on a disk by then gets there. It is in no control group of the node's own: a frozen node's disks go on.
-A process that waits for a disk cannot be killed, as on Solaris; the node it is in can.
+The driver runs in the node's pid namespace, so a power cut kills it. The kernel then fails all unanswered requests, and
+no further data reaches a disk. The driver is outside the node's control groups, so the disks of a frozen node keep
+working. As on Solaris, a process that waits for a disk cannot be killed, but its node can.
 """
 
 from __future__ import annotations
@@ -27,22 +27,25 @@ from sunlab.disks import wire
 from sunlab.disks.fault import OK, Fault, fault_of
 from sunlab.disks.iscsi import Answer, Session
 
-#: In the node. A message is `fault DISK FAULT` or `serve DISK` with a /dev/fuse; the answer is empty or what is wrong.
+#: The path of the control socket in the node. A message is `fault DISK FAULT`, or `serve DISK` with a descriptor of
+#: /dev/fuse. The reply is empty, or an error message.
 SOCKET = "/run/sunlab-disks"
 PR_SET_NAME = 15
 FLAGS = wire.ASYNC_READ | wire.BIG_WRITES | wire.ASYNC_DIO
 OPENED = struct.pack("<QII", 0, wire.FOPEN_DIRECT_IO | wire.FOPEN_PARALLEL_DIRECT_WRITES, 0)
 ATTRIBUTES_LAST_S = 3600
-#: What a pool keeps free at the start of a disk (vdev_impl.h), and in a block with its own checksum (zio_checksum.h).
+#: The space that a pool reserves at the start of a disk (vdev_impl.h), and the magic number of a block with an embedded
+#: checksum (zio_checksum.h).
 LABELS = 4 << 20
 SEALED = struct.pack("<Q", 0x210DA7AB10C7A11)
 MEDIUM = (wire.READ, wire.WRITE, wire.FSYNC)
 
 
 class Disk:
-    """`unit`: where its data is, if that is an array; the image then only tells how large it is.
+    """A disk and its current fault.
 
-    `cached`: what stood where this node has written since the disk was flushed last, while it is volatile.
+    `unit` is set if the data is on an array; the image then only gives the size. While the disk is volatile, `cached`
+    has the previous contents of each range that this node has written since the last flush.
     """
 
     def __init__(self, image: str, fault: Fault = OK, unit: luns.Unit | None = None) -> None:
@@ -57,15 +60,18 @@ class Disk:
         return os.pwrite(self.descriptor, data, offset)
 
     def lose(self) -> None:
-        """Its power fails, and comes back."""
+        """Simulate a short power loss: undo the writes since the last flush."""
         while self.cached:
             offset, before = self.cached.pop()
             os.pwrite(self.descriptor, before, offset)
 
 
 class Waiting:
-    """What `act` does is done at `due` (time.monotonic(); inf: when the disk is healed). `mount`: who asked, if that
-    can be unmounted."""
+    """A request that a fault has delayed.
+
+    `act` is called at `due`, a value of time.monotonic() that is infinite while the disk hangs. `mount` is the FUSE
+    mount that made the request, or None for a SCSI command.
+    """
 
     def __init__(self, disk: Disk, mount: wire.Mount | None, act: Callable[[], None], due: float) -> None:
         self.disk = disk
@@ -75,35 +81,37 @@ class Waiting:
 
 
 class Server:
+    """The driver's event loop. It serves FUSE mounts, SCSI commands, iSCSI sessions and the control socket."""
+
     def __init__(
         self,
         disks: dict[str, Disk],
-        door: socket.socket,
+        control_socket: socket.socket,
         poll: select.poll,
         commands: socket.socket | None = None,
         sessions: Collection[Session] = (),
     ) -> None:
         self.disks = disks
-        self.door = door
+        self.door = control_socket
         self.commands = commands
         self.sessions = sessions
         self.mounts: dict[int, tuple[Disk, wire.Mount]] = {}
         self.callers: dict[int, luns.Caller] = {}
         self.waiting: list[Waiting] = []
         self.poll = poll
-        self.poll.register(door, select.POLLIN)
+        self.poll.register(control_socket, select.POLLIN)
         if commands is not None:
             self.poll.register(commands, select.POLLIN)
 
     def serve(self, disk: str, descriptor: int) -> None:
-        """From now on, answer what is asked through this /dev/fuse with that disk."""
+        """Start to serve the disk on this descriptor of /dev/fuse."""
         os.set_blocking(descriptor, False)
         self.mounts[descriptor] = self.disks[disk], wire.Mount(descriptor)
         self.poll.register(descriptor, select.POLLIN)
 
     def run(self) -> None:
         while True:
-            due = min((one.due for one in self.waiting), default=float("inf"))
+            due = min((delayed.due for delayed in self.waiting), default=float("inf"))
             timeout = None if due == float("inf") else max(0.0, due - time.monotonic()) * 1000
             for ready, events in self.poll.poll(timeout):
                 self.on_ready(ready, events)
@@ -137,7 +145,7 @@ class Server:
             self.do(disk, mount, request)
 
     def do(self, disk: Disk, mount: wire.Mount, request: wire.Request) -> None:
-        """Now, or when the disk's fault has it."""
+        """Execute a request now, or queue it if the disk's fault delays it."""
         if request.opcode in MEDIUM and disk.fault.delay_s:
             due = time.monotonic() + disk.fault.delay_s
             self.waiting.append(Waiting(disk, mount, lambda: carry_out(disk, mount, request), due))
@@ -145,79 +153,85 @@ class Server:
             carry_out(disk, mount, request)
 
     def on_command(self, ready: int) -> None:
-        """A program asks for a SCSI command."""
+        """Handle a SCSI command from a program."""
         caller = self.callers[ready]
-        asked = caller.asked()
-        if asked is None:
+        request = caller.asked()
+        if request is None:
             self.poll.unregister(ready)
             self.callers.pop(ready).connection.close()
             return
-        name, cdb, out, room = asked
+        name, cdb, out, read_length = request
         disk = self.disks.get(name)
         if disk is None or disk.unit is None:
             caller.tell(Answer(None))
         elif disk.fault.delay_s:
             self.waiting.append(
                 Waiting(
-                    disk, None, lambda: command(disk, caller, cdb, out, room), time.monotonic() + disk.fault.delay_s
+                    disk,
+                    None,
+                    lambda: command(disk, caller, cdb, out, read_length),
+                    time.monotonic() + disk.fault.delay_s,
                 )
             )
         else:
-            command(disk, caller, cdb, out, room)
+            command(disk, caller, cdb, out, read_length)
 
     def carry_out_due(self) -> None:
         now = time.monotonic()
-        for one in [one for one in self.waiting if one.due <= now]:
-            self.waiting.remove(one)
-            one.act()
+        for delayed in [delayed for delayed in self.waiting if delayed.due <= now]:
+            self.waiting.remove(delayed)
+            delayed.act()
 
     def forget(self, descriptor: int) -> None:
-        """It is unmounted."""
+        """Drop a mount that was unmounted, and its delayed requests."""
         self.poll.unregister(descriptor)
         _, mount = self.mounts.pop(descriptor)
-        self.waiting = [one for one in self.waiting if one.mount is not mount]
+        self.waiting = [delayed for delayed in self.waiting if delayed.mount is not mount]
         os.close(descriptor)
 
-    # ---- orders
+    # ---- the control socket
 
     def on_message(self) -> None:
         caller, _ = self.door.accept()
         with caller:
-            caller.settimeout(5.0)  # or who connects and says nothing would hold up the disks
+            caller.settimeout(5.0)  # a client that connects and sends nothing must not block the disks
             try:
-                text, passed, _, _ = socket.recv_fds(caller, 4096, 1)
-                caller.send(self.order(text.decode().split(" ", 2), passed).encode())
+                text, descriptors, _, _ = socket.recv_fds(caller, 4096, 1)
+                caller.send(self.order(text.decode().split(" ", 2), descriptors).encode())
             except OSError:
                 return
 
-    def order(self, words: list[str], passed: list[int]) -> str:
-        """Do it; what is wrong, or nothing."""
-        if len(words) < 2 or words[1] not in self.disks:
-            return f"this node has no disk {' '.join(words[1:2])!r}"
-        if words[0] == "serve" and passed:
-            self.serve(words[1], passed[0])
+    def order(self, fields: list[str], descriptors: list[int]) -> str:
+        """Execute a control message. Return the error message, or ""."""
+        if len(fields) < 2 or fields[1] not in self.disks:
+            return f"this node has no disk {' '.join(fields[1:2])!r}"
+        if fields[0] == "serve" and descriptors:
+            self.serve(fields[1], descriptors[0])
             return ""
         try:
-            self.become(self.disks[words[1]], fault_of(" ".join(words[2:])))
-        except ValueError as problem:
-            return str(problem)
+            self.become(self.disks[fields[1]], fault_of(" ".join(fields[2:])))
+        except ValueError as error:
+            return str(error)
         return ""
 
     def become(self, disk: Disk, fault: Fault) -> None:
-        """What waits is carried out as the new fault has it."""
+        """Set the disk's fault, and reschedule its delayed requests accordingly."""
         if fault.loses:
             disk.lose()
         elif not fault.volatile:
             disk.cached.clear()
         disk.fault = fault
-        for one in self.waiting:
-            if one.disk is disk:
-                one.due = time.monotonic() + fault.delay_s
+        for delayed in self.waiting:
+            if delayed.disk is disk:
+                delayed.due = time.monotonic() + fault.delay_s
 
 
 def of_log(request: wire.Request) -> bool:
-    """Does it write a block of ZFS's intent log? zfs-fuse confirms an fsync although that has failed (ZFS waits for
-    the transaction group instead), so it gets to a failing disk, as if only the answer had been lost."""
+    """Return whether the request writes a block of the ZFS intent log.
+
+    zfs-fuse confirms an fsync even if this write fails, whereas real ZFS then waits for the transaction group. The
+    block is therefore written even to a failing disk, as if only the reply had been lost.
+    """
     if request.opcode != wire.WRITE:
         return False
     _, offset, _, _, _, _, _ = wire.IO.unpack_from(request.body)
@@ -225,7 +239,7 @@ def of_log(request: wire.Request) -> bool:
 
 
 def carry_out(disk: Disk, mount: wire.Mount, request: wire.Request) -> None:
-    """Do what is asked, and answer."""
+    """Execute a FUSE request and send the reply."""
     if request.opcode == wire.INIT:
         mount.agree(request, FLAGS)
         return
@@ -241,24 +255,24 @@ def carry_out(disk: Disk, mount: wire.Mount, request: wire.Request) -> None:
         mount.answer(request, error=problem.errno or errno.EIO)
 
 
-def command(disk: Disk, caller: luns.Caller, cdb: bytes, out: bytes, room: int) -> None:
-    """Pass a SCSI command on to the disk's array."""
+def command(disk: Disk, caller: luns.Caller, cdb: bytes, out: bytes, read_length: int) -> None:
+    """Forward a SCSI command to the disk's array."""
     assert disk.unit is not None
     if disk.fault.fails:
         caller.tell(Answer(None))
     else:
-        disk.unit.session.do(disk.unit.number, cdb, out, room, caller.tell)
+        disk.unit.session.do(disk.unit.number, cdb, out, read_length, caller.tell)
 
 
 def outcome(disk: Disk, request: wire.Request) -> bytes:
-    """Raises OSError."""
+    """Execute a request against the disk's image. Return the body of the reply, or raise OSError."""
     if request.opcode in MEDIUM:
         if disk.fault.fails:
             if of_log(request):
                 moved(disk, request)
             raise OSError(errno.EIO, "the lab says so")
         return moved(disk, request)
-    if request.opcode in (wire.GETATTR, wire.SETATTR):  # nobody truncates a disk
+    if request.opcode in (wire.GETATTR, wire.SETATTR):  # SETATTR is ignored: a disk cannot be truncated
         return struct.pack("<QII", ATTRIBUTES_LAST_S, 0, 0) + wire.attributes(os.fstat(disk.descriptor), 1)
     if request.opcode == wire.OPEN:
         return OPENED
@@ -268,7 +282,7 @@ def outcome(disk: Disk, request: wire.Request) -> bytes:
 
 
 def moved(disk: Disk, request: wire.Request) -> bytes:
-    """Data between the disk and the caller."""
+    """Execute a READ, WRITE or FSYNC on the disk's image. Return the body of the reply."""
     descriptor = disk.descriptor
     if request.opcode == wire.FSYNC:
         os.fsync(descriptor)
@@ -284,12 +298,12 @@ def moved(disk: Disk, request: wire.Request) -> bytes:
     return struct.pack("<II", disk.write(data, offset), 0)
 
 
-def listening(place: str) -> socket.socket:
-    door = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-    door.bind(place)
-    os.chmod(place, 0o600)
-    door.listen(16)
-    return door
+def listening(path: str) -> socket.socket:
+    control_socket = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+    control_socket.bind(path)
+    os.chmod(path, 0o600)
+    control_socket.listen(16)
+    return control_socket
 
 
 def start(
@@ -300,14 +314,15 @@ def start(
     group: Path,
     units: dict[str, luns.Lun],
 ) -> None:
-    """Fork the driver of a node whose root (not yet its own) is `root`. Those of `shimmed` are then at /dev/dsk/NAME.
+    """Fork the driver of a node. `root` is the node's root directory, which the caller has not entered yet.
 
-    `faults`: disk -> what is wrong with it from the start. `units`: those of `shimmed` that an array has.
+    The driver serves the disks in `shimmed` at /dev/dsk/NAME. `faults` gives the initial fault of each disk. `units`
+    gives the logical units of those disks in `shimmed` that are on an array.
     """
-    door = listening(f"{root}{SOCKET}")
+    control_socket = listening(f"{root}{SOCKET}")
     commands = listening(f"{root}{luns.SOCKET}") if units else None
     served = {name: shim(root, name) for name in shimmed}
-    # Opened here: the child's root becomes the node's at a moment of its own.
+    # Open this before the fork, because the child's root changes to the node's root at an unpredictable time.
     procs = os.open(cgroups.make(group) / "cgroup.procs", os.O_WRONLY)
     poll = select.poll()
     sessions = luns.sessions(units, poll)
@@ -315,7 +330,7 @@ def start(
         name: Disk(image, fault_of(faults.get(name, "ok")), unit_of(name, image, units, sessions))
         for name, image in images.items()
     }
-    server = Server(disks, door, poll, commands, tuple(sessions.values()))
+    server = Server(disks, control_socket, poll, commands, tuple(sessions.values()))
     if os.fork() == 0:
         try:
             os.setsid()
@@ -331,22 +346,22 @@ def start(
                     0,
                     1,
                     2,
-                    door.fileno(),
+                    control_socket.fileno(),
                     *([commands.fileno()] if commands else []),
                     *served.values(),
                     *(disk.descriptor for disk in disks.values()),
                 }
             )
-            if not units:  # with an array it would still wait for tgtd
+            if not units:  # with an array, the driver would still wait for tgtd
                 linux.enter_real_time_class()
             server.run()
-        except Exception:  # noqa: BLE001 - the end of a daemon: all there is to say goes to its log
+        except Exception:  # noqa: BLE001  # the daemon is about to exit, so log the traceback
             os.write(2, traceback.format_exc().encode())
         finally:
             os._exit(1)
     for descriptor in (
         procs,
-        door.detach(),
+        control_socket.detach(),
         *([commands.detach()] if commands else []),
         *served.values(),
         *(disk.descriptor for disk in disks.values()),
@@ -355,7 +370,7 @@ def start(
 
 
 def shim(root: str, name: str) -> int:
-    """Put a file system that the driver serves at the disk's names; its /dev/fuse."""
+    """Mount a FUSE file system on the disk's device files. Return its descriptor of /dev/fuse."""
     for kind in ("dsk", "rdsk"):
         Path(f"{root}/dev/{kind}/{name}").touch()
     descriptor = wire.attach(f"{root}/dev/dsk/{name}", f"sunlab:{name}", stat.S_IFREG)
@@ -373,20 +388,23 @@ def unit_of(
 
 
 def keep_open(wanted: set[int]) -> None:
-    """Close all else: the power supply waits for the ends of pipes that a fork has too."""
+    """Close all other descriptors. The node's power supply waits for EOF on pipes that this fork has inherited."""
     for name in os.listdir("/proc/self/fd"):
         if int(name) not in wanted:
             try:
                 os.close(int(name))
             except OSError:
-                pass  # the one that listed the folder
+                pass  # the descriptor that listed the directory is closed already
 
 
-def ask(place: str, message: str, descriptor: int | None = None, within_s: float = 10.0) -> str:
-    """Tell the driver whose socket is at `place`; what is wrong, or nothing. Raises OSError."""
+def ask(path: str, message: str, descriptor: int | None = None, within_s: float = 10.0) -> str:
+    """Send a message to the driver whose socket is at `path`.
+
+    Return the error message, or "". Raise OSError on failure.
+    """
     with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as caller:
         caller.settimeout(within_s)
-        caller.connect(place)
+        caller.connect(path)
         if descriptor is None:
             caller.send(message.encode())
         else:

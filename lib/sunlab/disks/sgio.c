@@ -1,5 +1,5 @@
-/* Loaded into a program by LD_PRELOAD: its SG_IO ioctls on a disk of the lab go to the node's disk driver (lun.py).
- * Everything else is left to the C library. SG_IO: Linux, scsi/sg.h, version 3. */
+/* An LD_PRELOAD library that sends a program's SG_IO ioctls on lab disks to the node's disk driver (lun.py).
+ * All other calls go to the C library. SG_IO is version 3 of the interface in scsi/sg.h of Linux. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -22,7 +22,7 @@
 struct asked { char disk[32]; uint8_t cdb[16]; uint8_t cdb_length, writes; uint16_t unused; uint32_t length; };
 struct told { uint8_t status, sense_length; uint16_t unused; uint32_t length; };
 
-/* By descriptor: the driver's connection plus one, and the disk. */
+/* For each descriptor: the connection to the driver plus one, and the disk's name. */
 static struct { int driver; char name[32]; } disks[DISKS];
 
 static int is_disk(const char *path)
@@ -48,7 +48,7 @@ static void attach(int fd, const char *path)
     strncpy(disks[fd].name, strrchr(path, '/') + 1, sizeof(disks[fd].name) - 1);
 }
 
-/* As _FORTIFY_SOURCE calls open(2) without a mode. */
+/* _FORTIFY_SOURCE uses these variants for calls of open(2) without a mode. */
 #define OPENS_2(name)                                                           \
     int name(const char *path, int flags)                                       \
     {                                                                           \
@@ -101,7 +101,7 @@ int close(int fd)
     return real(fd);
 }
 
-/* `rest`: the sense data, then the data. */
+/* `rest` contains the sense data, followed by the data. */
 static void take(struct sg_io_hdr *io, struct told *told, const char *rest, int writes)
 {
     io->status = told->status;

@@ -1,7 +1,7 @@
-"""The kernel's FUSE protocol over /dev/fuse, without a library: a request may be answered at any later time, so one
-thread serves a disk that hangs as well as one that does not.
+"""The kernel's FUSE protocol over /dev/fuse, implemented without a library.
 
-Source: linux/fuse.h, minor version 31; every kernel that is newer speaks it.
+A request may be answered at any later time, so one thread can serve both a hung disk and a working one. Source:
+linux/fuse.h, minor version 31, which all newer kernels support.
 """
 
 from __future__ import annotations
@@ -42,10 +42,10 @@ INTERRUPT = 36
 DESTROY = 38
 BATCH_FORGET = 42
 RENAME2 = 45
-#: No answer is expected to these.
+#: The kernel expects no reply to these requests.
 SILENT = (FORGET, BATCH_FORGET, INTERRUPT, DESTROY)
 MAX_WRITE = 128 * 1024
-#: A read of /dev/fuse needs room for the largest request and its headers.
+#: The buffer for a read of /dev/fuse must hold the largest request and its headers.
 ROOM = MAX_WRITE + 4096
 FOPEN_DIRECT_IO = 1
 FOPEN_PARALLEL_DIRECT_WRITES = 64
@@ -66,7 +66,7 @@ class Gone(Exception):
 
 
 class Request:
-    """What the kernel asks: `opcode` of inode `node`, with its operands in `body`."""
+    """A request of the kernel: the operation `opcode` on the inode `node`, with its arguments in `body`."""
 
     def __init__(self, packet: bytes) -> None:
         (_, self.opcode, self.unique, self.node, self.uid, self.gid, self.pid, _, _) = HEADER.unpack_from(packet)
@@ -74,35 +74,35 @@ class Request:
 
 
 class Mount:
-    """The kernel's side of one mounted file system; `descriptor` is an open /dev/fuse."""
+    """The connection to the kernel for one mounted file system. `descriptor` is an open /dev/fuse."""
 
     def __init__(self, descriptor: int) -> None:
         self.descriptor = descriptor
 
     def receive(self) -> Request | None:
-        """The next request; None when it was withdrawn meanwhile. Raises Gone."""
+        """Return the next request, or None if the kernel has withdrawn it. Raise `Gone` after an unmount."""
         try:
             packet = os.read(self.descriptor, ROOM)
-        except OSError as problem:
-            if problem.errno in (errno.ENOENT, errno.EINTR, errno.EAGAIN):
+        except OSError as failure:
+            if failure.errno in (errno.ENOENT, errno.EINTR, errno.EAGAIN):
                 return None
-            raise Gone(problem.strerror) from problem
+            raise Gone(failure.strerror) from failure
         if not packet:
             raise Gone("end of file")
         return Request(packet)
 
     def answer(self, request: Request, body: bytes = b"", error: int = 0) -> None:
-        """`error`: an errno, or 0. The kernel may have given the request up meanwhile."""
+        """Reply to a request. `error` is an errno, or 0. It is harmless if the kernel has abandoned the request."""
         if request.opcode in SILENT:
             return
         try:
             os.writev(self.descriptor, (ANSWER.pack(ANSWER.size + len(body), -error, request.unique), body))
-        except OSError as problem:
-            if problem.errno not in (errno.ENOENT, errno.ENODEV):
+        except OSError as failure:
+            if failure.errno not in (errno.ENOENT, errno.ENODEV):
                 raise
 
     def agree(self, request: Request, flags: int) -> None:
-        """Answer INIT."""
+        """Reply to INIT, and enable those of `flags` that the kernel offers."""
         major, _, readahead, offered = struct.unpack_from("<IIII", request.body)
         if major != MAJOR:
             self.answer(request, error=errno.EPROTO)
@@ -112,9 +112,9 @@ class Mount:
 
 
 def attach(target: str, source: str, mode: int, kind: str = "fuse", options: str = "", flags: int = 0) -> int:
-    """Mount a FUSE file system whose root has the type `mode` (a file's can stand on a file); its /dev/fuse.
+    """Mount a FUSE file system, and return its descriptor of /dev/fuse before the first request is answered.
 
-    Returns before the first request is answered.
+    `mode` is the file type of the root. A root that is a regular file can be mounted on a file.
     """
     descriptor = os.open("/dev/fuse", os.O_RDWR | os.O_CLOEXEC)
     try:
@@ -131,21 +131,21 @@ def attach(target: str, source: str, mode: int, kind: str = "fuse", options: str
     return descriptor
 
 
-def attributes(found: os.stat_result, inode: int) -> bytes:
-    """struct fuse_attr of a file."""
-    times = [int(moment) for moment in (found.st_atime, found.st_mtime, found.st_ctime)]
-    rests = [moment % 1_000_000_000 for moment in (found.st_atime_ns, found.st_mtime_ns, found.st_ctime_ns)]
+def attributes(status: os.stat_result, inode: int) -> bytes:
+    """Return the struct fuse_attr for a file's status."""
+    times = [int(moment) for moment in (status.st_atime, status.st_mtime, status.st_ctime)]
+    nanoseconds = [moment % 1_000_000_000 for moment in (status.st_atime_ns, status.st_mtime_ns, status.st_ctime_ns)]
     return ATTR.pack(
         inode,
-        found.st_size,
-        found.st_blocks,
+        status.st_size,
+        status.st_blocks,
         *times,
-        *rests,
-        found.st_mode,
-        found.st_nlink,
-        found.st_uid,
-        found.st_gid,
+        *nanoseconds,
+        status.st_mode,
+        status.st_nlink,
+        status.st_uid,
+        status.st_gid,
         0,
-        found.st_blksize,
+        status.st_blksize,
         0,
     )

@@ -1,5 +1,7 @@
-"""fsck of type ufs (fsck_ufs(8); its sentences and statuses are those of ufs/fsck/main.c and setup.c). e2fsck does the
-work, and its own lines stand between the phases and the sums. Where UFS's asks about each problem, this asks once.
+"""fsck for UFS (fsck_ufs(8)). Messages and exit statuses follow ufs/fsck/main.c and setup.c.
+
+e2fsck does the work, and its findings are printed between the phases and the summary. The real fsck asks about each
+problem; this one asks once.
 """
 
 from __future__ import annotations
@@ -37,7 +39,7 @@ USAGE = "ufs usage: fsck [-F ufs] [-m] [-n] [-V] [-v] [-y] [-o p,b=#,w,f] [speci
 
 
 class End(Exception):
-    """The check is over, with this status."""
+    """Ends the check with the exit status `status`."""
 
     def __init__(self, status: int) -> None:
         super().__init__(status)
@@ -50,7 +52,11 @@ def say(text: str) -> None:
 
 
 class Check:
-    """One file system's. `answer`: no, yes, or empty to ask."""
+    """The check of one file system.
+
+    `answer` is the reply to every question: "no", "yes", or "" to ask the user. `sanity` is -m, `preen` is -o p, and
+    `force` is -o f.
+    """
 
     def __init__(self, special: str, answer: str, sanity: bool, preen: bool, force: bool) -> None:
         self.answer = answer
@@ -61,25 +67,27 @@ class Check:
         self.device = special
 
     def run(self) -> int:
+        """Run the check. Return the exit status."""
         try:
             self.find()
             self.is_unmounted()
             say("" if self.preen else f"** {self.device}{' (NO WRITE)' if self.answer == 'no' else ''}\n")
-            found = self.read()
+            sblock = self.read()
             if self.sanity:
-                return self.judge(found)
+                return self.judge(sblock)
             if self.preen:
-                return self.clean_up(found)
-            return self.check(found)
+                return self.clean_up(sblock)
+            return self.check(sblock)
         except End as end:
             return end.status
 
     def end(self, status: int, text: str) -> End:
+        """Print the text, and return the exception that ends the check with this status."""
         say(text if text.endswith("\n") else text + "\n")
         return End(status)
 
     def ask(self, question: str) -> bool:
-        """Raises End."""
+        """Ask a question and return whether the reply is yes. Raise `End` in a sanity check, or at the end of input."""
         if self.sanity:
             raise self.end(FATAL, f"\n{self.device}: UNEXPECTED INCONSISTENCY; RUN fsck MANUALLY.")
         say(f"\n{question}? ")
@@ -92,60 +100,63 @@ class Check:
         say("\n")
         return line.strip()[:1] in ("y", "Y")
 
-    # ---- what to check
+    # ---- finding the device
 
     def find(self) -> None:
-        """A mount point stands for its device, a block device for the raw one. Raises End."""
+        """Resolve a mount point or a block device to the raw device. Raise `End` if it does not exist."""
         if not os.path.exists(self.given):
             raise self.end(NO_STAT, f"fsck: could not stat {self.given}: No such file or directory")
         if os.path.isdir(self.given):
-            held = table.last(table.read(), point=os.path.realpath(self.given))
+            mounted = table.last(table.read(), point=os.path.realpath(self.given))
             entry = vfstab.match(vfstab.read()[0], point=self.given)
-            if held is None and entry is None:
+            if mounted is None and entry is None:
                 raise self.end(BAD_USE, f"fsck: could not find mountpoint {self.given} in mnttab nor vfstab")
-            self.device = held.special if held else entry.special if entry else ""
+            if mounted:
+                self.device = mounted.special
+            elif entry:
+                self.device = entry.special
         if self.device.startswith(DSK):
             self.device = RDSK + self.device[len(DSK) :]
         if not os.path.exists(self.device):
             raise self.end(NO_STAT, f"fsck: could not stat {self.device}: No such file or directory")
 
     def is_unmounted(self) -> None:
-        """Raises End."""
-        held = table.last(table.read(), special=DSK + os.path.basename(self.device))
-        if held is None:
+        """Raise `End` if the file system is mounted."""
+        mounted = table.last(table.read(), special=DSK + os.path.basename(self.device))
+        if mounted is None:
             return
         if self.sanity:
             sys.stderr.write(f"ufs fsck: sanity check: {self.device} already mounted\n")
             raise End(MOUNTED)
-        write = "ONLY" if held.read_only else "WRITE"
+        write = "ONLY" if mounted.read_only else "WRITE"
         if self.preen:
-            only = "" if held.read_only else " READ/WRITE"
+            only = "" if mounted.read_only else " READ/WRITE"
             raise self.end(
                 MOUNTED,
-                f"{held.special}: {held.special} IS CURRENTLY MOUNTED{only}.\n"
-                f"{held.special}: UNEXPECTED INCONSISTENCY; RUN fsck MANUALLY.",
+                f"{mounted.special}: {mounted.special} IS CURRENTLY MOUNTED{only}.\n"
+                f"{mounted.special}: UNEXPECTED INCONSISTENCY; RUN fsck MANUALLY.",
             )
-        say(f"{held.special} IS CURRENTLY MOUNTED READ/{write}.")
+        say(f"{mounted.special} IS CURRENTLY MOUNTED READ/{write}.")
         if self.ask("CONTINUE"):
             sys.stderr.write("fsck: sunlab: the check of a mounted file system is not modelled in this lab\n")
         raise self.end(MOUNTED, "Program terminated")
 
     def read(self) -> superblock.Superblock:
-        """Its superblock, once the log is rolled. Raises End."""
+        """Roll the log if necessary, and return the superblock. Raise `End` on failure."""
         try:
-            found = superblock.read(self.device)
-            if found and found.state == "logging" and found.unrolled and self.answer != "no":
+            sblock = superblock.read(self.device)
+            if sblock and sblock.state == "logging" and sblock.unrolled and self.answer != "no":
                 if spawn.run([E2FSCK, "-p", "-E", "journal_only", self.device])[0] > 1:
                     raise self.end(FATAL, f"Can't roll the log for {self.device}.")
-                found = superblock.read(self.device)
-        except OSError as problem:
-            raise self.end(FATAL, f"\nCANNOT READ: DISK BLOCK 16: {problem.strerror}") from None
-        if found is None:
-            found = self.alternate()
-        return found
+                sblock = superblock.read(self.device)
+        except OSError as error:
+            raise self.end(FATAL, f"\nCANNOT READ: DISK BLOCK 16: {error.strerror}") from None
+        if sblock is None:
+            sblock = self.alternate()
+        return sblock
 
     def alternate(self) -> superblock.Superblock:
-        """The superblock is no superblock: another, if it may be looked for and there is one. Raises End."""
+        """Recover from a bad superblock with an alternate one. Raise `End` if that is not allowed or there is none."""
         say(f"{self.device + ': ' if self.preen else ''}BAD SUPERBLOCK AT BLOCK 16: MAGIC NUMBER WRONG\n")
         if self.preen:
             raise self.end(
@@ -156,80 +167,83 @@ class Check:
                 f"{self.device}: UNEXPECTED INCONSISTENCY; RUN fsck MANUALLY.",
             )
         if self.ask("LOOK FOR ALTERNATE SUPERBLOCKS WITH MKFS") and spawn.run([E2FSCK, "-fy", self.device])[0] < 4:
-            found = superblock.read(self.device)
-            if found is not None:
+            sblock = superblock.read(self.device)
+            if sblock is not None:
                 say("FOUND ALTERNATE SUPERBLOCK 32 WITH MKFS\n")
-                return found
+                return sblock
         raise self.end(FATAL, ALTERNATE)
 
-    # ---- the kinds of checks
+    # ---- the modes: sanity check, preen, full check
 
-    def judge(self, found: superblock.Superblock) -> int:
-        sys.stderr.write(f"ufs fsck: sanity check: {self.device} {'okay' if found.okay else 'needs checking'}\n")
-        return OKAY if found.okay else NEEDS_CHECK
+    def judge(self, sblock: superblock.Superblock) -> int:
+        sys.stderr.write(f"ufs fsck: sanity check: {self.device} {'okay' if sblock.okay else 'needs checking'}\n")
+        return OKAY if sblock.okay else NEEDS_CHECK
 
-    def clean_up(self, found: superblock.Superblock) -> int:
-        if found.okay and not self.force:
-            say(f"{self.device}: is {found.state}.\n")
+    def clean_up(self, sblock: superblock.Superblock) -> int:
+        if sblock.okay and not self.force:
+            say(f"{self.device}: is {sblock.state}.\n")
             return OKAY
-        status, said = spawn.run([E2FSCK, "-fp", self.device])
+        status, output = spawn.run([E2FSCK, "-fp", self.device])
         if status > 1:
-            say("".join(f"{line}\n" for line in own_words(said, self.device)))
+            say("".join(f"{line}\n" for line in own_words(output, self.device)))
             say(f"{self.device}: UNEXPECTED INCONSISTENCY; RUN fsck MANUALLY.\n")
             return FOUND_ERRORS
-        say(f"{self.device}: {sums_of(said, found.block_kb)}")
+        say(f"{self.device}: {sums_of(output, sblock.block_kb)}")
         return OKAY
 
-    def check(self, found: superblock.Superblock) -> int:
-        say(f"** Last Mounted on {found.last_mounted}\n")
+    def check(self, sblock: superblock.Superblock) -> int:
+        say(f"** Last Mounted on {sblock.last_mounted}\n")
         say("".join(f"** Phase {phase}\n" for phase in PHASES))
-        status, said = spawn.run([E2FSCK, "-fn", self.device])
+        status, output = spawn.run([E2FSCK, "-fn", self.device])
         if status >= 8:
-            raise self.end(FATAL, said)
-        counted = sums_of(said, found.block_kb)
+            raise self.end(FATAL, output)
+        summary = sums_of(output, sblock.block_kb)
         corrupt = bool(status & 4)
         modified = False
         if corrupt:
-            say("".join(f"{line}\n" for line in own_words(said, self.device)))
+            say("".join(f"{line}\n" for line in own_words(output, self.device)))
             if self.ask("SALVAGE"):
-                status, said = spawn.run([E2FSCK, "-fy", self.device])
+                status, output = spawn.run([E2FSCK, "-fy", self.device])
                 corrupt = status > 2
                 modified = True
-                counted = sums_of(said, found.block_kb)
+                summary = sums_of(output, sblock.block_kb)
         if corrupt:
             say("FILESYSTEM MAY STILL BE INCONSISTENT.\n")
-        elif not modified and not found.okay and self.ask("FILE SYSTEM STATE IN SUPERBLOCK IS WRONG; FIX"):
+        elif not modified and not sblock.okay and self.ask("FILE SYSTEM STATE IN SUPERBLOCK IS WRONG; FIX"):
             modified = spawn.run([E2FSCK, "-fy", self.device])[0] <= 2
-        say(counted)
+        say(summary)
         say("\n***** FILE SYSTEM WAS MODIFIED *****\n" if modified else "")
         say("***** FILE SYSTEM IS BAD *****\n\n***** PLEASE RERUN FSCK *****\n" if corrupt else "")
         return FOUND_ERRORS if corrupt else OKAY
 
 
-def sums_of(said: str, block_kb: int) -> str:
-    """The line of sums, from e2fsck's last: `DEVICE: 12/16384 files (0.0% non-contiguous), 3379/65536 blocks`. Pure.
+def sums_of(output: str, block_kb: int) -> str:
+    """Return fsck's summary line, computed from the last line of e2fsck's output.
 
-    ext4 keeps nine inodes for itself; the root and lost+found of a new one are 2 files.
+    That line looks like `DEVICE: 12/16384 files (0.0% non-contiguous), 3379/65536 blocks`. ext4 reserves nine inodes,
+    which are subtracted, so a new file system has 2 files: the root and lost+found.
     """
-    words = next((line for line in reversed(said.splitlines()) if " files (" in line), "").rpartition(": ")[2].split()
-    if len(words) < 5:
+    fields = (
+        next((line for line in reversed(output.splitlines()) if " files (" in line), "").rpartition(": ")[2].split()
+    )
+    if len(fields) < 5:
         return ""
-    files = words[0].split("/")[0]
-    blocks = words[4].split("/")
+    files = fields[0].split("/")[0]
+    blocks = fields[4].split("/")
     used = int(blocks[0]) * block_kb
     free = int(blocks[1]) * block_kb - used
     return (
         f"{max(int(files) - 9, 0)} files, {used} used, {free} free "
-        f"({free % 8} frags, {free // 8} blocks, {words[2].lstrip('(')} fragmentation)\n"
+        f"({free % 8} frags, {free // 8} blocks, {fields[2].lstrip('(')} fragmentation)\n"
     )
 
 
-def own_words(said: str, device: str) -> list[str]:
-    """What e2fsck found, without its passes and sums. Pure."""
+def own_words(output: str, device: str) -> list[str]:
+    """Return the lines in which e2fsck reports problems, without its passes and its summary."""
     noise = ("e2fsck ", "Pass ", "\t", "Warning!  Running e2fsck")
     return [
         line
-        for line in said.splitlines()
+        for line in output.splitlines()
         if line.strip()
         and not line.startswith(noise)
         and not line.startswith(f"{device}: ***")

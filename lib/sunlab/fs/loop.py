@@ -1,8 +1,10 @@
-"""A block device on a disk of the node, for the kernel's file systems: a loop device over a file that the node's disk
-driver serves. So the disk's faults count, and after a power cut nothing more gets to the disk; the kernel takes the
-device away with its last user.
+"""Mounts a kernel file system from a node's disk, through a loop device.
 
-Sources: linux/loop.h; mount(2) keeps the name that the device has where it is called, hence the root of its own.
+The loop device is backed by a file that the node's disk driver serves. The disk's faults therefore apply, and nothing
+reaches the disk after a power cut. The kernel removes the device when its last user is gone.
+
+mount(2) records the name that the device has for the caller, so the mount is made in a temporary root in which the
+device has its Solaris name. Source: linux/loop.h.
 """
 
 from __future__ import annotations
@@ -22,70 +24,76 @@ CONFIGURE = 0x4C0A
 READ_ONLY = 1
 AUTOCLEAR = 4
 SECTOR = 512
-#: struct loop_config up to the file's name: fd, block size; five numbers of loop_info64; three more and its flags.
+#: struct loop_config up to the file name: the descriptor, the block size, eight numbers of loop_info64, and its flags.
 CONFIG = struct.Struct("<IIQQQQQIIII64s")
 CONFIG_SIZE = 304
-TRIES = 100  # others take free devices at the same time
+TRIES = 100  # other processes may take a free device first
 
 
-def mount(disk: str, place: str, kind: str, flags: int, options: str) -> None:
-    """Mount the file system on /dev/dsk/DISK there. Raises OSError."""
+def mount(disk: str, mount_point: str, kind: str, flags: int, options: str) -> None:
+    """Mount the file system of /dev/dsk/DISK on `mount_point`. Raise OSError on failure."""
     root = f"/run/sunlab-loop.{os.getpid()}"
     device = f"{root}/dev/dsk/{disk}"
     os.makedirs(os.path.dirname(device))
     try:
-        held = attach(disk, f"{root}/file", f"{root}/node", bool(flags & linux.MS_RDONLY))
+        loop_fd = attach(disk, f"{root}/file", f"{root}/node", bool(flags & linux.MS_RDONLY))
         try:
-            os.mknod(device, stat.S_IFBLK | 0o600, os.fstat(held).st_rdev)
-            inside(root, f"/dev/dsk/{disk}", place, kind, flags, options)
+            os.mknod(device, stat.S_IFBLK | 0o600, os.fstat(loop_fd).st_rdev)
+            inside(root, f"/dev/dsk/{disk}", mount_point, kind, flags, options)
         finally:
-            os.close(held)
+            os.close(loop_fd)
     finally:
         for path in (device, f"{root}/file", f"{root}/node"):
             if os.path.exists(path):
                 os.unlink(path)
-        for folder in (f"{root}/dev/dsk", f"{root}/dev", root):
-            os.rmdir(folder)
+        for directory in (f"{root}/dev/dsk", f"{root}/dev", root):
+            os.rmdir(directory)
 
 
-def inside(root: str, source: str, place: str, kind: str, flags: int, options: str) -> None:
-    """mount(2) by a child whose root is `root`: the mount table then has `source`. Raises OSError."""
+def inside(root: str, source: str, mount_point: str, kind: str, flags: int, options: str) -> None:
+    """Call mount(2) in a child whose root is `root`, so that the mount table shows `source`.
+
+    Raise OSError on failure.
+    """
     child = os.fork()
     if child == 0:
         status = errno.EIO
         try:
-            os.chdir(place)
+            os.chdir(mount_point)
             os.chroot(root)
             linux.mount(source, ".", kind, flags, options)
             status = 0
-        except OSError as problem:
-            status = problem.errno or errno.EIO
+        except OSError as error:
+            status = error.errno or errno.EIO
         finally:
             os._exit(status)
-    _, ended = os.waitpid(child, 0)
-    number = os.waitstatus_to_exitcode(ended)
+    _, wait_status = os.waitpid(child, 0)
+    number = os.waitstatus_to_exitcode(wait_status)
     if number != 0:
-        raise OSError(number, f"mount {source} on {place}")
+        raise OSError(number, f"mount {source} on {mount_point}")
 
 
-def attach(disk: str, path: str, node: str, read_only: bool) -> int:
-    """A descriptor of the loop device, which lasts as long as it has a user. Raises OSError."""
+def attach(disk: str, path: str, device_file: str, read_only: bool) -> int:
+    """Attach a loop device to the disk and return its descriptor. The device exists for as long as it has a user.
+
+    Raise OSError on failure.
+    """
     file = served(disk, path)
     try:
         with open("/proc/self/cgroup", encoding="ascii") as group:
             name = f"{group.read().split('sunlab.')[-1].split('/')[0].strip()}:{disk}"
         for _ in range(TRIES):
-            number = control(node)
-            held = opened(node, stat.S_IFBLK, os.makedev(7, number))
+            number = control(device_file)
+            loop_fd = opened(device_file, stat.S_IFBLK, os.makedev(7, number))
             config = CONFIG.pack(
                 file, SECTOR, 0, 0, 0, 0, 0, 0, 0, 0, AUTOCLEAR | (READ_ONLY if read_only else 0), name.encode()[:63]
             )
             try:
-                fcntl.ioctl(held, CONFIGURE, config.ljust(CONFIG_SIZE, b"\0"))
-                return held
-            except OSError as problem:
-                os.close(held)
-                if problem.errno != errno.EBUSY:
+                fcntl.ioctl(loop_fd, CONFIGURE, config.ljust(CONFIG_SIZE, b"\0"))
+                return loop_fd
+            except OSError as error:
+                os.close(loop_fd)
+                if error.errno != errno.EBUSY:
                     raise
         raise OSError(errno.EBUSY, "no loop device is free")
     finally:
@@ -93,21 +101,24 @@ def attach(disk: str, path: str, node: str, read_only: bool) -> int:
 
 
 def served(disk: str, path: str) -> int:
-    """A descriptor of the disk as the node's driver serves it; no mount of it stays in sight. Raises OSError."""
+    """Return a descriptor of the disk as the node's driver serves it. Raise OSError on failure.
+
+    The FUSE mount behind the descriptor is detached, so it is not visible.
+    """
     os.close(os.open(path, os.O_CREAT | os.O_WRONLY, 0o600))
-    kernel = wire.attach(path, f"sunlab:{disk}", stat.S_IFREG)
+    fuse_fd = wire.attach(path, f"sunlab:{disk}", stat.S_IFREG)
     try:
-        wrong = server.ask(server.SOCKET, f"serve {disk}", kernel)
-        if wrong:
-            raise OSError(errno.ENXIO, wrong)
+        message = server.ask(server.SOCKET, f"serve {disk}", fuse_fd)
+        if message:
+            raise OSError(errno.ENXIO, message)
         return os.open(path, os.O_RDWR | os.O_CLOEXEC)
     finally:
-        os.close(kernel)
+        os.close(fuse_fd)
         linux.umount(path, linux.MNT_DETACH)
 
 
 def control(node: str) -> int:
-    """The number of a free loop device."""
+    """Return the number of a free loop device."""
     descriptor = opened(node, stat.S_IFCHR, CONTROL)
     try:
         return fcntl.ioctl(descriptor, GET_FREE)
@@ -115,10 +126,12 @@ def control(node: str) -> int:
         os.close(descriptor)
 
 
-def opened(node: str, kind: int, device: int) -> int:
-    """A descriptor of a device that this node has no name for."""
-    os.mknod(node, kind | 0o600, device)
+def opened(device_file: str, kind: int, device: int) -> int:
+    """Open a device that has no name in this node, through the temporary device file `device_file`. Return the
+    descriptor.
+    """
+    os.mknod(device_file, kind | 0o600, device)
     try:
-        return os.open(node, os.O_RDWR | os.O_CLOEXEC)
+        return os.open(device_file, os.O_RDWR | os.O_CLOEXEC)
     finally:
-        os.unlink(node)
+        os.unlink(device_file)

@@ -1,6 +1,7 @@
-"""mount of type nfs (mount_nfs(8); its sentences and statuses are those of nfs/mount/mount.c). Version 3 over TCP.
+"""mount for NFS version 3 over TCP (mount_nfs(8)). Messages and exit statuses follow nfs/mount/mount.c.
 
-The kernel here has no NFS client: a process of the node serves it through FUSE and speaks with the server (sunlab.nfs).
+The machine's kernel may have no NFS client. A process in the node therefore serves the mount through FUSE and talks to
+the server (see sunlab.nfs).
 """
 
 from __future__ import annotations
@@ -72,7 +73,10 @@ PR_SET_NAME = 15
 
 
 class Failed(Exception):
-    """The text after `nfs mount: `, and whether to try again (AGAIN) or not (FAILED)."""
+    """The mount failed. The message follows `nfs mount: `.
+
+    `status` is `AGAIN` if a retry may help, or else `FAILED`.
+    """
 
     def __init__(self, text: str, status: int = FAILED) -> None:
         super().__init__(text)
@@ -84,50 +88,50 @@ def say(text: str) -> None:
     sys.stderr.flush()
 
 
-def mount(special: str, place: str, words: list[str], overlay: bool, quiet: bool) -> int:
-    """The exit status of mount -F nfs."""
+def mount(special: str, mount_point: str, opts: list[str], overlay: bool, quiet: bool) -> int:
+    """Run `mount -F nfs`. Return the exit status."""
     try:
-        kept, counts = sorted_out(special, place, words, quiet)
+        accepted, numeric = sorted_out(special, mount_point, opts, quiet)
         host, path = split(special)
-    except Failed as failed:
-        say(str(failed))
-        return failed.status
+    except Failed as error:
+        say(str(error))
+        return error.status
 
-    def once() -> int:
+    def attempt() -> int:
         try:
-            attach(special, host, path, place, kept, counts, overlay)
-        except Failed as failed:
-            say(str(failed))
-            return failed.status
+            attach(special, host, path, mount_point, accepted, numeric, overlay)
+        except Failed as error:
+            say(str(error))
+            return error.status
         return 0
 
-    status = once()
-    tries = counts.get("retry", RETRIES)
-    return again(place, once, tries, "bg" in words) if status == AGAIN and tries else status
+    status = attempt()
+    tries = numeric.get("retry", RETRIES)
+    return again(mount_point, attempt, tries, "bg" in opts) if status == AGAIN and tries else status
 
 
-def again(place: str, once: Callable[[], int], tries: int, background: bool) -> int:
-    """The exit status, when the server has not answered at first."""
+def again(mount_point: str, attempt: Callable[[], int], tries: int, background: bool) -> int:
+    """Retry a mount whose server did not answer, with growing delays. Return the exit status."""
     if background and os.fork() > 0:
         return 0
-    say(f"{'backgrounding' if background else 'retrying'}: {place}")
+    say(f"{'backgrounding' if background else 'retrying'}: {mount_point}")
     delay = FIRST_DELAY_S
     for left in range(tries - 1, -1, -1):
-        status = once()
+        status = attempt()
         if status == 0:
-            say(f"{place}: mounted OK")
+            say(f"{mount_point}: mounted OK")
             return 0
         if status != AGAIN:
             break
         if left:
             time.sleep(delay)
             delay = min(delay * 2, LAST_DELAY_S)
-    say(f"giving up on: {place}")
+    say(f"giving up on: {mount_point}")
     return FAILED
 
 
 def split(special: str) -> tuple[str, str]:
-    """HOST:PATH or [IPv6]:PATH. Raises Failed."""
+    """Split HOST:PATH or [IPv6]:PATH into the host and the path. Raise `Failed` for any other form."""
     host, colon, path = special.partition("]:") if special.startswith("[") else special.partition(":")
     if not colon or not host or "," in host or host == "nfs" and path.startswith("//"):
         raise Failed(
@@ -138,76 +142,76 @@ def split(special: str) -> tuple[str, str]:
     return host.lstrip("["), path or "/"
 
 
-def sorted_out(special: str, place: str, words: list[str], quiet: bool) -> tuple[list[str], dict[str, int]]:
-    """The options that are kept in mnttab, and those with a number. Raises Failed."""
-    kept = []
-    counts = {}
-    for word in words:
-        name = word.partition("=")[0]
+def sorted_out(special: str, mount_point: str, opts: list[str], quiet: bool) -> tuple[list[str], dict[str, int]]:
+    """Validate the options. Return those for mnttab and the values of the numeric ones, or raise `Failed`."""
+    accepted = []
+    numeric = {}
+    for option in opts:
+        name = option.partition("=")[0]
         if name in COUNTED:
             try:
-                counts[name] = options.number(word)
+                numeric[name] = options.number(option)
             except ValueError:
-                raise Failed(f'invalid option: "{word}"') from None
+                raise Failed(f'invalid option: "{option}"') from None
         elif name == "nolargefiles":
             raise Failed('NFS can\'t support "nolargefiles"')
-        elif name == "proto" and word not in ("proto=tcp", "proto=tcp6") or name == "sec" and word != "sec=sys":
-            raise Failed(f"sunlab: {word} is not modelled in this lab")
-        elif word not in PLAIN and word not in options.GENERIC and name not in ("proto", "sec"):
+        elif name == "proto" and option not in ("proto=tcp", "proto=tcp6") or name == "sec" and option != "sec=sys":
+            raise Failed(f"sunlab: {option} is not modelled in this lab")
+        elif option not in PLAIN and option not in options.GENERIC and name not in ("proto", "sec"):
             if not quiet:
-                sys.stderr.write(f'mount: {special} on {place} - WARNING unknown option "{word}"\n')
+                sys.stderr.write(f'mount: {special} on {mount_point} - WARNING unknown option "{option}"\n')
             continue
-        kept.append(word)
-    if counts.get("vers", 3) != 3:
-        raise Failed(f"sunlab: version {counts['vers']} is not modelled in this lab; 3 is")
-    if "remount" in words:
+        accepted.append(option)
+    if numeric.get("vers", 3) != 3:
+        raise Failed(f"sunlab: version {numeric['vers']} is not modelled in this lab; 3 is")
+    if "remount" in opts:
         raise Failed("sunlab: remount is not modelled in this lab")
-    return kept, counts
+    return accepted, numeric
 
 
-def shown(kept: list[str]) -> str:
-    """The options as mnttab has them. Pure."""
-    only = "ro" if options.last_of(kept, "ro", "rw") == "ro" else "rw"
-    rest = [word for word in kept if word not in ("ro", "rw")]
-    return ",".join([only, *rest, *([] if {"xattr", "noxattr"} & set(kept) else ["xattr"])])
+def shown(accepted: list[str]) -> str:
+    """Return the options as mnttab shows them."""
+    access = "ro" if options.last_of(accepted, "ro", "rw") == "ro" else "rw"
+    rest = [option for option in accepted if option not in ("ro", "rw")]
+    return ",".join([access, *rest, *([] if {"xattr", "noxattr"} & set(accepted) else ["xattr"])])
 
 
-def patience(words: list[str], counts: dict[str, int]) -> float:
-    """How long, in seconds, an operation waits for the server. Pure."""
-    if options.last_of(words, "soft", "hard", "semisoft") in ("soft", "semisoft"):
-        return counts.get("timeo", TIMEOUT_TENTHS) / 10 * counts.get("retrans", RETRANSMISSIONS)
+def patience(opts: list[str], numeric: dict[str, int]) -> float:
+    """Return the time in seconds for which an operation waits for the server. It is infinite for a hard mount."""
+    if options.last_of(opts, "soft", "hard", "semisoft") in ("soft", "semisoft"):
+        return numeric.get("timeo", TIMEOUT_TENTHS) / 10 * numeric.get("retrans", RETRANSMISSIONS)
     return math.inf
 
 
 def attach(
-    special: str, host: str, path: str, place: str, kept: list[str], counts: dict[str, int], overlay: bool
+    special: str, host: str, path: str, mount_point: str, accepted: list[str], counts: dict[str, int], overlay: bool
 ) -> None:
-    """Raises Failed."""
+    """Make one attempt to mount the file system and start its client process. Raise `Failed` on error."""
     try:
         address = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)[0][4][0]
     except socket.gaierror:
         raise Failed(f"{host}: Unknown host") from None
-    if not overlay and any(one.place == place for one in table.read()):
-        raise Failed(f"mount: {place}: Device busy")
+    if not overlay and any(mounted.place == mount_point for mounted in table.read()):
+        raise Failed(f"mount: {mount_point}: Device busy")
     root = root_handle(host, path, str(address))
     port = counts.get("port") or port_of(host, str(address), v3.NFS)
     try:
-        descriptor = wire.attach(place, special, stat.S_IFDIR, flags=options.flags(kept))
-    except OSError as problem:
-        raise Failed(f"mount: {place}: {os.strerror(problem.errno or errno.EIO)}") from None
-    table.note(place, "nfs", shown(kept), int(time.time()))
-    intr = options.last_of(kept, "intr", "nointr") != "nointr"
-    begin(Client(descriptor, root, str(address), port, patience(kept, counts), intr))
+        descriptor = wire.attach(mount_point, special, stat.S_IFDIR, flags=options.flags(accepted))
+    except OSError as error:
+        raise Failed(f"mount: {mount_point}: {os.strerror(error.errno or errno.EIO)}") from None
+    table.note(mount_point, "nfs", shown(accepted), int(time.time()))
+    intr = options.last_of(accepted, "intr", "nointr") != "nointr"
+    begin(Client(descriptor, root, str(address), port, patience(accepted, counts), intr))
 
 
 def root_handle(host: str, path: str, address: str) -> bytes:
-    """What the server's mountd gives for the path. Raises Failed."""
+    """Return the file handle of the path, from the server's mountd. Raise `Failed` on error."""
     port = port_of(host, address, v3.MOUNT)
     try:
         reader = rpc.ask(address, port, v3.MOUNT, 3, v3.MNT, opaque(path.encode()))
         status = reader.number()
-    except (OSError, rpc.RpcFailed) as problem:
-        raise Failed(f"{host}:{path}: server not responding : {problem}", AGAIN) from None
+    except (OSError, rpc.RpcFailed) as error:
+        raise Failed(f"{host}:{path}: server not responding : {error}", AGAIN) from None
     if status:
         texts = {63: "path name is too long", 10004: "operation not supported", 10006: "server fault"}
         raise Failed(f"{host}:{path}: {texts.get(status) or os.strerror(status)}")
@@ -215,7 +219,7 @@ def root_handle(host: str, path: str, address: str) -> bytes:
 
 
 def port_of(host: str, address: str, program: int) -> int:
-    """Of version 3 over TCP, from the server's rpcbind. Raises Failed."""
+    """Return the TCP port of version 3 of an RPC program, from the server's rpcbind. Raise `Failed` on error."""
     try:
         port = rpc.ask(address, v3.PORTMAP_PORT, v3.PORTMAP, 2, v3.GETPORT, numbers(program, 3, v3.TCP, 0)).number()
     except TimeoutError:
@@ -228,7 +232,7 @@ def port_of(host: str, address: str, program: int) -> int:
 
 
 def begin(client: Client) -> None:
-    """Leave the mount to a process of its own, which belongs to the system and not to who mounts."""
+    """Fork the process that serves the mount. It belongs to the system, not to the caller's session or contract."""
     sys.stdout.flush()
     sys.stderr.flush()
     if os.fork() > 0:

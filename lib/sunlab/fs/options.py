@@ -1,10 +1,10 @@
-"""Options of mount(8): a comma-separated list, in which later ones win over earlier ones of their pair. Pure."""
+"""Pure functions for the options of mount(8): a comma-separated list in which the later of two opposites wins."""
 
 from __future__ import annotations
 
 from sunlab import linux
 
-#: Of every type (mount(8), fslib.c).
+#: The options that every file system type accepts (mount(8), fslib.c).
 GENERIC = (
     "ro",
     "rw",
@@ -34,38 +34,41 @@ FLAGS = {
 SHOWN = {"ro": "", "rw": "", "suid": "", "nosuid": "", "setuid": "", "nosetuid": "", "devices": "", "nodevices": ""}
 
 
-def number(word: str) -> int:
-    """N of NAME=N. Raises ValueError."""
-    value = word.partition("=")[2]
+def number(option: str) -> int:
+    """Return the number N of an option NAME=N. Raise ValueError if N is not a number."""
+    value = option.partition("=")[2]
     if not value.isdigit():
-        raise ValueError(word)
+        raise ValueError(option)
     return int(value)
 
 
 def split(text: str) -> list[str]:
-    return [word for word in text.split(",") if word]
+    return [option for option in text.split(",") if option]
 
 
-def flags(words: list[str]) -> int:
-    """Those of mount(2)."""
-    found = 0
-    for word in words:
-        found |= FLAGS.get(word, 0)
-    return found & ~linux.MS_RDONLY if words and last_of(words, "ro", "rw") == "rw" else found
+def flags(opts: list[str]) -> int:
+    """Return the flags of mount(2) for the options."""
+    bits = 0
+    for option in opts:
+        bits |= FLAGS.get(option, 0)
+    return bits & ~linux.MS_RDONLY if opts and last_of(opts, "ro", "rw") == "rw" else bits
 
 
-def last_of(words: list[str], *pair: str) -> str:
-    """The one of the pair that was said last; "" when none was."""
-    return next((word for word in reversed(words) if word in pair), "")
+def last_of(opts: list[str], *pair: str) -> str:
+    """Return whichever option of `pair` comes last in the list, or "" if none occurs."""
+    return next((option for option in reversed(opts) if option in pair), "")
 
 
-def told(options: str, columns: bool) -> str:
-    """As mount(8) shows options: read/write/setuid/devices/… `columns`: for mount -v, which hyphenates read-only."""
-    words = split(options)
-    known = [word for word in words if word in SHOWN]
-    rest = [word for word in words if word not in SHOWN]
-    only = "read-only" if columns else "read only"
-    parts = [only if last_of(known, "ro", "rw") == "ro" else "read/write"]
+def told(options: str, verbose: bool) -> str:
+    """Format the options as mount(8) lists them, such as read/write/setuid/devices.
+
+    `verbose` selects the form of `mount -v`, which writes read-only with a hyphen.
+    """
+    opts = split(options)
+    known = [option for option in opts if option in SHOWN]
+    rest = [option for option in opts if option not in SHOWN]
+    read_only_text = "read-only" if verbose else "read only"
+    parts = [read_only_text if last_of(known, "ro", "rw") == "ro" else "read/write"]
     if last_of(known, "suid", "nosuid") == "nosuid":
         parts.append("nosetuid/nodevices")
     else:
@@ -75,5 +78,5 @@ def told(options: str, columns: bool) -> str:
 
 
 def without_device(options: str) -> str:
-    """As `mount -p` has them."""
-    return ",".join(word for word in split(options) if not word.startswith("dev="))
+    """Return the options without `dev=`, as `mount -p` prints them."""
+    return ",".join(option for option in split(options) if not option.startswith("dev="))

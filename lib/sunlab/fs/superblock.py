@@ -1,5 +1,6 @@
-"""What the superblock of a UFS says. In the lab a UFS is an ext4 (linux, Documentation/filesystems/ext4/super.rst):
-its journal is the log, its flag of a clean unmount is fs_clean. Pure but for read().
+"""Reads the superblock of a UFS, which in the lab is an ext4 (Linux, Documentation/filesystems/ext4/super.rst).
+
+The ext4 journal stands for the UFS log, and the flag for a clean unmount stands for fs_clean.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ RECOVER = 4
 
 
 class Superblock:
-    """`state`: clean, logging, active or bad, as printclean() of fsck_ufs has them."""
+    """A decoded superblock. `state` is clean, logging, active or bad, as in printclean() of fsck_ufs."""
 
     def __init__(self, data: bytes) -> None:
         self.inodes: int = struct.unpack_from("<I", data, 0)[0]
@@ -36,19 +37,19 @@ class Superblock:
 
     @property
     def okay(self) -> bool:
-        """May it be mounted read/write (ufs_vfsops.c, mountfs())?"""
+        """Whether the file system may be mounted read/write (ufs_vfsops.c, mountfs())."""
         return self.state in ("clean", "logging")
 
 
 def decode(data: bytes) -> Superblock | None:
-    """None: not a UFS."""
+    """Decode a superblock. Return None if the data is not that of a UFS."""
     if len(data) < SIZE or struct.unpack_from("<H", data, 56)[0] != MAGIC:
         return None
     return Superblock(data)
 
 
 def read(device: str) -> Superblock | None:
-    """Raises OSError."""
+    """Return the superblock of the device, or None if it has no UFS. Raise OSError if the device cannot be read."""
     descriptor = os.open(device, os.O_RDONLY | os.O_CLOEXEC)
     try:
         return decode(os.pread(descriptor, SIZE, AT))

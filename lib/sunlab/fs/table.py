@@ -1,6 +1,6 @@
-"""The mount table as mnttab(5) has it, made of the kernel's (/proc/self/mountinfo) and of what mount(8) noted.
+"""The mount table in the form of mnttab(5), built from /proc/self/mountinfo and from the notes that mount(8) stores.
 
-A mount of the lab's own (devices, programs) is not shown. What is not told by a note has the time of the boot.
+The lab's own mounts, such as devices and programs, are hidden. A mount without a note has the boot time as its time.
 """
 
 from __future__ import annotations
@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 
 NOTES = "/run/sunlab-mounts"
-#: Mount point -> special and type, of what Solaris has too; where the special is nothing the kernel here knows.
+#: Mount point -> special and type, for the system mounts that Solaris also has. Linux does not know these specials.
 OWN = {
     "/": ("sunlab", "lofs"),
     "/proc": ("proc", "proc"),
@@ -23,10 +23,14 @@ ESCAPES = (("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\134", "\\"))
 
 
 class Mounted:
-    """`options`: comma-separated, as in mnttab; `device`: st_dev; `place`: where the kernel has it."""
+    """An entry of the mount table.
+
+    `options` is comma-separated as in mnttab, and `device` is st_dev. `point` is the mount point as Solaris shows it,
+    `place` is the mount point in the kernel, and `number` is the kernel's mount ID.
+    """
 
     def __init__(
-        self, special: str, point: str, kind: str, options: str, time: int, device: int, place: str, number: str
+        self, special: str, point: str, kind: str, options: str, time: int, device: int, path: str, number: str
     ) -> None:
         self.special = special
         self.point = point
@@ -34,7 +38,7 @@ class Mounted:
         self.options = options
         self.time = time
         self.device = device
-        self.place = place
+        self.place = path
         self.number = number
 
     @property
@@ -43,70 +47,76 @@ class Mounted:
 
 
 def plain(text: str) -> str:
-    for escape, sign in ESCAPES:
-        text = text.replace(escape, sign)
+    """Decode the octal escapes in a field of mountinfo."""
+    for escape, char in ESCAPES:
+        text = text.replace(escape, char)
     return text
 
 
-def rows(text: str, notes: dict[str, str], booted: int) -> list[Mounted]:
-    """mountinfo (proc(5)) and notes -> what mnttab has, oldest first. Pure."""
-    found = []
+def rows(text: str, notes: dict[str, str], boot_time: int) -> list[Mounted]:
+    """Return the entries of mnttab, oldest first, from the text of mountinfo (proc(5)) and the notes."""
+    entries = []
     for line in text.splitlines():
         before, _, after = line.partition(" - ")
-        number, _, device, _, place, flags = before.split(" ")[:6]
+        number, _, device, _, path, flags = before.split(" ")[:6]
         kind, source = after.split(" ")[:2]
-        known = shown(plain(place), kind, plain(source), notes.get(number, ""))
-        if known is None:
+        description = shown(plain(path), kind, plain(source), notes.get(number, ""))
+        if description is None:
             continue
         major, minor = (int(part) for part in device.split(":"))
         dev = os.makedev(major, minor)
-        special, kind, options, time = known
+        special, kind, options, time = description
         options = options or f"{'ro' if 'ro' in flags.split(',') else 'rw'},{ZFS_OPTIONS}"
-        point = SHOWN_AS.get(plain(place), plain(place))
-        found.append(Mounted(special, point, kind, f"{options},dev={dev:x}", time or booted, dev, plain(place), number))
-    return found
+        point = SHOWN_AS.get(plain(path), plain(path))
+        entries.append(
+            Mounted(special, point, kind, f"{options},dev={dev:x}", time or boot_time, dev, plain(path), number)
+        )
+    return entries
 
 
-def shown(place: str, kind: str, source: str, note: str) -> tuple[str, str, str, int] | None:
-    """Special, type, options and time of a mount; None: of the lab's own. Pure."""
+def shown(path: str, kind: str, source: str, note: str) -> tuple[str, str, str, int] | None:
+    """Return the special, type, options and time of a mount, or None if it is one of the lab's hidden mounts."""
     if note:
-        about, _, special = note.partition("\n")
-        kind, time, options = about.split(" ", 2)
+        header, _, special = note.partition("\n")
+        kind, time, options = header.split(" ", 2)
         return special or source, kind, options, int(time)
-    if place in OWN:
-        special, kind = OWN[place]
+    if path in OWN:
+        special, kind = OWN[path]
         return special, kind, "", 0
     if kind in ("fuse", "fuse.zfs") and not source.startswith("/") and ":" not in source:
         return source, "zfs", "", 0
     return None
 
 
-def note(place: str, kind: str, options: str, now: int, special: str = "") -> None:
-    """Remember what the newest mount there is; `special`: what the kernel does not tell. Raises OSError."""
+def note(path: str, kind: str, options: str, now: int, special: str = "") -> None:
+    """Store a note for the newest mount on `path`. Raise OSError on failure.
+
+    `special` is needed only if the kernel does not report it.
+    """
     os.makedirs(NOTES, exist_ok=True)
-    number = newest(place)
+    number = newest(path)
     with open(f"{NOTES}/{number}.new", "w", encoding="utf-8") as file:
         file.write(f"{kind} {now} {options}" + (f"\n{special}" if special else ""))
     os.replace(f"{NOTES}/{number}.new", f"{NOTES}/{number}")
 
 
 def forget(number: str) -> None:
-    """It is unmounted; the kernel may give its number again."""
+    """Delete the note of an unmounted file system, because the kernel may reuse its mount ID."""
     try:
         os.unlink(f"{NOTES}/{number}")
     except FileNotFoundError:
         pass
 
 
-def newest(place: str) -> str:
-    """The kernel's number of the last mount at that place. Raises OSError, LookupError."""
+def newest(path: str) -> str:
+    """Return the kernel's ID of the newest mount on `path`. Raise OSError, or LookupError if there is none."""
     with open("/proc/self/mountinfo", encoding="utf-8") as file:
-        numbers = [line.split(" ")[0] for line in file if plain(line.split(" ")[4]) == place]
+        numbers = [line.split(" ")[0] for line in file if plain(line.split(" ")[4]) == path]
     return numbers[-1]
 
 
 def read() -> list[Mounted]:
-    """This node's. Raises OSError."""
+    """Return this node's mount table. Raise OSError on failure."""
     notes = {}
     if os.path.isdir(NOTES):
         for name in os.listdir(NOTES):
@@ -118,21 +128,24 @@ def read() -> list[Mounted]:
 
 
 def in_zones() -> set[int]:
-    """The devices of what running zones have mounted: their roots, and what they see of this node by lofs."""
+    """Return the devices of the file systems that running zones have mounted: their roots and their lofs mounts."""
     from sunlab.zones import registry
 
-    found: set[int] = set()
+    devices: set[int] = set()
     for name in registry.index():
-        at = registry.running(name)
+        zone = registry.running(name)
         try:
-            with open(f"/proc/{at.init if at else 0}/mountinfo", encoding="utf-8") as file:
+            with open(f"/proc/{zone.init if zone else 0}/mountinfo", encoding="utf-8") as file:
                 numbers = [line.split(" ")[2].split(":") for line in file]
         except OSError:
-            continue  # no process yet, or none any more
-        found.update(os.makedev(int(major), int(minor)) for major, minor in numbers)
-    return found
+            continue  # the zone has no process yet, or no longer has one
+        devices.update(os.makedev(int(major), int(minor)) for major, minor in numbers)
+    return devices
 
 
 def last(mounts: list[Mounted], special: str = "", point: str = "") -> Mounted | None:
-    """The newest that has that special, or is there."""
-    return next((one for one in reversed(mounts) if special in ("", one.special) and point in ("", one.point)), None)
+    """Return the newest mount that matches the given special and mount point, or None."""
+    return next(
+        (mounted for mounted in reversed(mounts) if special in ("", mounted.special) and point in ("", mounted.point)),
+        None,
+    )

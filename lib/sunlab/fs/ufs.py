@@ -1,7 +1,7 @@
-"""mount of type ufs (mount_ufs(8); its sentences are those of ufs/mount/mount.c, what is refused ufs_vfsops.c).
+"""mount for UFS (mount_ufs(8)). Messages follow ufs/mount/mount.c, and refusals follow ufs_vfsops.c.
 
-A UFS is an ext4 on a loop device in the lab; the log of one is the journal of the other. Options that change nothing
-here are kept and shown: forcedirectio, largefiles, quota, onerror and their like.
+In the lab a UFS is an ext4 on a loop device, and its log is the ext4 journal. Options that have no effect here, such as
+forcedirectio, largefiles, quota and onerror, are still recorded and shown.
 """
 
 from __future__ import annotations
@@ -52,35 +52,35 @@ mount [-F ufs] [generic options] [-o suboptions] {special | mount_point}
 """
 
 
-def known(word: str) -> bool:
-    return word in KNOWN or word in options.GENERIC or word.partition("=")[0] == "onerror"
+def known(option: str) -> bool:
+    return option in KNOWN or option in options.GENERIC or option.partition("=")[0] == "onerror"
 
 
-def wrong_value(words: list[str]) -> bool:
-    """onerror of something else than the three."""
-    return any(word.startswith("onerror=") and word[8:] not in ("panic", "lock", "umount") for word in words)
+def wrong_value(opts: list[str]) -> bool:
+    """Return whether onerror has a value other than panic, lock or umount."""
+    return any(option.startswith("onerror=") and option[8:] not in ("panic", "lock", "umount") for option in opts)
 
 
-def kept(words: list[str], logs: bool) -> str:
-    """The options of such a mount in mnttab. Pure."""
-    only = options.last_of(words, "ro", "rw") == "ro"
-    found = ["ro" if only else "rw"]
-    found += [
-        word
-        for word in ("nosuid", "nosetuid", "nodevices", "noexec", "noatime", "forcedirectio", "quota")
-        if word in words
+def kept(opts: list[str], is_logging: bool) -> str:
+    """Return the options of the mount as mnttab shows them."""
+    read_only = options.last_of(opts, "ro", "rw") == "ro"
+    shown = ["ro" if read_only else "rw"]
+    shown += [
+        option
+        for option in ("nosuid", "nosetuid", "nodevices", "noexec", "noatime", "forcedirectio", "quota")
+        if option in opts
     ]
-    found.append("nointr" if options.last_of(words, "intr", "nointr") == "nointr" else "intr")
-    found.append(
-        "nolargefiles" if options.last_of(words, "largefiles", "nolargefiles") == "nolargefiles" else "largefiles"
+    shown.append("nointr" if options.last_of(opts, "intr", "nointr") == "nointr" else "intr")
+    shown.append(
+        "nolargefiles" if options.last_of(opts, "largefiles", "nolargefiles") == "nolargefiles" else "largefiles"
     )
-    found += ["logging"] if logs and not only else []
-    found.append("xattr")
-    return ",".join([*found, next((word for word in words if word.startswith("onerror=")), "onerror=panic")])
+    shown += ["logging"] if is_logging and not read_only else []
+    shown.append("xattr")
+    return ",".join([*shown, next((option for option in opts if option.startswith("onerror=")), "onerror=panic")])
 
 
-def sentences(number: int, special: str, place: str) -> tuple[str, str]:
-    """What a failed mount says, on standard error and on standard output (rpterr()). Pure."""
+def sentences(number: int, special: str, mount_point: str) -> tuple[str, str]:
+    """Return the text for standard error and for standard output when a mount fails with this errno (rpterr())."""
     if number == errno.ENOSPC:
         return (
             f"mount: The state of {special} is not okay\n\tand it was attempted to be mounted read/write\n",
@@ -89,81 +89,93 @@ def sentences(number: int, special: str, place: str) -> tuple[str, str]:
     texts = {
         errno.EPERM: "Insufficient privileges",
         errno.ENXIO: f"{special} no such device",
-        errno.ENOTDIR: f"{place} not a directory\n\tor a component of {special} is not a directory",
-        errno.ENOENT: f"{special} or {place}, no such file or directory",
+        errno.ENOTDIR: f"{mount_point} not a directory\n\tor a component of {special} is not a directory",
+        errno.ENOENT: f"{special} or {mount_point}, no such file or directory",
         errno.EINVAL: f"{special} is not this fstype",
-        errno.EBUSY: f"{special} is already mounted or {place} is busy",
+        errno.EBUSY: f"{special} is already mounted or {mount_point} is busy",
         errno.ENOTBLK: f"{special} not a block device",
         errno.EROFS: f"{special} write-protected",
     }
     return f"mount: {texts.get(number, os.strerror(number) + chr(10) + f'mount: Cannot mount {special}')}\n", ""
 
 
-def mount(special: str, place: str, words: list[str], overlay: bool, quiet: bool) -> int:
-    """The exit status of mount -F ufs."""
-    if wrong_value(words):
+def mount(special: str, mount_point: str, opts: list[str], overlay: bool, quiet: bool) -> int:
+    """Run `mount -F ufs`. Return the exit status."""
+    if wrong_value(opts):
         sys.stdout.write(USAGE)
         return REFUSED
     try:
-        logs: bool | None
-        if "remount" in words:
-            logs = remount(special, place, words)
+        is_logging: bool | None
+        if "remount" in opts:
+            is_logging = remount(special, mount_point, opts)
         else:
-            logs = attach(special, place, words, overlay)
-    except OSError as problem:
-        err, out = sentences(problem.errno or errno.EIO, special, place)
+            is_logging = attach(special, mount_point, opts, overlay)
+    except OSError as error:
+        err, out = sentences(error.errno or errno.EIO, special, mount_point)
         sys.stderr.write(err)
         sys.stdout.write(out)
         return REFUSED
-    if logs is None:
-        sys.stderr.write(f"{place}: No space left on device\nCould not enable logging for {place} on {special}.\n")
-    for word in () if quiet else words:
-        if not known(word):
-            sys.stderr.write(f'mount: {special} on {place} - WARNING ignoring option "{word.partition("=")[0]}"\n')
+    if is_logging is None:
+        sys.stderr.write(
+            f"{mount_point}: No space left on device\nCould not enable logging for {mount_point} on {special}.\n"
+        )
+    for option in () if quiet else opts:
+        if not known(option):
+            sys.stderr.write(
+                f'mount: {special} on {mount_point} - WARNING ignoring option "{option.partition("=")[0]}"\n'
+            )
     return 0
 
 
-def attach(special: str, place: str, words: list[str], overlay: bool) -> bool | None:
-    """Does it log now? None: there is no room for a log. Raises OSError with the errno that Solaris has."""
+def attach(special: str, mount_point: str, opts: list[str], overlay: bool) -> bool | None:
+    """Mount the file system. Return whether it is logging, or None if there is no space for a log.
+
+    Raise OSError with the errno that Solaris would give.
+    """
     mounts = table.read()
     if os.geteuid() != 0:
         raise OSError(errno.EPERM, "not root")
     if special.startswith(RDSK):
         raise OSError(errno.ENOTBLK, "a raw device")
-    if not os.path.isdir(place):
-        raise OSError(errno.ENOTDIR, place)
+    if not os.path.isdir(mount_point):
+        raise OSError(errno.ENOTDIR, mount_point)
     os.stat(special)
     if not special.startswith(DSK):
         raise OSError(errno.ENOTBLK, "sunlab: only the node's disks are modelled")
-    if table.last(mounts, special=special) or not overlay and any(one.place == place for one in mounts):
+    if table.last(mounts, special=special) or not overlay and any(mounted.place == mount_point for mounted in mounts):
         raise OSError(errno.EBUSY, special)
-    found = superblock.read(special)
-    if found is None:
+    sblock = superblock.read(special)
+    if sblock is None:
         raise OSError(errno.EINVAL, "not a UFS")
-    read_only = options.last_of(words, "ro", "rw") == "ro"
-    if not found.okay and not read_only:
-        raise OSError(errno.ENOSPC, found.state)
-    logs = found.logs if read_only else log_as_asked(special, found, options.last_of(words, "logging", "nologging"))
-    flags = options.flags(words)
-    # A dirty file system may be read; its log, if there is one, stays as it is.
+    read_only = options.last_of(opts, "ro", "rw") == "ro"
+    if not sblock.okay and not read_only:
+        raise OSError(errno.ENOSPC, sblock.state)
+    is_logging = (
+        sblock.logs if read_only else log_as_asked(special, sblock, options.last_of(opts, "logging", "nologging"))
+    )
+    flags = options.flags(opts)
+    # A dirty file system may be mounted read-only. Its log, if it has one, is not replayed.
     loop.mount(
         os.path.basename(special),
-        place,
+        mount_point,
         "ext4",
         flags,
-        "errors=continue" + (",noload" if read_only and found.unrolled else ""),
+        "errors=continue" + (",noload" if read_only and sblock.unrolled else ""),
     )
-    table.note(place, "ufs", kept(words, bool(logs)), int(time.time()))
-    return logs
+    table.note(mount_point, "ufs", kept(opts, bool(is_logging)), int(time.time()))
+    return is_logging
 
 
-def log_as_asked(special: str, found: superblock.Superblock, asked: str) -> bool | None:
-    """Make or remove the log of what is not mounted, where it is not as asked. Does it log now?"""
-    wanted = asked != "nologging"
-    if found.logs == wanted:
+def log_as_asked(special: str, sblock: superblock.Superblock, requested: str) -> bool | None:
+    """Create or remove the log of an unmounted file system, as requested.
+
+    Return whether the file system is logging, or None if the log could not be created.
+    """
+    wanted = requested != "nologging"
+    if sblock.logs == wanted:
         return wanted
     raw = RDSK + os.path.basename(special)
-    if found.unrolled and spawn.run(["/usr/sbin/e2fsck", "-p", "-E", "journal_only", raw])[0] > 1:
+    if sblock.unrolled and spawn.run(["/usr/sbin/e2fsck", "-p", "-E", "journal_only", raw])[0] > 1:
         raise OSError(errno.EIO, "the log cannot be rolled")
     status, _ = spawn.run(["/usr/sbin/tune2fs", "-O", "has_journal" if wanted else "^has_journal", raw])
     if status != 0 and not wanted:
@@ -171,18 +183,18 @@ def log_as_asked(special: str, found: superblock.Superblock, asked: str) -> bool
     return None if status != 0 else wanted
 
 
-def remount(special: str, place: str, words: list[str]) -> bool:
-    """Other options for what is mounted. Raises OSError."""
-    held = table.last(table.read(), point=place)
-    if held is None or held.kind != "ufs" or held.special != special:
-        raise OSError(errno.ENOENT if held is None else errno.EINVAL, place)
-    logs = "logging" in held.options.split(",")
-    asked = options.last_of(words, "logging", "nologging")
-    if asked and (asked == "logging") != logs:
+def remount(special: str, mount_point: str, opts: list[str]) -> bool:
+    """Change the options of a mounted file system. Return whether it is logging, or raise OSError."""
+    mounted = table.last(table.read(), point=mount_point)
+    if mounted is None or mounted.kind != "ufs" or mounted.special != special:
+        raise OSError(errno.ENOENT if mounted is None else errno.EINVAL, mount_point)
+    is_logging = "logging" in mounted.options.split(",")
+    requested = options.last_of(opts, "logging", "nologging")
+    if requested and (requested == "logging") != is_logging:
         sys.stderr.write("mount: sunlab: remount with another kind of logging is not modelled in this lab\n")
-        raise OSError(errno.ENOTSUP, place)
-    # Only from read-only to read/write, as on Solaris.
-    rest = [word for word in words if word != "ro"]
-    linux.mount("none", place, "", options.flags([*rest, "remount"]))
-    table.note(place, "ufs", kept(rest, logs), int(time.time()))
-    return logs
+        raise OSError(errno.ENOTSUP, mount_point)
+    # As on Solaris, a remount can only change read-only to read/write.
+    rest = [option for option in opts if option != "ro"]
+    linux.mount("none", mount_point, "", options.flags([*rest, "remount"]))
+    table.note(mount_point, "ufs", kept(rest, is_logging), int(time.time()))
+    return is_logging

@@ -1,4 +1,4 @@
-"""Numbers and columns of df(8) (cmd/fs.d/df.c). Pure. XPG4's are those of Solaris 11.4."""
+"""Pure functions that format the numbers and columns of df(8) (cmd/fs.d/df.c). Solaris 11.4 uses the XPG4 format."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ CAPACITY = 9
 
 
 class Space:
-    """What statvfs(2) says, in units of `unit` bytes."""
+    """The result of statvfs(2). Block counts are in units of `unit` bytes."""
 
     def __init__(self, unit: int, blocks: int, free: int, available: int, files: int, free_files: int) -> None:
         self.unit = unit
@@ -38,7 +38,7 @@ class Space:
 
 
 def scaled(number: int, unit: int) -> str:
-    """With one letter, and one decimal below 10."""
+    """Format a size with a unit letter, and with one decimal if it is below 10."""
     number = number * unit // 1024
     before = 0
     letters = "KMGTPE"
@@ -68,19 +68,22 @@ def header_h(posix: bool) -> str:
 
 
 def row_k(special: str, point: str, space: Space, posix: bool) -> str:
-    wide, avail = (11, 10) if posix else (7, 6)
-    size, used, rest = (space.kilobytes(one) for one in (space.blocks, space.used, space.available))
-    return f"{special:<{SPECIAL}} {size:>{wide}} {used:>{wide}} {rest:>{avail}} {space.capacity:<{CAPACITY}} {point}\n"
+    width, avail = (11, 10) if posix else (7, 6)
+    size, used, available = (space.kilobytes(blocks) for blocks in (space.blocks, space.used, space.available))
+    return (
+        f"{special:<{SPECIAL}} {size:>{width}} {used:>{width}} {available:>{avail}} {space.capacity:<{CAPACITY}} "
+        f"{point}\n"
+    )
 
 
 def row_h(special: str, point: str, space: Space, posix: bool) -> str:
     avail = 10 if posix else 6
-    size, used, rest = (scaled(one, space.unit) for one in (space.blocks, space.used, space.available))
-    return f"{special:<{SPECIAL}} {size:>6} {used:>6} {rest:>{avail}} {space.capacity:<{CAPACITY}} {point}\n"
+    size, used, available = (scaled(blocks, space.unit) for blocks in (space.blocks, space.used, space.available))
+    return f"{special:<{SPECIAL}} {size:>6} {used:>6} {available:>{avail}} {space.capacity:<{CAPACITY}} {point}\n"
 
 
 def row(special: str, point: str, space: Space) -> str:
-    """Without options."""
+    """Return the row that df prints without options."""
     return (
         f"{point:<{POINT}}({special:<{DEVICE}}):{space.sectors(space.free):>{BLOCKS}} blocks "
         f"{space.free_files:>{BLOCKS}} files\n"

@@ -1,4 +1,4 @@
-"""/etc/vfstab (vfstab(5)): seven fields a line, - for none. Pure but for read()."""
+"""Reads /etc/vfstab (vfstab(5)), which has seven fields on each line and `-` for an empty field."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ LOCAL = "/etc/default/fs"
 
 
 class Entry:
-    """`raw`: the device to fsck; "" stands for a field that is -."""
+    """A line of vfstab. `raw` is the device to fsck. A field that is `-` in the file is "" here."""
 
     def __init__(
         self, special: str, raw: str, point: str, kind: str, fsck_pass: str, at_boot: str, options: str
@@ -23,43 +23,49 @@ class Entry:
 
 
 def entries(text: str) -> tuple[list[Entry], list[tuple[str, str]]]:
-    """Those of a vfstab; and of lines with too few or too many fields: their first field, and which it is."""
-    found = []
-    wrong = []
+    """Parse a vfstab. Return its entries and its malformed lines.
+
+    Each malformed line is given as its first field, and "few" or "many" for its number of fields.
+    """
+    parsed = []
+    malformed = []
     for line in text.splitlines():
-        words = line.split()
-        if not words or words[0].startswith("#"):
+        fields = line.split()
+        if not fields or fields[0].startswith("#"):
             continue
-        if len(words) != 7:
-            wrong.append((words[0], "few" if len(words) < 7 else "many"))
+        if len(fields) != 7:
+            malformed.append((fields[0], "few" if len(fields) < 7 else "many"))
             continue
-        found.append(Entry(*("" if word == "-" else word for word in words)))
-    return found, wrong
+        parsed.append(Entry(*("" if field == "-" else field for field in fields)))
+    return parsed, malformed
 
 
-def match(found: list[Entry], special: str = "", point: str = "", kind: str = "", raw: str = "") -> Entry | None:
-    """The first that agrees with all that is given (getvfsany(3C))."""
+def match(candidates: list[Entry], special: str = "", point: str = "", kind: str = "", raw: str = "") -> Entry | None:
+    """Return the first entry that matches all the given fields, or None (getvfsany(3C))."""
     return next(
         (
-            one
-            for one in found
-            if special in ("", one.special)
-            and point in ("", one.point)
-            and kind in ("", one.kind)
-            and raw in ("", one.raw)
+            entry
+            for entry in candidates
+            if special in ("", entry.special)
+            and point in ("", entry.point)
+            and kind in ("", entry.kind)
+            and raw in ("", entry.raw)
         ),
         None,
     )
 
 
 def read(path: str = FILE) -> tuple[list[Entry], list[tuple[str, str]]]:
-    """Raises OSError."""
+    """Return the entries and the malformed lines of the file. Raise OSError if it cannot be read."""
     with open(path, encoding="utf-8") as file:
         return entries(file.read())
 
 
 def default_kind(special: str) -> str:
-    """The type of what is in no vfstab: HOST:PATH is of the first remote type, else the local one (default_fs(5))."""
+    """Return the type for a special that is not in vfstab (default_fs(5)).
+
+    HOST:PATH has the first remote type, and any other special has the default local type.
+    """
     if ":" in special:
         return (remote_kinds() or ["nfs"])[0]
     try:
@@ -70,7 +76,7 @@ def default_kind(special: str) -> str:
 
 
 def remote_kinds() -> list[str]:
-    """The types of remote file systems."""
+    """Return the types of remote file systems."""
     try:
         with open(REMOTE, encoding="utf-8") as file:
             return [line.split()[0] for line in file if line.strip()]

@@ -1,6 +1,6 @@
-"""mount of type zfs: a legacy file system is mounted where one says (manual_mount in zfs_main.c).
+"""mount for ZFS: mounts a legacy file system on the given mount point (manual_mount in zfs_main.c).
 
-zfs(8) asks zfs-fuse by its socket to mount a file system; what is asked here is the same (zfsfuse_socket.h).
+The module sends zfs-fuse the same mount request that zfs(8) sends through the socket (zfsfuse_socket.h).
 """
 
 from __future__ import annotations
@@ -21,31 +21,32 @@ See zfs(8) for more information.
 
 
 def mount(name: str, place: str) -> int:
-    status, said = run(["/usr/sbin/zfs", "get", "-H", "-o", "value", "mountpoint", name])
+    """Run `mount -F zfs`. Return the exit status."""
+    status, output = run(["/usr/sbin/zfs", "get", "-H", "-o", "value", "mountpoint", name])
     if status:
-        sys.stderr.write(said)
+        sys.stderr.write(output)
         return 1
-    if said.strip() != "legacy":
+    if output.strip() != "legacy":
         sys.stderr.write(REFUSED.format(name=name, place=place))
         return 1
     if os.listdir(place):
         sys.stderr.write(f"cannot mount '{name}': directory is not empty\n")
         return 1
-    problem = ask(name, place)
-    if problem:
-        sys.stderr.write(f"mount failed: {os.strerror(problem)}\n")
-    return 1 if problem else 0
+    error_number = ask(name, place)
+    if error_number:
+        sys.stderr.write(f"mount failed: {os.strerror(error_number)}\n")
+    return 1 if error_number else 0
 
 
 def ask(name: str, place: str) -> int:
-    """0 or an errno. Raises OSError."""
+    """Ask zfs-fuse to mount the file system. Return 0 or an errno. Raise OSError if zfs-fuse cannot be reached."""
     import _socket
 
     server = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
     server.connect(SOCKET)
     spec = name.encode()
-    where = place.encode()
-    server.sendall(struct.pack("=i4xIIiI8x", MOUNT, len(spec), len(where), 0, 0) + spec + where)
-    answer = server.recv(4)
+    path = place.encode()
+    server.sendall(struct.pack("=i4xIIiI8x", MOUNT, len(spec), len(path), 0, 0) + spec + path)
+    reply = server.recv(4)
     server.close()
-    return int.from_bytes(answer, sys.byteorder)
+    return int.from_bytes(reply, sys.byteorder)

@@ -1,1 +1,1 @@
-"""What ipadm and dladm of a lab node are made of."""
+"""The network model behind a lab node's ipadm, dladm, ifconfig, ipmpstat and route."""

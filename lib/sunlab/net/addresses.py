@@ -1,4 +1,4 @@
-"""The subcommands of ipadm(8) about address objects. Formats and messages: ipadm.c and libipadm of illumos."""
+"""The ipadm(8) subcommands for address objects. Formats and messages follow ipadm.c and libipadm of illumos."""
 
 from __future__ import annotations
 
@@ -19,277 +19,297 @@ def here() -> Platform:
     return platform.here()
 
 
-def show_addr(words: list[str]) -> None:
-    given, names = options(words, "o", "p")
-    if "p" in given and "o" not in given:
+def show_addr(args: list[str]) -> None:
+    opts, names = options(args, "o", "p")
+    if "p" in opts and "o" not in opts:
         raise Refused("-p requires -o")
     if len(names) > 1:
         raise Usage("show-addr [[-p] -o <field>,...] [<addrobj>]")
     name = names[0] if names else ""
     if name and "/" not in name and not here().guesses_address:
         raise Refused("Invalid address object name provided")
-    present = objects.links()
-    found = objects.all_addresses(present)
-    interface, slash, own = name.partition("/")
-    if interface and not own and not there(interface, present):
+    links = objects.links()
+    addrobjs = objects.all_addresses(links)
+    interface, slash, label = name.partition("/")
+    if interface and not label and not there(interface, links):
         raise Refused("Could not get address: Interface does not exist")
-    rows = [row(one) for one in found if not name or one.name == name or not own and one.interface == interface]
-    show(COLUMNS, "ADDROBJ,TYPE,STATE,ADDR", rows, given)
-    if own and not rows:
+    rows = [
+        row(addrobj)
+        for addrobj in addrobjs
+        if not name or addrobj.name == name or not label and addrobj.interface == interface
+    ]
+    show(COLUMNS, "ADDROBJ,TYPE,STATE,ADDR", rows, opts)
+    if label and not rows:
         raise Refused("Address object not found")
 
 
-def there(interface: str, present: dict[str, netlink.Link]) -> bool:
+def there(interface: str, links: dict[str, netlink.Link]) -> bool:
     from sunlab.net import interfaces
 
-    return interfaces.exists(interface, present)
+    return interfaces.exists(interface, links)
 
 
-def row(one: Address) -> dict[str, str]:
+def row(addrobj: Address) -> dict[str, str]:
     return {
-        "ADDROBJ": one.name,
-        "TYPE": one.kind,
-        "STATE": one.state,
-        "ADDR": one.cidr,
-        "CURRENT": one.current,
-        "PERSISTENT": "---" if one.up_at_boot is None else one.at_boot,
+        "ADDROBJ": addrobj.name,
+        "TYPE": addrobj.kind,
+        "STATE": addrobj.state,
+        "ADDR": addrobj.cidr,
+        "CURRENT": addrobj.current,
+        "PERSISTENT": "---" if addrobj.up_at_boot is None else addrobj.at_boot,
     }
 
 
 def free_name(interface: str, address: str, taken: set[str]) -> str:
-    """The name that Solaris invents: net0/v4, then net0/v4a, net0/v4b, …"""
+    """Return the first unused name in the series that Solaris generates: net0/v4, net0/v4a, net0/v4b and so on."""
     stem = f"{interface}/{'v6' if ':' in address else 'v4'}"
     names = [stem] + [stem + letter for letter in "abcdefghijklmnopqrstuvwxyz"]
-    for one in names:
-        if one not in taken:
-            return one
+    for name in names:
+        if name not in taken:
+            return name
     raise Refused("Could not create address: Already exists")
 
 
-def create_addr(words: list[str]) -> None:
-    given, names = options(words, "Taipwh", "td1")
+def create_addr(args: list[str]) -> None:
+    opts, names = options(args, "Taipwh", "td1")
     system = here()
-    kind = given.get("T", "static" if system.guesses_address else "")
+    kind = opts.get("T", "static" if system.guesses_address else "")
     if not kind or len(names) != 1:
         raise Usage(CREATE, "Invalid arguments")
     name = names[0]
-    interface, slash, own = name.partition("/")
-    if not own and (slash or not system.guesses_address):
+    interface, slash, label = name.partition("/")
+    if not label and (slash or not system.guesses_address):
         raise Usage(CREATE, f"invalid address object name: {name}")
     if kind not in ("static", "dhcp", "addrconf", *(["vrrp"] if system.guesses_address else [])):
         raise Refused(f"Invalid address type {kind}")
-    if kind in ("dhcp", "vrrp") or any(letter in given for letter in "iwh1") or kind == "static" and "p" in given:
+    if kind in ("dhcp", "vrrp") or any(letter in opts for letter in "iwh1") or kind == "static" and "p" in opts:
         raise Refused(f"sunlab: create-addr -T {kind}: not modelled in this lab")
-    if kind == "static" and "a" not in given or kind == "addrconf" and ("a" in given or "d" in given):
+    if kind == "static" and "a" not in opts or kind == "addrconf" and ("a" in opts or "d" in opts):
         raise Usage(CREATE, f"Invalid arguments for type {kind}")
-    address, prefix = read_address(given["a"]) if kind == "static" else ("::", 0)
-    if own and not valid_label(own):
+    address, prefix = read_address(opts["a"]) if kind == "static" else ("::", 0)
+    if label and not valid_label(label):
         raise Refused("Error in creating address object: Invalid argument provided")
-    present = objects.links()
-    found = objects.all_addresses(present)
-    if not own:
-        name = free_name(interface, address, {one.name for one in found})
-    ready(interface, present, system.plumbs_for_address)
-    member = any(interface in group.members for group in groups.read().values())
-    if member and not system.test_addresses:
+    links = objects.links()
+    addrobjs = objects.all_addresses(links)
+    if not label:
+        name = free_name(interface, address, {addrobj.name for addrobj in addrobjs})
+    ready(interface, links, system.plumbs_for_address)
+    is_group_member = any(interface in group.members for group in groups.read().values())
+    if is_group_member and not system.test_addresses:
         raise Refused("Could not create address: Operation not supported")
     if (
         kind == "static"
         and ":" in address
         and interface != "lo0"
-        and not any(one.interface == interface and ":" in one.address for one in found)
+        and not any(addrobj.interface == interface and ":" in addrobj.address for addrobj in addrobjs)
     ):
-        # The first logical interface takes the link-local address only (ip_if.c, ip_sioctl_addr).
+        # The first logical interface accepts only the link-local address (ip_if.c, ip_sioctl_addr).
         raise Refused("Could not create address: Can't assign requested address")
-    if any(one.name == name for one in [*found, *objects.gone()]):
+    if any(addrobj.name == name for addrobj in [*addrobjs, *objects.gone()]):
         raise Refused("Could not create address: Address object already exists")
-    if kind == "static" and any(one.address == address and one.state not in ("disabled", "duplicate") for one in found):
+    if kind == "static" and any(
+        addrobj.address == address and addrobj.state not in ("disabled", "duplicate") for addrobj in addrobjs
+    ):
         raise Refused("Could not create address: Address already in use")
-    # A duplicate is a soft error: the command succeeds and the object says so (IPADM_DAD_FOUND).
-    one = Address(name, address, prefix, "down", kind, deprecated=member)
-    if "d" not in given:
-        one.state = objects.put_up(one, present)
-    objects.remember(one)
-    if "t" not in given:
-        persistent.put_address(name, kind, one.cidr, "d" not in given)
+    # A duplicate address is a soft error: the command succeeds, and the object's state is `duplicate`
+    # (IPADM_DAD_FOUND).
+    addrobj = Address(name, address, prefix, "down", kind, deprecated=is_group_member)
+    if "d" not in opts:
+        addrobj.state = objects.put_up(addrobj, links)
+    objects.remember(addrobj)
+    if "t" not in opts:
+        persistent.put_address(name, kind, addrobj.cidr, "d" not in opts)
     from sunlab.net import profile
 
     if profile.active() != "DefaultFixed":
-        delete_addr([name])  # nwamd sees it come, and does not know it
-    if not own:
+        delete_addr([name])  # nwamd removes an address that it did not create
+    if not label:
         sys.stdout.write(f"{name}\n")
 
 
-def ready(interface: str, present: dict[str, netlink.Link], may_plumb: bool) -> None:
-    """The IP interface is there, or is made where create-addr does that. Raises Refused."""
+def ready(interface: str, links: dict[str, netlink.Link], may_plumb: bool) -> None:
+    """Ensure that the IP interface exists, and create it if `may_plumb`. Raise `Refused` otherwise."""
     from sunlab.net import interfaces
 
-    if interfaces.exists(interface, present):
+    if interfaces.exists(interface, links):
         return
     if not may_plumb:
         raise Refused("Could not create address: Interface does not exist")
     try:
-        interfaces.plumb(interface, present)
-    except Refused as problem:
-        raise Refused(f"Could not create address: {problem}") from None
+        interfaces.plumb(interface, links)
+    except Refused as error:
+        raise Refused(f"Could not create address: {error}") from None
 
 
-def valid_label(own: str) -> bool:
-    """i_ipadm_is_user_aobjname_valid: up to 31 letters and digits, a letter first."""
-    return own.isascii() and own.isalnum() and own[0].isalpha() and len(own) < 32
+def valid_label(label: str) -> bool:
+    """Return whether the label is up to 31 letters and digits and begins with a letter
+    (i_ipadm_is_user_aobjname_valid).
+    """
+    return label.isascii() and label.isalnum() and label[0].isalpha() and len(label) < 32
 
 
 def read_address(text: str) -> tuple[str, int]:
-    """[local=]ADDRESS[/PREFIX], as the kernel spells it. Raises Refused."""
+    """Parse [local=]ADDRESS[/PREFIX]. Return the canonical address and the prefix length, or raise `Refused`."""
     key, equals, value = text.rpartition("=")
     if equals and key != "local":
         raise Refused(f"sunlab: -a {key}=: not modelled in this lab")
     address, slash, prefix = value.partition("/")
-    longest = 128 if ":" in address else 32
+    max_prefix = 128 if ":" in address else 32
     try:
         family, raw = netlink.packed(address)
-        bits = int(prefix) if slash else longest
+        bits = int(prefix) if slash else max_prefix
     except (OSError, ValueError):
         raise Refused("Error in setting local address: Invalid address") from None
-    if not 0 <= bits <= longest:
+    if not 0 <= bits <= max_prefix:
         raise Refused("Error in setting local address: Invalid address")
     from _socket import inet_ntop
 
     return inet_ntop(family, raw), bits
 
 
-def the_object(text: str, name: str, present: dict[str, netlink.Link]) -> Address:
-    for one in [*objects.all_addresses(present), *objects.gone()]:
-        if one.name == name and not name.endswith("/?"):
-            return one
+def the_object(text: str, name: str, links: dict[str, netlink.Link]) -> Address:
+    """Return the address object with this name. If there is none, raise `Refused` with `text` before the reason."""
+    for addrobj in [*objects.all_addresses(links), *objects.gone()]:
+        if addrobj.name == name and not name.endswith("/?"):
+            return addrobj
     raise Refused(f"{text}: Object not found")
 
 
-def delete_addr(words: list[str]) -> None:
-    given, names = options(words, "", "r")
+def delete_addr(args: list[str]) -> None:
+    opts, names = options(args, "", "r")
     if len(names) != 1:
         raise Usage("delete-addr [-r] <addrobj>")
-    present = objects.links()
-    one = the_object("could not delete address", names[0], present)
-    if "r" in given:
+    links = objects.links()
+    addrobj = the_object("could not delete address", names[0], links)
+    if "r" in opts:
         raise Refused("could not delete address: Operation not supported")  # there is no lease to release
-    if one.state not in ("duplicate", "disabled", "down", objects.GONE):
-        objects.put_down(one, present)
-    objects.forget(one.name)
-    in_zone(one.address, "")
-    if one.up_at_boot is not None:
-        persistent.drop("addr", one.name)
+    if addrobj.state not in ("duplicate", "disabled", "down", objects.GONE):
+        objects.put_down(addrobj, links)
+    objects.forget(addrobj.name)
+    in_zone(addrobj.address, "")
+    if addrobj.up_at_boot is not None:
+        persistent.drop("addr", addrobj.name)
 
 
 def in_zone(address: str, zone: str) -> None:
-    """The address is that zone's from now on; "" gives it back."""
-    from sunlab.net import apart  # here: few addresses are in a zone
+    """Assign the address to the zone, or to the global zone if `zone` is empty."""
+    from sunlab.net import apart  # imported late: few addresses are in a zone
 
     if zone or address in apart.read():
         apart.place(zone, address)
 
 
-def chosen(words: list[str], verb: str, text: str, only_temporary: bool = False) -> tuple[bool, Address]:
-    """Is -t there, and the object that the words name. Raises Usage, Refused."""
+def chosen(args: list[str], verb: str, text: str, only_temporary: bool = False) -> tuple[bool, Address]:
+    """Parse `[-t] <addrobj>`.
+
+    Return whether -t is given, and the address object. Raise `Usage` or `Refused` on error.
+    """
     from sunlab.net import interfaces
 
-    temporary, name = interfaces.one_name(words, f"{verb} [-t] <addrobj>")
+    temporary, name = interfaces.one_name(args, f"{verb} [-t] <addrobj>")
     if only_temporary and not temporary:
         raise Refused(f"persistent operation not supported for {verb}")
     return temporary, the_object(text, name, objects.links())
 
 
-def mark(words: list[str], up: bool) -> None:
+def mark(args: list[str], up: bool) -> None:
+    """Run up-addr or down-addr."""
     word = "up" if up else "down"
     text = f"Could not mark the address {word}"
-    temporary, one = chosen(words, f"{word}-addr", text)
-    if one.state == "disabled":
+    temporary, addrobj = chosen(args, f"{word}-addr", text)
+    if addrobj.state == "disabled":
         raise Refused(f"{text}: Operation not supported on disabled object")
-    if not temporary and one.up_at_boot is None:
+    if not temporary and addrobj.up_at_boot is None:
         raise Refused(f"{text}: {TEMPORARY}")
-    present = objects.links()
+    links = objects.links()
     if not up:
-        objects.put_down(one, present)
-        one.state = "down"
-    elif one.state in ("down", "duplicate"):
-        one.state = objects.put_up(one, present)
+        objects.put_down(addrobj, links)
+        addrobj.state = "down"
+    elif addrobj.state in ("down", "duplicate"):
+        addrobj.state = objects.put_up(addrobj, links)
     else:
-        one.state = "ok"
-    objects.remember(one)
-    if up and one.state == "duplicate":
+        addrobj.state = "ok"
+    objects.remember(addrobj)
+    if up and addrobj.state == "duplicate":
         raise Refused(f"{text}: Duplicate address detected")
     if not temporary:
-        persistent.put_address(one.name, one.kind, one.cidr, up, one.deprecated_at_boot)
+        persistent.put_address(addrobj.name, addrobj.kind, addrobj.cidr, up, addrobj.deprecated_at_boot)
 
 
-def up_addr(words: list[str]) -> None:
-    mark(words, True)
+def up_addr(args: list[str]) -> None:
+    mark(args, True)
 
 
-def down_addr(words: list[str]) -> None:
-    mark(words, False)
+def down_addr(args: list[str]) -> None:
+    mark(args, False)
 
 
-def disable_addr(words: list[str]) -> None:
+def disable_addr(args: list[str]) -> None:
     text = "could not disable address"
-    _, one = chosen(words, "disable-addr", text, True)
-    if one.up_at_boot is None:
+    _, addrobj = chosen(args, "disable-addr", text, True)
+    if addrobj.up_at_boot is None:
         raise Refused(f"{text}: {TEMPORARY}")
-    if one.state == "disabled":
+    if addrobj.state == "disabled":
         raise Refused(f"{text}: Operation not supported on disabled object")
-    objects.put_down(one, objects.links())
-    objects.forget(one.name)
+    objects.put_down(addrobj, objects.links())
+    objects.forget(addrobj.name)
 
 
-def enable_addr(words: list[str]) -> None:
+def enable_addr(args: list[str]) -> None:
     text = "could not enable address"
-    _, one = chosen(words, "enable-addr", text, True)
-    if one.state != "disabled":
+    _, addrobj = chosen(args, "enable-addr", text, True)
+    if addrobj.state != "disabled":
         raise Refused(f"{text}: Address object already exists")
-    present = objects.links()
-    ready(one.interface, present, True)
-    one.state = objects.put_up(one, present) if one.up_at_boot else "down"
-    objects.remember(one)
+    links = objects.links()
+    ready(addrobj.interface, links, True)
+    addrobj.state = objects.put_up(addrobj, links) if addrobj.up_at_boot else "down"
+    objects.remember(addrobj)
 
 
-def refresh_addr(words: list[str]) -> None:
-    """Duplicate address detection once more: a duplicate comes up if the other machine has gone."""
-    given, names = options(words, "", "i")
+def refresh_addr(args: list[str]) -> None:
+    """Repeat duplicate address detection. A duplicate address comes up if the other machine no longer has it."""
+    opts, names = options(args, "", "i")
     if len(names) != 1:
         raise Usage("refresh-addr [-i] <addrobj>")
-    present = objects.links()
-    one = the_object("could not refresh address", names[0], present)
-    if one.state == "disabled":
+    links = objects.links()
+    addrobj = the_object("could not refresh address", names[0], links)
+    if addrobj.state == "disabled":
         raise Refused("could not refresh address Operation not supported on disabled object")
-    if one.kind == "static" and one.state in ("ok", "duplicate"):
-        objects.put_down(one, present)
-        one.state = objects.put_up(one, present)
-        objects.remember(one)
-        if one.state == "duplicate":
+    if addrobj.kind == "static" and addrobj.state in ("ok", "duplicate"):
+        objects.put_down(addrobj, links)
+        addrobj.state = objects.put_up(addrobj, links)
+        objects.remember(addrobj)
+        if addrobj.state == "duplicate":
             raise Refused("could not refresh address Duplicate address detected")
 
 
 def tree() -> None:
-    """A bare `ipadm` on Solaris 11.4: every interface, its addresses below it."""
+    """Print every interface with its addresses below it, as `ipadm` without arguments does on Solaris 11.4."""
     from sunlab.net import interfaces
 
     columns = {"NAME": 18, "CLASS/TYPE": 11, "STATE": 13, "UNDER": 11, "ADDR": 46}
-    found = objects.all_addresses(objects.links())
-    above = {name: group.name for group in groups.read().values() for name in group.members}
+    addrobjs = objects.all_addresses(objects.links())
+    group_of = {name: group.name for group in groups.read().values() for name in group.members}
     rows = []
-    for each in interfaces.all_interfaces():
+    for interface in interfaces.all_interfaces():
         rows.append(
             {
-                "NAME": each.name,
-                "CLASS/TYPE": each.kind,
-                "STATE": each.state,
-                "UNDER": above.get(each.name, ""),
+                "NAME": interface.name,
+                "CLASS/TYPE": interface.kind,
+                "STATE": interface.state,
+                "UNDER": group_of.get(interface.name, ""),
                 "ADDR": "",
             }
         )
         rows += [
-            {"NAME": f"   {one.name}", "CLASS/TYPE": one.kind, "STATE": one.state, "UNDER": "", "ADDR": one.cidr}
-            for one in found
-            if one.interface == each.name
+            {
+                "NAME": f"   {addrobj.name}",
+                "CLASS/TYPE": addrobj.kind,
+                "STATE": addrobj.state,
+                "UNDER": "",
+                "ADDR": addrobj.cidr,
+            }
+            for addrobj in addrobjs
+            if addrobj.interface == interface.name
         ]
     show(columns, ",".join(columns), rows, {})

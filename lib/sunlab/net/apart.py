@@ -1,8 +1,8 @@
-"""The zones that share the node's IP stack, kept apart: who is asked through an address listens in that address's zone.
+"""Isolates shared-IP zones: a connection to an address reaches only listeners in the zone that has that address.
 
-ip.c of illumos: each logical interface is in one zone (SIOCSLIFZONE), and a connection is looked up by zone as well; IP
-itself answers ping for all of them. Here the zones share a network namespace, and the kernel's packet filter knows by
-its control group in which zone a process listens. Modelled for TCP.
+In ip.c of illumos, each logical interface belongs to one zone (SIOCSLIFZONE), and the zone is part of the lookup of a
+connection. IP itself answers ping for all zones. In the lab the zones share one network namespace, and the kernel's
+packet filter identifies the zone of a listening process by its control group. Only TCP is modelled.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ NFT = "/usr/sbin/nft"
 
 
 def read() -> dict[str, str]:
-    """Address -> its zone, of all that are not the global one's."""
+    """Return the zone of each address that is assigned to a non-global zone."""
     try:
         with open(FILE) as file:
             return dict(line.split() for line in file)
@@ -27,47 +27,48 @@ def read() -> dict[str, str]:
 
 
 def place(zone: str, *addresses: str) -> None:
-    """From now on these addresses are the zone's; "" gives them back to the global one."""
+    """Assign the addresses to the zone, or to the global zone if `zone` is empty."""
     with objects.Exclusively():
-        known = read()
+        zone_of = read()
         for address in addresses:
-            known.pop(address, None)
+            zone_of.pop(address, None)
             if zone:
-                known[address] = zone
-        _write(known)
+                zone_of[address] = zone
+        _write(zone_of)
         _filter()
 
 
 def is_up(zone: str) -> bool:
-    """Ready or running, so that it may be given an address."""
+    """Return whether the zone is ready or running, so that an address can be assigned to it."""
     return os.path.exists(f"/var/run/zones/{zone}") and os.path.isdir(group(zone))
 
 
 def end(zone: str) -> None:
-    """What a zone had goes with it (unconfigure_shared_network_interfaces); ipadm keeps the names."""
-    mine = [address for address, owner in read().items() if owner == zone]
-    present = objects.links() if mine else {}
-    for one in objects.all_addresses(present) if mine else []:
-        if one.address in mine:
-            objects.put_down(one, present)
-            if not one.name.endswith("/?"):
-                one.state = objects.GONE
-                objects.remember(one)
-    place("", *mine)
+    """Remove the addresses of a zone that halts (unconfigure_shared_network_interfaces). ipadm keeps their names."""
+    zone_addresses = [address for address, owner in read().items() if owner == zone]
+    links = objects.links() if zone_addresses else {}
+    for addrobj in objects.all_addresses(links) if zone_addresses else []:
+        if addrobj.address in zone_addresses:
+            objects.put_down(addrobj, links)
+            if not addrobj.name.endswith("/?"):
+                addrobj.state = objects.GONE
+                objects.remember(addrobj)
+    place("", *zone_addresses)
 
 
 def group(zone: str) -> str:
+    """Return the path of the zone's control group."""
     return f"{CONTRACTS}/zone.{zone}"
 
 
-def _write(known: dict[str, str]) -> None:
+def _write(zone_of: dict[str, str]) -> None:
     with open(f"{FILE}.new", "w") as file:
-        file.writelines(f"{address} {zone}\n" for address, zone in known.items())
+        file.writelines(f"{address} {zone}\n" for address, zone in zone_of.items())
     os.replace(f"{FILE}.new", FILE)
 
 
 def enforce() -> None:
-    """Have the packet filter be as the zones are. Raises OSError."""
+    """Update the packet filter to match the current zones. Raise OSError on failure."""
     with objects.Exclusively():
         _filter()
 
@@ -83,10 +84,10 @@ def _filter() -> None:
             linux.unshare(linux.CLONE_NEWNS)
             linux.mount("none", "/", flags=linux.MS_REC | linux.MS_PRIVATE)
             linux.mount("tmpfs", "/sys", "tmpfs")
-            os.makedirs("/sys/fs/cgroup")  # where nft looks control groups up
+            os.makedirs("/sys/fs/cgroup")  # nft resolves control groups below this path
             linux.mount(CONTRACTS, "/sys/fs/cgroup", flags=linux.MS_BIND)
-            status, said = run([NFT, rules])
-            os.write(2, said.encode())
+            status, output = run([NFT, rules])
+            os.write(2, output.encode())
         finally:
             os._exit(status)
     _, status = os.waitpid(child, 0)
@@ -95,14 +96,18 @@ def _filter() -> None:
 
 
 def depth() -> int:
-    """How far below the root the groups of /system/contract are."""
+    """Return the level of the control groups in /system/contract, counted from the root of the hierarchy."""
     with open("/proc/self/mountinfo") as file:
-        place = next(line.split()[3] for line in file if line.split()[4] == CONTRACTS)
-    return len([part for part in place.split("/") if part]) + 1
+        root = next(line.split()[3] for line in file if line.split()[4] == CONTRACTS)
+    return len([part for part in root.split("/") if part]) + 1
 
 
-def table(known: dict[str, str], zones: list[str], level: int) -> str:
-    """Of a connection that begins: one within a zone is accepted; then no listener and no address of a zone is left."""
+def table(zone_of: dict[str, str], zones: list[str], level: int) -> str:
+    """Return the nftables rule set, which applies to new TCP connections.
+
+    A connection is accepted if its address and its listener are in the same zone. Any other connection to a zone's
+    listener or to a zone's address is reset.
+    """
     lines = [
         "meta l4proto != tcp accept",
         "tcp flags & (syn | ack) != syn accept",
@@ -112,18 +117,20 @@ def table(known: dict[str, str], zones: list[str], level: int) -> str:
     for zone in zones:
         lines += [
             f"{kind(address)} daddr {address} {within(zone, level)} accept"
-            for address, owner in known.items()
+            for address, owner in zone_of.items()
             if owner == zone
         ]
     lines += [f"{within(zone, level)} reject with tcp reset" for zone in zones]
-    lines += [f"{kind(address)} daddr {address} reject with tcp reset" for address in known]
+    lines += [f"{kind(address)} daddr {address} reject with tcp reset" for address in zone_of]
     chain = "; ".join(["type filter hook input priority 0", *lines])
     return f"table inet zones {{ }}; delete table inet zones; table inet zones {{ chain input {{ {chain}; }}; }}"
 
 
 def kind(address: str) -> str:
+    """Return the nftables name of the address's family."""
     return "ip6" if netlink.packed(address)[0] == netlink.FAMILIES[1] else "ip"
 
 
 def within(zone: str, level: int) -> str:
+    """Return the nftables expression that matches sockets in the zone."""
     return f'socket cgroupv2 level {level} "zone.{zone}"'

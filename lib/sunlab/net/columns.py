@@ -1,4 +1,4 @@
-"""Options and tables of ipadm(8) and dladm(8): getopt(3C), and libofmt's columns and -p output."""
+"""Option parsing and table output for ipadm(8) and dladm(8), after getopt(3C) and libofmt."""
 
 from __future__ import annotations
 
@@ -10,46 +10,49 @@ FORM = "see the manual page"
 
 
 class Refused(Exception):
-    """Exit 1 with this text."""
+    """The command fails with this message and exit status 1."""
 
 
 class Usage(Exception):
-    """Wrong words: `form` says how the command is used."""
+    """The command line is invalid. `form` is the synopsis of the command."""
 
-    def __init__(self, form: str, what: str = "Invalid arguments") -> None:
-        super().__init__(what)
+    def __init__(self, form: str, message: str = "Invalid arguments") -> None:
+        super().__init__(message)
         self.form = form
 
 
-def options(words: list[str], with_value: str, flags: str) -> tuple[dict[str, str], list[str]]:
-    """Single letters, their values, and the operands. Raises Usage."""
+def options(args: list[str], with_value: str, flags: str) -> tuple[dict[str, str], list[str]]:
+    """Parse single-letter options. Return the value of each option and the operands, or raise `Usage`."""
     try:
-        pairs, rest = getopt.getopt(words, flags + "".join(f"{letter}:" for letter in with_value))
-    except getopt.GetoptError as wrong:
+        pairs, operands = getopt.getopt(args, flags + "".join(f"{letter}:" for letter in with_value))
+    except getopt.GetoptError as error:
         raise Usage(
             FORM,
-            f"option '-{wrong.opt}' requires a value"
-            if wrong.opt in with_value
-            else f"unrecognized option '-{wrong.opt}'",
+            f"option '-{error.opt}' requires a value"
+            if error.opt in with_value
+            else f"unrecognized option '-{error.opt}'",
         ) from None
-    return {option[1]: value for option, value in pairs}, rest
+    return {option[1]: value for option, value in pairs}, operands
 
 
 def escaped(values: list[str]) -> str:
-    """A line of -p: with two or more fields, : and \\ inside a value are escaped."""
+    """Return a line of -p output. If there are several fields, colons and backslashes in the values are escaped."""
     if len(values) > 1:
         values = [value.replace("\\", "\\\\").replace(":", "\\:") for value in values]
     return ":".join(values)
 
 
 def show(
-    columns: dict[str, int], default: str, rows: list[dict[str, str]], given: dict[str, str], letter: str = "p"
+    columns: dict[str, int], default: str, rows: list[dict[str, str]], opts: dict[str, str], letter: str = "p"
 ) -> None:
-    """Print rows as -p (or -`letter`) and -o ask. `columns`: each field and its width. Raises Refused."""
-    parsable = letter in given
-    if parsable and "o" not in given:
+    """Print the rows with the fields that -o selects. Raise `Refused` if the selection is invalid.
+
+    `columns` maps each field to its width. `letter` is the option that selects parsable output.
+    """
+    parsable = letter in opts
+    if parsable and "o" not in opts:
         raise Refused(f"-{letter} requires -o" if letter == "p" else "output fields must be specified in parsable mode")
-    wanted = given.get("o", default).upper()
+    wanted = opts.get("o", default).upper()
     if parsable and wanted == "ALL":
         raise Refused("output field `all' invalid in parsable mode")
     chosen = list(columns) if wanted == "ALL" else wanted.split(",")
@@ -63,7 +66,7 @@ def show(
     if parsable:
         sys.stdout.write("".join(escaped([row[name] for name in chosen]) + "\n" for row in rows))
         return
-    # libofmt prints the header with the first row, so without rows there is none.
+    # libofmt prints the header together with the first row, so an empty table has no header.
     for row in [{name: name for name in columns}, *rows] if rows else []:
         line = " ".join((row[name] or "--").ljust(columns[name] - 1) for name in chosen)
         sys.stdout.write(line.rstrip() + "\n")

@@ -1,7 +1,7 @@
-"""IPMP groups: which links stand in for each other, and where a group's addresses belong. Decides; moves nothing.
+"""IPMP groups: their members, and the member that should carry each address. net/mpathd.py moves the addresses.
 
-After ipmp.c of illumos: an address is bound to the active interface with the fewest; a standby interface is used while
-another has failed.
+As in ipmp.c of illumos, an address is bound to the active interface with the fewest addresses, and a standby interface
+is used while another member has failed.
 """
 
 from __future__ import annotations
@@ -14,6 +14,8 @@ FILE = "/var/run/ipadm/groups"
 
 
 class Group:
+    """An IPMP group. `standby` is the subset of `members` that are standby interfaces."""
+
     __slots__ = ("name", "members", "standby")
 
     def __init__(self, name: str, members: tuple[str, ...] = (), standby: tuple[str, ...] = ()) -> None:
@@ -41,54 +43,57 @@ def read() -> dict[str, Group]:
 
 def write(groups: dict[str, Group]) -> None:
     os.makedirs(os.path.dirname(FILE), exist_ok=True)
-    fresh = f"{FILE}.{os.getpid()}"
-    with open(fresh, "w") as file:
-        file.writelines(f"{one.name} {comma(one.members)} {comma(one.standby)}\n" for one in groups.values())
-    os.replace(fresh, FILE)
+    temp_path = f"{FILE}.{os.getpid()}"
+    with open(temp_path, "w") as file:
+        file.writelines(f"{group.name} {comma(group.members)} {comma(group.standby)}\n" for group in groups.values())
+    os.replace(temp_path, FILE)
 
 
 def works(link: "Link | None") -> bool:
+    """Return whether the link exists, is up and has a carrier."""
     return link is not None and link.up and link.running
 
 
-def active(group: Group, present: dict[str, Link]) -> tuple[str, ...]:
-    """The members that carry addresses now."""
-    sound = [name for name in group.members if works(present.get(name))]
-    missing = sum(1 for name in group.members if name not in group.standby and name not in sound)
-    spare = [name for name in sound if name in group.standby][:missing]
-    return tuple(name for name in sound if name not in group.standby or name in spare)
+def active(group: Group, links: dict[str, Link]) -> tuple[str, ...]:
+    """Return the members that can carry addresses now."""
+    usable = [name for name in group.members if works(links.get(name))]
+    missing = sum(1 for name in group.members if name not in group.standby and name not in usable)
+    spare = [name for name in usable if name in group.standby][:missing]
+    return tuple(name for name in usable if name not in group.standby or name in spare)
 
 
-def bindings(group: Group, present: dict[str, Link], bound: dict[str, str]) -> dict[str, str]:
-    """Address -> the member that should carry it, given the member that does ("" for none).
+def bindings(group: Group, links: dict[str, Link], bound: dict[str, str]) -> dict[str, str]:
+    """Return the member that should carry each address. `bound` gives the member that carries it now, or "".
 
-    What works stays, unless another active member has two addresses less.
+    An address stays on an active member, unless another active member has at least two addresses fewer.
     """
-    can = active(group, present)
-    if not can:
+    candidates = active(group, links)
+    if not candidates:
         return dict(bound)
-    wanted = {address: at if at in can else "" for address, at in bound.items()}
-    load = {name: sum(1 for at in wanted.values() if at == name) for name in can}
-    for address, at in wanted.items():
-        least = min(can, key=lambda name: load[name])
-        if not at or load[at] - load[least] >= 2:
-            if at:
-                load[at] -= 1
+    wanted = {address: member if member in candidates else "" for address, member in bound.items()}
+    load = {name: sum(1 for member in wanted.values() if member == name) for name in candidates}
+    for address, member in wanted.items():
+        least = min(candidates, key=lambda name: load[name])
+        if not member or load[member] - load[least] >= 2:
+            if member:
+                load[member] -= 1
             wanted[address] = least
             load[least] += 1
     return wanted
 
 
-def emptiest(group: Group, present: dict[str, Link], held: list[Held]) -> str:
-    """The active member with the fewest addresses; "" if none is active."""
-    load = {present[name].index: 0 for name in active(group, present)}
-    for one in held:
-        if one.index in load:
-            load[one.index] += 1
-    return min(active(group, present), key=lambda name: load[present[name].index], default="")
+def emptiest(group: Group, links: dict[str, Link], assigned: list[Held]) -> str:
+    """Return the active member with the fewest addresses, or "" if no member is active."""
+    load = {links[name].index: 0 for name in active(group, links)}
+    for address in assigned:
+        if address.index in load:
+            load[address.index] += 1
+    return min(active(group, links), key=lambda name: load[links[name].index], default="")
 
 
-def state(group: Group, present: dict[str, Link]) -> str:
-    """ok, degraded or failed (ipmpstat(8))."""
-    sound = sum(1 for name in group.members if works(present.get(name)))
-    return "failed" if not sound else "ok" if sound == len(group.members) else "degraded"
+def state(group: Group, links: dict[str, Link]) -> str:
+    """Return the group's state as ipmpstat(8) shows it: ok, degraded or failed."""
+    usable = sum(1 for name in group.members if works(links.get(name)))
+    if not usable:
+        return "failed"
+    return "ok" if usable == len(group.members) else "degraded"

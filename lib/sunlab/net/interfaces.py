@@ -1,4 +1,4 @@
-"""IP interfaces of a node: which links have one, of what class, in what state (ipadm_if.c of illumos)."""
+"""The IP interfaces of a node, and the ipadm(8) subcommands for them (ipadm_if.c of illumos)."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import sys
 from sunlab.net import groups, netlink, objects, persistent, vnic
 from sunlab.net.columns import Refused, Usage, options, show
 
-#: Interfaces that delete-ip took away or that create-ip has not made yet; the links themselves stay.
+#: A directory with a file for each link whose IP interface was deleted or not yet created. The link itself remains.
 UNPLUMBED = f"{objects.STATE}/unplumbed"
 COLUMNS = {"IFNAME": 11, "CLASS": 10, "STATE": 9, "ACTIVE": 7, "CURRENT": 13, "PERSISTENT": 11, "OVER": 20}
 ROUTES = "/etc/inet/static_routes"
@@ -16,6 +16,8 @@ NO_LINK = "Could not open DLPI link"
 
 
 class Interface:
+    """An IP interface as `ipadm show-if` lists it. `current` and `at_boot` are its strings of flags."""
+
     __slots__ = ("name", "kind", "state", "current", "at_boot", "over")
 
     def __init__(self, name: str, kind: str, state: str, current: str, at_boot: str, over: str) -> None:
@@ -27,52 +29,56 @@ class Interface:
         self.kind = kind  # loopback | ip | ipmp
 
 
-def plumbed(present: dict[str, netlink.Link]) -> list[str]:
-    """The links with an IP interface: those that are up, and those that were not deleted."""
+def plumbed(links: dict[str, netlink.Link]) -> list[str]:
+    """Return the links that have an IP interface.
+
+    A physical link has one unless it was deleted. A VNIC must also be up, and an etherstub never has one.
+    """
     return [
         name
-        for name in present
+        for name in links
         if not os.path.exists(f"{UNPLUMBED}/{name}")
-        and present[name].kind != vnic.STUB
-        and (present[name].kind != vnic.KIND or present[name].up)
+        and links[name].kind != vnic.STUB
+        and (links[name].kind != vnic.KIND or links[name].up)
     ]
 
 
-def exists(name: str, present: dict[str, netlink.Link]) -> bool:
-    return name in plumbed(present) or name in groups.read()
+def exists(name: str, links: dict[str, netlink.Link]) -> bool:
+    return name in plumbed(links) or name in groups.read()
 
 
-def plumb(name: str, present: dict[str, netlink.Link]) -> None:
-    """Make the IP interface of a link; no error if it is there. Raises Refused when there is no such link."""
-    if name not in present:
+def plumb(name: str, links: dict[str, netlink.Link]) -> None:
+    """Create the IP interface of a link, unless it exists. Raise `Refused` if there is no such link."""
+    if name not in links:
         raise Refused(NO_LINK)
-    netlink.set_up(present[name].index, True)
+    netlink.set_up(links[name].index, True)
     if os.path.exists(f"{UNPLUMBED}/{name}"):
         os.unlink(f"{UNPLUMBED}/{name}")
 
 
-def unplumb(name: str, present: dict[str, netlink.Link]) -> None:
-    netlink.set_up(present[name].index, False)
+def unplumb(name: str, links: dict[str, netlink.Link]) -> None:
+    netlink.set_up(links[name].index, False)
     os.makedirs(UNPLUMBED, exist_ok=True)
     with open(f"{UNPLUMBED}/{name}", "w"):
         pass
 
 
 def all_interfaces() -> list[Interface]:
-    present = objects.links()
-    known = groups.read()
-    found = []
-    up = {one.interface for one in objects.all_addresses(present) if one.state in ("ok", "inaccessible", "tentative")}
-    kept = {*persistent.of_kind("if"), *persistent.of_kind("ipmp")}
-    member_of = {name: group for group in known.values() for name in group.members}
-    for name in plumbed(present):
-        link = present[name]
+    """Return all IP interfaces, including IPMP interfaces and persistent interfaces that are disabled."""
+    links = objects.links()
+    groups_by_name = groups.read()
+    result = []
+    up = {item.interface for item in objects.all_addresses(links) if item.state in ("ok", "inaccessible", "tentative")}
+    persistent_names = {*persistent.of_kind("if"), *persistent.of_kind("ipmp")}
+    member_of = {name: group for group in groups_by_name.values() for name in group.members}
+    for name in plumbed(links):
+        link = links[name]
         group = member_of.get(name)
         standby = "s" if group and name in group.standby else "-"
-        inactive = "i" if group and name not in groups.active(group, present) and groups.works(link) else "-"
+        inactive = "i" if group and name not in groups.active(group, links) and groups.works(link) else "-"
         current = "-m-v------46" if name == "lo0" else f"bm---{standby}{inactive}---46"
-        at_boot = f"{standby}46" if name in kept else "---"
-        found.append(
+        at_boot = f"{standby}46" if name in persistent_names else "---"
+        result.append(
             Interface(
                 name,
                 "loopback" if name == "lo0" else "ip",
@@ -82,30 +88,33 @@ def all_interfaces() -> list[Interface]:
                 "",
             )
         )
-    for group in known.values():
-        condition = groups.state(group, present)
-        state = "failed" if group.members and condition == "failed" else "ok" if group.name in up else "down"
-        found.append(
+    for group in groups_by_name.values():
+        condition = groups.state(group, links)
+        if group.members and condition == "failed":
+            state = "failed"
+        else:
+            state = "ok" if group.name in up else "down"
+        result.append(
             Interface(
                 group.name,
                 "ipmp",
                 state,
                 "bm--I-----46",
-                "-46" if group.name in kept else "---",
+                "-46" if group.name in persistent_names else "---",
                 " ".join(group.members),
             )
         )
-    there = {one.name for one in found}
-    found += [
+    listed = {item.name for item in result}
+    result += [
         Interface(name, "ip", "disabled", "-" * 12, "-46", "")
         for name in persistent.of_kind("if")
-        if name in present and name not in there
+        if name in links and name not in listed
     ]
-    return found
+    return result
 
 
 def link_state(name: str, link: netlink.Link, up: set[str], in_group: bool) -> str:
-    """An interface is up by its addresses; a member of a group also without."""
+    """Return the state of a link's IP interface. It is down without an address that is up, unless it is in a group."""
     if name == "lo0":
         return "ok"
     if not link.running:
@@ -113,140 +122,144 @@ def link_state(name: str, link: netlink.Link, up: set[str], in_group: bool) -> s
     return "ok" if name in up or in_group else "down"
 
 
-def show_if(words: list[str]) -> None:
+def show_if(args: list[str]) -> None:
     from sunlab import platform
 
-    given, wanted = options(words, "o", "p")
+    opts, wanted = options(args, "o", "p")
     if len(wanted) > 1:
         raise Usage("show-if [[-p] -o <field>,...] [<interface>]")
-    here = all_interfaces()
+    interfaces = all_interfaces()
     system = platform.here()
-    if wanted and wanted[0] not in [one.name for one in here]:
+    if wanted and wanted[0] not in [interface.name for interface in interfaces]:
         raise Refused("Could not get interface(s): Interface does not exist")
     classes = {"loopback": "VIRTUAL", "ip": "IP", "ipmp": "IPMP"} if "current" in system.if_columns else {}
     rows = [
         {
-            "IFNAME": one.name,
-            "CLASS": classes.get(one.kind, one.kind),
-            "STATE": one.state,
-            "OVER": one.over,
-            "ACTIVE": "yes" if one.state == "ok" and "i" not in one.current else "no",
-            "CURRENT": one.current,
-            "PERSISTENT": one.at_boot,
+            "IFNAME": interface.name,
+            "CLASS": classes.get(interface.kind, interface.kind),
+            "STATE": interface.state,
+            "OVER": interface.over,
+            "ACTIVE": "yes" if interface.state == "ok" and "i" not in interface.current else "no",
+            "CURRENT": interface.current,
+            "PERSISTENT": interface.at_boot,
         }
-        for one in here
-        if not wanted or one.name == wanted[0]
+        for interface in interfaces
+        if not wanted or interface.name == wanted[0]
     ]
-    show(COLUMNS, system.if_columns, rows, given)
+    show(COLUMNS, system.if_columns, rows, opts)
 
 
-def one_name(words: list[str], usage: str, flags: str = "t") -> tuple[bool, str]:
-    """Is -t there, and the operand. Raises Usage."""
-    given, found = options(words, "", flags)
-    if len(found) != 1:
+def one_name(args: list[str], usage: str, flags: str = "t") -> tuple[bool, str]:
+    """Parse a command line with one operand. Return whether -t is given, and the operand. Raise `Usage` on error."""
+    opts, operands = options(args, "", flags)
+    if len(operands) != 1:
         raise Usage(usage)
-    return "t" in given, found[0]
+    return "t" in opts, operands[0]
 
 
-def create_ip(words: list[str]) -> None:
-    temporary, name = one_name(words, "create-ip [-t] <interface>")
-    present = objects.links()
-    if exists(name, present):
+def create_ip(args: list[str]) -> None:
+    temporary, name = one_name(args, "create-ip [-t] <interface>")
+    links = objects.links()
+    if exists(name, links):
         raise Refused(f"Could not create {name} : Interface already exists")
-    if name not in present:
+    if name not in links:
         raise Refused(f"Could not create {name} : {NO_LINK}")
-    plumb(name, present)
+    plumb(name, links)
     if not temporary:
         persistent.put("if", name)
 
 
-def delete_ip(words: list[str]) -> None:
-    _, name = one_name(words, "delete-ip <interface>", "")
-    present = objects.links()
-    if name == "lo0" or name not in plumbed(present) and name not in persistent.of_kind("if"):
+def delete_ip(args: list[str]) -> None:
+    _, name = one_name(args, "delete-ip <interface>", "")
+    links = objects.links()
+    if name == "lo0" or name not in plumbed(links) and name not in persistent.of_kind("if"):
         raise Refused(f"Could not delete {name}: Interface does not exist")
     if any(name in group.members for group in groups.read().values()):
         raise Refused(f"Could not delete {name}: Interface already in use")
-    drop_addresses(name, present)
+    drop_addresses(name, links)
     persistent.drop("if", name)
-    if name in present:
-        unplumb(name, present)
+    if name in links:
+        unplumb(name, links)
 
 
-def drop_addresses(name: str, present: dict[str, netlink.Link]) -> None:
-    for one in objects.all_addresses(present):
-        if one.interface == name:
-            objects.put_down(one, present)
-            objects.forget(one.name)
-            persistent.drop("addr", one.name)
+def drop_addresses(name: str, links: dict[str, netlink.Link]) -> None:
+    """Delete the interface's addresses, including their persistent configuration."""
+    for addrobj in objects.all_addresses(links):
+        if addrobj.interface == name:
+            objects.put_down(addrobj, links)
+            objects.forget(addrobj.name)
+            persistent.drop("addr", addrobj.name)
 
 
-def disable_if(words: list[str]) -> None:
-    temporary, name = one_name(words, "disable-if -t <interface>")
+def disable_if(args: list[str]) -> None:
+    temporary, name = one_name(args, "disable-if -t <interface>")
     if not temporary:
         raise Refused("persistent operation not supported for disable-if")
-    present = objects.links()
-    if name == "lo0" or name not in plumbed(present):
+    links = objects.links()
+    if name == "lo0" or name not in plumbed(links):
         raise Refused(f"Could not disable {name}: Interface does not exist")
     if name not in persistent.of_kind("if"):
         raise Refused(f"Could not disable {name}: Persistent operation on temporary object")
-    drop_active(name, present)
-    unplumb(name, present)
+    drop_active(name, links)
+    unplumb(name, links)
 
 
-def drop_active(name: str, present: dict[str, netlink.Link]) -> None:
-    """The interface's addresses go, until a boot brings back those that are kept."""
-    for one in objects.all_addresses(present):
-        if one.interface == name:
-            objects.put_down(one, present)
-            objects.forget(one.name)
+def drop_active(name: str, links: dict[str, netlink.Link]) -> None:
+    """Remove the interface's addresses from the running system. The persistent ones return at the next boot."""
+    for addrobj in objects.all_addresses(links):
+        if addrobj.interface == name:
+            objects.put_down(addrobj, links)
+            objects.forget(addrobj.name)
 
 
-def enable_if(words: list[str]) -> None:
-    temporary, name = one_name(words, "enable-if -t <interface>")
+def enable_if(args: list[str]) -> None:
+    temporary, name = one_name(args, "enable-if -t <interface>")
     if not temporary:
         raise Refused("persistent operation not supported for enable-if")
-    present = objects.links()
-    if name in plumbed(present):
+    links = objects.links()
+    if name in plumbed(links):
         raise Refused(f"Could not enable {name} : Interface already exists")
     if name not in persistent.of_kind("if"):
         raise Refused(f"Could not enable {name} : Interface does not exist")
-    plumb(name, present)
+    plumb(name, links)
     restore(name)
 
 
 def restore(interface: str = "") -> None:
-    """Configure what ipadm.conf has and the kernel has not, on one interface or on all."""
-    for one in objects.all_addresses(objects.links()):
-        if one.state != "disabled" or interface not in ("", one.interface) or one.up_at_boot is None:
+    """Configure the addresses that are in ipadm.conf but not in the kernel, on one interface or on all."""
+    for addrobj in objects.all_addresses(objects.links()):
+        if addrobj.state != "disabled" or interface not in ("", addrobj.interface) or addrobj.up_at_boot is None:
             continue
         try:
-            one.state = objects.put_up(one, objects.links()) if one.up_at_boot else "down"
-            objects.remember(one)
-        except netlink.KernelRefused as problem:
-            sys.stderr.write(f"ipadm: {one.name}: {problem}\n")
+            addrobj.state = objects.put_up(addrobj, objects.links()) if addrobj.up_at_boot else "down"
+            objects.remember(addrobj)
+        except netlink.KernelRefused as error:
+            sys.stderr.write(f"ipadm: {addrobj.name}: {error}\n")
 
 
 def at_boot() -> None:
-    """What the start method of network/physical does: VNICs, interfaces, groups and addresses, in this order."""
+    """Restore the VNICs, interfaces, groups, addresses and routes, in this order.
+
+    The start method of network/physical calls this function by name.
+    """
     for name, (over, mac) in persistent.of_kind("vnic").items():
         vnic.create(name, over, mac=bytes.fromhex(mac.replace(":", "")))
-    present = objects.links()
-    if not os.path.exists(objects.ZONE):  # the links that a zone sees may be the global zone's own
-        for name in present:
+    links = objects.links()
+    if not os.path.exists(objects.ZONE):  # the links that a zone sees may belong to the global zone
+        for name in links:
             if name not in ("lo0", *persistent.of_kind("if")):
-                unplumb(name, present)
+                unplumb(name, links)
     for name in persistent.of_kind("if"):
-        if name in present:
-            plumb(name, present)
-    kept = persistent.of_kind("ipmp")
-    if kept:
+        if name in links:
+            plumb(name, links)
+    stored_groups = persistent.of_kind("ipmp")
+    if stored_groups:
         from sunlab.net import mpathd
 
         groups.write(
             {
                 name: groups.Group(name, groups.names(members), groups.names(standby))
-                for name, (members, standby) in kept.items()
+                for name, (members, standby) in stored_groups.items()
             }
         )
         mpathd.ensure()

@@ -1,7 +1,8 @@
-"""`route monitor`: what the routing socket of a Solaris host says when an address or a link changes.
+"""`route monitor`: prints the messages of a Solaris routing socket when an address or a link changes.
 
-Texts and order: route.c (print_rtmsg) and ip_rts.c of illumos; sizes are those of net/route.h. The routes that come and
-go with an address are told, others are not, and of a link only what Solaris knows: up, and whether it has a carrier.
+The text and order follow route.c (print_rtmsg) and ip_rts.c of illumos, and the sizes come from net/route.h. Only the
+routes that are added and removed with an address are reported. A link is reported only when a flag that Solaris has
+changes: whether it is up, and whether it has a carrier.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ MULTICAST = "MULTICAST,IPv4"
 
 
 def card(name: str, mac: bytes) -> str:
-    """link_ntoa of route.c."""
+    """Format a link's name and MAC address as link_ntoa of route.c does."""
     return f"{name}:{'.'.join(f'{byte:x}' for byte in mac)}" if mac else name
 
 
@@ -35,28 +36,32 @@ def named(family: int, raw: bytes) -> str:
     return inet_ntop(family, raw) if any(raw) else "default"
 
 
-def said(kind: str, size: int, about: str, kinds: str, *values: str) -> str:
+def said(kind: str, size: int, details: str, kinds: str, *values: str) -> str:
+    """Format one routing message. `kinds` names the socket addresses whose `values` follow."""
     return (
-        f"got message of size {size}\n{kind}: len {size}, {about}\nsockaddrs: <{kinds}>\n"
+        f"got message of size {size}\n{kind}: len {size}, {details}\nsockaddrs: <{kinds}>\n"
         + "".join(f" {value}" for value in values)
         + "\n"
     )
 
 
 def address(added: bool, family: int, raw: bytes, prefix: int, interface: str) -> str:
-    """An address comes: the address, then its route; it goes: the other way round (ip_rts_newaddrmsg)."""
+    """Return the two messages for an address that was added or removed (ip_rts_newaddrmsg).
+
+    An added address is reported before its route, and a removed address after its route.
+    """
     size = PLACE[family]
-    own = named(family, raw)
-    bits = mask(family, prefix)
-    word = "RTM_NEWADDR: address being brought up" if added else "RTM_DELADDR: address being brought down"
-    it = said(
-        f"{word} on iface",
+    address_text = named(family, raw)
+    netmask = mask(family, prefix)
+    title = "RTM_NEWADDR: address being brought up" if added else "RTM_DELADDR: address being brought down"
+    message = said(
+        f"{title} on iface",
         ADDRESS + CARD + 3 * size,
         f"metric 0, flags:{'<UP>' if added else ''}",
         "NETMASK,IFP,IFA,BRD",
-        bits,
+        netmask,
         interface,
-        own,
+        address_text,
         "default",
     )
     route = said(
@@ -64,10 +69,10 @@ def address(added: bool, family: int, raw: bytes, prefix: int, interface: str) -
         ROUTE + 2 * size,
         f"pid: 0, seq 0, errno 0, flags:{'<UP,DONE>' if added else '<DONE>'}\nlocks:  inits: ",
         "DST,NETMASK",
-        own,
-        bits,
+        address_text,
+        netmask,
     )
-    return it + route if added else route + it
+    return message + route if added else route + message
 
 
 def link(index: int, up: bool, running: bool, interface: str) -> str:
@@ -76,47 +81,47 @@ def link(index: int, up: bool, running: bool, interface: str) -> str:
 
 
 class Listener:
-    """Turns what the kernel here says into what Solaris would; `families`: those that were asked for."""
+    """Translates netlink events into Solaris routing messages, for the address families in `families`."""
 
     def __init__(self, families: tuple[int, ...]) -> None:
         self.families = families
         self.cards: dict[int, str] = {}
         self.states: dict[int, tuple[bool, bool]] = {}
-        for one in netlink.links():
-            self.know(one)
+        for datalink in netlink.links():
+            self.know(datalink)
 
-    def know(self, one: netlink.Link) -> bool:
-        """Is there anything new about it?"""
-        self.cards[one.index] = card(objects.solaris(one.name), one.mac)
-        before = self.states.get(one.index)
-        self.states[one.index] = (one.up, one.running)
-        return before != self.states[one.index]
+    def know(self, datalink: netlink.Link) -> bool:
+        """Record the link's name and state. Return whether the state has changed."""
+        self.cards[datalink.index] = card(objects.solaris(datalink.name), datalink.mac)
+        before = self.states.get(datalink.index)
+        self.states[datalink.index] = (datalink.up, datalink.running)
+        return before != self.states[datalink.index]
 
     def told(self, kind: int, body: bytes) -> str:
-        """What Solaris says of it, or nothing."""
+        """Return the Solaris messages for a netlink event, or "" if there are none."""
         if kind == netlink.NEWLINK:
-            one = netlink.read_link(body)
-            if self.know(one):
-                return link(one.index, one.up, one.running, self.cards[one.index])
+            datalink = netlink.read_link(body)
+            if self.know(datalink):
+                return link(datalink.index, datalink.up, datalink.running, self.cards[datalink.index])
         elif kind in (netlink.NEWADDR, netlink.DELADDR):
             family, prefix, _, _, index = unpack_from("BBBBi", body)
             values = netlink.attributes(body, 8)
             raw = values.get(netlink.IFA_LOCAL, values.get(netlink.IFA_ADDRESS, b""))
-            # A link-local address that nobody asked for is Linux's own (see objects.all_addresses).
+            # Linux adds link-local addresses by itself, so they are not reported (see `objects.all_addresses`).
             if family in self.families and not (family == AF_INET6 and raw[:2] == b"\xfe\x80"):
                 return address(kind == netlink.NEWADDR, family, raw, prefix, self.cards.get(index, "?"))
         return ""
 
 
 def run(families: tuple[int, ...]) -> int:
-    """Until it is ended."""
+    """Print routing messages until the process is killed."""
     events = netlink.events(netlink.LINK_GROUP | netlink.ADDRESS_GROUPS)
     listener = Listener(families)
     while True:
         try:
-            heard = netlink.messages(events.recv(1 << 17))
-        except OSError:  # the kernel had more to say than fits: it is lost, as on Solaris
+            messages = netlink.messages(events.recv(1 << 17))
+        except OSError:  # the socket buffer overflowed and events are lost, as on Solaris
             continue
-        for kind, body in heard:
+        for kind, body in messages:
             sys.stdout.write(listener.told(kind, body))
         sys.stdout.flush()

@@ -1,6 +1,7 @@
-"""Links that are lent to exclusive-IP zones. Linux shows them in the zone alone; dladm(8) lists them in the node, too.
+"""Records the links that are assigned to exclusive-IP zones.
 
-illumos: dlmgmt_util.c, link_is_visible. Solaris 11.4: "Exclusive-IP Datalink Interfaces" in the manual of zones.
+Linux shows such a link only in the zone, but dladm(8) must also list it in the global zone. Sources: link_is_visible in
+dlmgmt_util.c for illumos, and "Exclusive-IP Datalink Interfaces" in the zones manual for Solaris 11.4.
 """
 
 from __future__ import annotations
@@ -14,26 +15,26 @@ FOLDER = "/var/run/dladm"
 
 
 def lend(zone: str, link: netlink.Link) -> None:
-    """Before the link leaves, so that it is never unlisted."""
+    """Record that the link is assigned to the zone. Call this before the link moves, so that it is always listed."""
     os.makedirs(FOLDER, exist_ok=True)
     with open(f"{FOLDER}/{zone}", "a") as file:
         file.write(f"{link.name} {link.index} {link.kind} {link.mtu} {link.mac.hex()} {link.over}\n")
 
 
 def end(zone: str) -> None:
-    """After its links have come back."""
+    """Delete the zone's records. Call this after its links have returned."""
     if os.path.exists(f"{FOLDER}/{zone}"):
         os.unlink(f"{FOLDER}/{zone}")
 
 
 def read() -> dict[str, tuple[str, netlink.Link]]:
-    """By its name: the zone that has it, and the link, which is taken to work."""
-    found = {}
+    """Return the zone and the link for the name of each assigned link. Every such link is assumed to be up."""
+    assignments = {}
     for zone in os.listdir(FOLDER) if os.path.isdir(FOLDER) else ():
         try:
             with open(f"{FOLDER}/{zone}") as file:
                 rows = [line[:-1].split(" ") for line in file if line.endswith("\n")]
-        except FileNotFoundError:  # it has just halted
+        except FileNotFoundError:  # the zone has just halted
             continue
         for name, index, kind, mtu, mac, over in rows:
             values = {
@@ -42,5 +43,5 @@ def read() -> dict[str, tuple[str, netlink.Link]]:
                 netlink.IFLA_ADDRESS: bytes.fromhex(mac),
                 netlink.IFLA_LINK: pack("I", int(over)),
             }
-            found[name] = zone, netlink.Link(int(index), netlink.IFF_UP | netlink.IFF_RUNNING, values, kind)
-    return found
+            assignments[name] = zone, netlink.Link(int(index), netlink.IFF_UP | netlink.IFF_RUNNING, values, kind)
+    return assignments

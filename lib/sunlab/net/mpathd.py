@@ -1,6 +1,7 @@
-"""in.mpathd(8): moves a group's addresses away from a link that has failed. Woken by the kernel, never by a clock.
+"""in.mpathd(8): moves the addresses of an IPMP group away from a failed link.
 
-Link-based detection only; there are no probes. Runs as a daemon of the node from the first group on.
+Failure detection is link-based only. The daemon sends no probes and has no timer: it waits for the kernel's link
+events. It starts when the node's first group is created.
 """
 
 from __future__ import annotations
@@ -12,66 +13,67 @@ from sunlab.net import groups, netlink, objects
 
 PID = "/var/run/ipadm/mpathd.pid"
 LOG = "/var/log/mpathd.log"
-#: So that a member answers ARP for its own addresses only, and nothing is routed over a member without a link.
+#: With these sysctls a member answers ARP only for its own addresses, and nothing is routed over a member whose link is
+#: down.
 SETTINGS = (("arp_ignore", "1"), ("arp_announce", "2"), ("ignore_routes_with_linkdown", "1"))
 
 
 def settle() -> None:
-    """Put every address of every group where it belongs now, and tell the network of each that has moved."""
-    present = objects.links()
-    by_index = {link.index: name for name, link in present.items()}
-    where = {held.address: by_index[held.index] for held in netlink.addresses()}
-    known = groups.read()
-    for group in known.values():
-        mine = {
-            one.address: one
-            for one in objects.all_addresses(present)
-            if one.interface == group.name and one.state in ("ok", "inaccessible")
+    """Bind each address of each group to the right member, and announce the addresses that have moved."""
+    links = objects.links()
+    by_index = {link.index: name for name, link in links.items()}
+    link_of = {assigned.address: by_index[assigned.index] for assigned in netlink.addresses()}
+    groups_by_name = groups.read()
+    for group in groups_by_name.values():
+        group_addresses = {
+            addrobj.address: addrobj
+            for addrobj in objects.all_addresses(links)
+            if addrobj.interface == group.name and addrobj.state in ("ok", "inaccessible")
         }
-        bound = {address: where.get(address, "") for address in mine}
-        for address, member in groups.bindings(group, present, bound).items():
+        bound = {address: link_of.get(address, "") for address in group_addresses}
+        for address, member in groups.bindings(group, links, bound).items():
             if member == bound[address]:
                 continue
             if bound[address]:
-                objects.take_down(present[bound[address]], address)
-            one = mine[address]
-            one.state = objects.bring_up(present[member], address, one.prefix, one.deprecated)
-            objects.remember(one)
+                objects.take_down(links[bound[address]], address)
+            addrobj = group_addresses[address]
+            addrobj.state = objects.bring_up(links[member], address, addrobj.prefix, addrobj.deprecated)
+            objects.remember(addrobj)
 
 
 def running() -> bool:
     try:
         with open(PID) as file:
-            number = int(file.read())
-        os.kill(number, 0)
+            pid = int(file.read())
+        os.kill(pid, 0)
     except (OSError, ValueError):
         return False
     return True
 
 
 def ensure() -> None:
-    """Start the daemon unless it runs; returns when it hears events."""
+    """Start the daemon unless it is running. Return when it is listening for events."""
     if running():
         return
     for name, value in SETTINGS:
         with open(f"/proc/sys/net/ipv4/conf/all/{name}", "w") as file:
             file.write(value)
-    heard, tell = os.pipe()
+    ready_read, ready_write = os.pipe()
     child = os.fork()
     if child == 0:
         try:
-            os.close(heard)
-            _become_daemon(tell)
-            serve(tell)
+            os.close(ready_read)
+            _become_daemon(ready_write)
+            serve(ready_write)
         finally:
             os._exit(1)
-    os.close(tell)
+    os.close(ready_write)
     os.waitpid(child, 0)
-    os.read(heard, 1)
-    os.close(heard)
+    os.read(ready_read, 1)
+    os.close(ready_read)
 
 
-def _become_daemon(tell: int) -> None:
+def _become_daemon(ready_write: int) -> None:
     os.setsid()
     if os.fork() != 0:
         os._exit(0)
@@ -81,28 +83,30 @@ def _become_daemon(tell: int) -> None:
     log = os.open(LOG, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
     for descriptor, source in ((0, null), (1, null), (2, log)):
         os.dup2(source, descriptor)
-    os.closerange(3, tell)
-    os.closerange(tell + 1, 256)
+    os.closerange(3, ready_write)
+    os.closerange(ready_write + 1, 256)
 
 
 def _leave_the_callers_contract() -> None:
-    """Or the end of the method or command that made the group would be the daemon's end."""
-    own = "/system/contract/in.mpathd"
-    os.makedirs(own, exist_ok=True)
-    with open(f"{own}/cgroup.procs", "w") as procs:
+    """Move to a contract of its own, so that the daemon outlives the method or command that created the group."""
+    contract = "/system/contract/in.mpathd"
+    os.makedirs(contract, exist_ok=True)
+    with open(f"{contract}/cgroup.procs", "w") as procs:
         procs.write("0")
 
 
-def serve(tell: int) -> None:
+def serve(ready_write: int) -> None:
+    """Run the daemon's loop. A byte on the descriptor `ready_write` reports that the daemon is ready."""
     events = netlink.link_events()
     with open(PID, "w") as file:
         file.write(str(os.getpid()))
-    os.write(tell, b"x")
-    os.close(tell)
+    os.write(ready_write, b"x")
+    os.close(ready_write)
     while True:
         try:
             settle()
             events.recv(1 << 16)
-        except (OSError, netlink.KernelRefused) as problem:  # also ENOBUFS: events were lost, so look at once
-            sys.stderr.write(f"in.mpathd: {problem}\n")
+        # This includes ENOBUFS, which means that events were lost, so the links are checked again at once.
+        except (OSError, netlink.KernelRefused) as error:
+            sys.stderr.write(f"in.mpathd: {error}\n")
             sys.stderr.flush()

@@ -1,6 +1,7 @@
-"""The kernel's links and addresses by rtnetlink(7), without a process or an import that a command must wait for.
+"""Reads and changes the kernel's links and addresses through rtnetlink(7).
 
-Messages: linux/rtnetlink.h, linux/if_link.h, linux/if_addr.h; integers are in the host's byte order.
+The module starts no process and has no slow imports, so that commands start quickly. The messages are defined in
+linux/rtnetlink.h, linux/if_link.h and linux/if_addr.h. Integers are in the host's byte order.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ IFA_ADDRESS = 1
 IFA_LOCAL = 2
 IFA_CACHEINFO = 6
 IFA_FLAGS = 8
-FOREVER = 0xFFFFFFFF  # a lifetime
+FOREVER = 0xFFFFFFFF  # an infinite address lifetime
 IFLA_ADDRESS = 1
 IFLA_IFNAME = 3
 IFLA_MTU = 4
@@ -49,7 +50,7 @@ FAMILIES = (2, 10)  # AF_INET, AF_INET6
 
 
 class KernelRefused(Exception):
-    """The kernel did not do what was asked; `number` is the errno."""
+    """The kernel rejected a request. `number` is the errno."""
 
     def __init__(self, number: int) -> None:
         super().__init__(os.strerror(number))
@@ -57,21 +58,23 @@ class KernelRefused(Exception):
 
 
 class Link:
+    """A link of the kernel. `over` is the index of the underlying link, or 0."""
+
     __slots__ = ("index", "name", "up", "running", "mtu", "mac", "kind", "over")
 
-    def __init__(self, index: int, flags: int, found: dict[int, bytes], kind: str) -> None:
+    def __init__(self, index: int, flags: int, values: dict[int, bytes], kind: str) -> None:
         self.index = index
-        self.name = found[IFLA_IFNAME].rstrip(b"\0").decode()
+        self.name = values[IFLA_IFNAME].rstrip(b"\0").decode()
         self.up = bool(flags & IFF_UP)
         self.running = bool(flags & IFF_RUNNING)
-        self.mtu = unpack_from("I", found[IFLA_MTU])[0]
-        self.mac = found.get(IFLA_ADDRESS, b"")
+        self.mtu = unpack_from("I", values[IFLA_MTU])[0]
+        self.mac = values.get(IFLA_ADDRESS, b"")
         self.kind = kind  # veth, macvlan, … or ""
-        self.over = unpack_from("I", found[IFLA_LINK])[0] if IFLA_LINK in found else 0
+        self.over = unpack_from("I", values[IFLA_LINK])[0] if IFLA_LINK in values else 0
 
 
 class Held:
-    """An address that the kernel has."""
+    """An address that is assigned to a link in the kernel."""
 
     __slots__ = ("index", "address", "prefix", "flags")
 
@@ -86,19 +89,19 @@ def attribute(kind: int, value: bytes) -> bytes:
     return pack("HH", len(value) + 4, kind) + value + b"\0" * (-len(value) % 4)
 
 
-def attributes(message: bytes, at: int) -> dict[int, bytes]:
-    found = {}
-    while at + 4 <= len(message):
-        size, kind = unpack_from("HH", message, at)
+def attributes(message: bytes, offset: int) -> dict[int, bytes]:
+    result = {}
+    while offset + 4 <= len(message):
+        size, kind = unpack_from("HH", message, offset)
         if size < 4:
             break
-        found[kind & 0x3FFF] = message[at + 4 : at + size]
-        at += (size + 3) & ~3
-    return found
+        result[kind & 0x3FFF] = message[offset + 4 : offset + size]
+        offset += (size + 3) & ~3
+    return result
 
 
 def _ask(kind: int, flags: int, body: bytes) -> list[bytes]:
-    """The bodies of the answers. Raises KernelRefused."""
+    """Send a request and return the bodies of the replies. Raise `KernelRefused` on error."""
     with_header = pack("IHHII", 16 + len(body), kind, REQUEST | flags, 1, 0) + body
     kernel = _socket.socket(_socket.AF_NETLINK, _socket.SOCK_RAW, 0)
     try:
@@ -106,19 +109,19 @@ def _ask(kind: int, flags: int, body: bytes) -> list[bytes]:
         kernel.send(with_header)
         bodies: list[bytes] = []
         while True:
-            heard = kernel.recv(1 << 17)
-            at = 0
-            while at + 16 <= len(heard):
-                size, what = unpack_from("IH", heard, at)
-                if what == DONE:
+            data = kernel.recv(1 << 17)
+            offset = 0
+            while offset + 16 <= len(data):
+                size, message_type = unpack_from("IH", data, offset)
+                if message_type == DONE:
                     return bodies
-                if what == ERROR:
-                    number = -unpack_from("i", heard, at + 16)[0]
+                if message_type == ERROR:
+                    number = -unpack_from("i", data, offset + 16)[0]
                     if number:
                         raise KernelRefused(number)
                     return bodies
-                bodies.append(heard[at + 16 : at + size])
-                at += (size + 3) & ~3
+                bodies.append(data[offset + 16 : offset + size])
+                offset += (size + 3) & ~3
     finally:
         kernel.close()
 
@@ -126,8 +129,8 @@ def _ask(kind: int, flags: int, body: bytes) -> list[bytes]:
 def read_link(body: bytes) -> Link:
     index, flags = unpack_from("iI", body, 4)
     values = attributes(body, 16)
-    about = attributes(values.get(IFLA_LINKINFO, b""), 0)
-    return Link(index, flags, values, about.get(KIND, b"").rstrip(b"\0").decode())
+    link_info = attributes(values.get(IFLA_LINKINFO, b""), 0)
+    return Link(index, flags, values, link_info.get(KIND, b"").rstrip(b"\0").decode())
 
 
 def links() -> list[Link]:
@@ -135,7 +138,7 @@ def links() -> list[Link]:
 
 
 def addresses() -> list[Held]:
-    found = []
+    result = []
     for body in _ask(GETADDR, DUMP, pack("BBBBi", 0, 0, 0, 0, 0)):
         family, prefix, flags, _, index = unpack_from("BBBBi", body)
         if family not in FAMILIES:
@@ -144,20 +147,20 @@ def addresses() -> list[Held]:
         if IFA_FLAGS in values:
             flags = unpack_from("I", values[IFA_FLAGS])[0]
         raw = values.get(IFA_LOCAL, values.get(IFA_ADDRESS, b""))
-        found.append(Held(index, _socket.inet_ntop(family, raw), prefix, flags))
-    return found
+        result.append(Held(index, _socket.inet_ntop(family, raw), prefix, flags))
+    return result
 
 
 def packed(address: str) -> tuple[int, bytes]:
-    """Its family and its bytes. Raises OSError for what is no address."""
+    """Return the family and the bytes of an address. Raise OSError if the address is invalid."""
     family = FAMILIES[":" in address]
     return family, _socket.inet_pton(family, address)
 
 
 def add_address(index: int, address: str, prefix: int, deprecated: bool = False) -> None:
-    """Usable at once: the kernel does not probe for duplicates. Raises KernelRefused.
+    """Add an address, which is usable at once because the kernel does not probe for duplicates.
 
-    A deprecated one is not chosen as the source of what this host begins.
+    A deprecated address is not chosen as the source of outgoing connections. Raise `KernelRefused` on error.
     """
     family, raw = packed(address)
     body = pack("BBBBi", family, prefix, NODAD, 0, index) + attribute(IFA_LOCAL, raw) + attribute(IFA_ADDRESS, raw)
@@ -167,7 +170,7 @@ def add_address(index: int, address: str, prefix: int, deprecated: bool = False)
 
 
 def delete_address(index: int, address: str, prefix: int) -> None:
-    """Raises KernelRefused."""
+    """Delete an address. Raise `KernelRefused` on error."""
     family, raw = packed(address)
     _ask(DELADDR, ACK, pack("BBBBi", family, prefix, 0, 0, index) + attribute(IFA_LOCAL, raw))
 
@@ -177,21 +180,24 @@ def set_up(index: int, up: bool) -> None:
 
 
 def add_macvlan(name: str, over: int, mac: bytes, namespace: int = -1) -> None:
-    """A link of its own MAC address over another, in the network namespace of that descriptor. Raises KernelRefused."""
-    about = attribute(KIND, b"macvlan") + attribute(KIND_DATA, attribute(MACVLAN_MODE, pack("I", MACVLAN_BRIDGE)))
-    into = attribute(IFLA_NET_NS_FD, pack("I", namespace)) if namespace >= 0 else b""
+    """Create a link with its own MAC address over another link. Raise `KernelRefused` on error.
+
+    `namespace` is a descriptor of the network namespace for the new link. The default is the current namespace.
+    """
+    link_info = attribute(KIND, b"macvlan") + attribute(KIND_DATA, attribute(MACVLAN_MODE, pack("I", MACVLAN_BRIDGE)))
+    namespace_attribute = attribute(IFLA_NET_NS_FD, pack("I", namespace)) if namespace >= 0 else b""
     body = (
         pack("BBHiII", 0, 0, 0, 0, 0, 0)
         + attribute(IFLA_IFNAME, name.encode() + b"\0")
         + attribute(IFLA_LINK, pack("I", over))
         + attribute(IFLA_ADDRESS, mac)
-        + into
+        + namespace_attribute
     )
-    _ask(NEWLINK, ACK | CREATE | EXCL, body + attribute(IFLA_LINKINFO, about))
+    _ask(NEWLINK, ACK | CREATE | EXCL, body + attribute(IFLA_LINKINFO, link_info))
 
 
 def add_bridge(name: str) -> None:
-    """A switch of its own, with nothing plugged in. Raises KernelRefused."""
+    """Create a bridge without ports. Raise `KernelRefused` on error."""
     body = pack("BBHiII", 0, 0, 0, 0, IFF_UP, IFF_UP) + attribute(IFLA_IFNAME, name.encode() + b"\0")
     _ask(NEWLINK, ACK | CREATE | EXCL, body + attribute(IFLA_LINKINFO, attribute(KIND, b"bridge")))
 
@@ -201,28 +207,28 @@ def delete_link(index: int) -> None:
 
 
 def events(groups: int) -> _socket.socket:
-    """A socket on which the kernel says what changes in this namespace, of those groups."""
+    """Return a socket that receives the events of this network namespace for the given multicast groups."""
     kernel = _socket.socket(_socket.AF_NETLINK, _socket.SOCK_RAW | _socket.SOCK_CLOEXEC, 0)
     kernel.bind((0, groups))
     return kernel
 
 
 def link_events() -> _socket.socket:
-    """A socket that becomes readable whenever a link of this namespace changes; what it says is not kept."""
+    """Return a socket that becomes readable whenever a link of this network namespace changes."""
     return events(LINK_GROUP)
 
 
-def messages(heard: bytes) -> list[tuple[int, bytes]]:
-    """The kind and the body of each."""
-    found = []
-    at = 0
-    while at + 16 <= len(heard):
-        size, kind = unpack_from("IH", heard, at)
-        found.append((kind, heard[at + 16 : at + size]))
-        at += (size + 3) & ~3
-    return found
+def messages(data: bytes) -> list[tuple[int, bytes]]:
+    """Split received data into messages. Return the type and the body of each."""
+    result = []
+    offset = 0
+    while offset + 16 <= len(data):
+        size, kind = unpack_from("IH", data, offset)
+        result.append((kind, data[offset + 16 : offset + size]))
+        offset += (size + 3) & ~3
+    return result
 
 
 def rename(index: int, name: str) -> None:
-    """The link must be down. Raises KernelRefused."""
+    """Rename a link, which must be down. Raise `KernelRefused` on error."""
     _ask(NEWLINK, ACK, pack("BBHiII", 0, 0, 0, index, 0, 0) + attribute(IFLA_IFNAME, name.encode() + b"\0"))

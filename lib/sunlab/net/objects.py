@@ -1,6 +1,7 @@
-"""Address objects: the names that ipadm(8) gives to addresses, kept in /var/run/ipadm, over what the kernel has.
+"""Address objects: the names that ipadm(8) gives to the kernel's addresses, stored in /var/run/ipadm.
 
-What outlives a boot is in ipadm.conf (see persistent); an address that nobody named is shown as IF/?, in a zone IF/v4.
+The persistent configuration is in ipadm.conf (see net/persistent.py). An address without a name is shown as IF/?, or in
+a zone as IF/v4.
 """
 
 from __future__ import annotations
@@ -12,13 +13,15 @@ from sunlab.net.netlink import Link
 
 STATE = "/var/run/ipadm"
 LINK_LOCAL = "fe80:"
-#: In a zone: the first address of an interface is the one that it was configured with from the global zone.
+#: This file exists only in a zone. There, the first address of an interface is the one that the global zone set.
 ZONE = "/run/zonename"
-#: The state of a name whose address went with its zone: ipmgmtd keeps it until somebody deletes it.
+#: The state of an object whose address was removed with its zone. ipmgmtd keeps the name until it is deleted.
 GONE = "gone"
 
 
 class Address:
+    """An address object, with its current state and its persistent settings."""
+
     __slots__ = ("name", "kind", "address", "prefix", "state", "deprecated", "up_at_boot", "deprecated_at_boot")
 
     def __init__(
@@ -43,11 +46,13 @@ class Address:
 
     @property
     def current(self) -> str:
+        """The flags in the CURRENT column of `ipadm show-addr`."""
         up = self.state in ("ok", "inaccessible", "tentative")
         return f"{'U' if up else '-'}---{'d' if self.deprecated and self.state != 'disabled' else '-'}"
 
     @property
     def at_boot(self) -> str:
+        """The flags in the PERSISTENT column of `ipadm show-addr`."""
         return f"{'U' if self.up_at_boot else '-'}-{'d' if self.deprecated_at_boot else '-'}"
 
 
@@ -56,12 +61,12 @@ def solaris(interface: str) -> str:
 
 
 def links() -> dict[str, Link]:
-    """By their names on Solaris."""
+    """Return the kernel's links by their Solaris names."""
     return {solaris(link.name): link for link in netlink.links()}
 
 
 def _named() -> list[Address]:
-    """In the order of making, with the state that each was left in."""
+    """Return the stored objects in the order in which they were saved, each with its last recorded state."""
     try:
         with open(f"{STATE}/objects") as file:
             rows = [line.split() for line in file]
@@ -75,16 +80,16 @@ def _named() -> list[Address]:
 
 def _keep(named: list[Address]) -> None:
     os.makedirs(STATE, exist_ok=True)
-    fresh = f"{STATE}/objects.{os.getpid()}"
-    with open(fresh, "w") as file:
-        for one in named:
-            flag = "d" if one.deprecated else "-"
-            file.write(f"{one.name} {one.address} {one.prefix} {one.state} {one.kind} {flag}\n")
-    os.replace(fresh, f"{STATE}/objects")
+    temp_path = f"{STATE}/objects.{os.getpid()}"
+    with open(temp_path, "w") as file:
+        for addrobj in named:
+            flag = "d" if addrobj.deprecated else "-"
+            file.write(f"{addrobj.name} {addrobj.address} {addrobj.prefix} {addrobj.state} {addrobj.kind} {flag}\n")
+    os.replace(temp_path, f"{STATE}/objects")
 
 
 class Exclusively:
-    """While it lasts, no other command changes the objects."""
+    """A context manager that keeps other commands from changing the address objects."""
 
     def __enter__(self) -> None:
         import fcntl
@@ -97,9 +102,10 @@ class Exclusively:
         os.close(self.lock)
 
 
-def remember(one: Address) -> None:
+def remember(addrobj: Address) -> None:
+    """Store the object, and replace any object of the same name."""
     with Exclusively():
-        _keep([other for other in _named() if other.name != one.name] + [one])
+        _keep([other for other in _named() if other.name != addrobj.name] + [addrobj])
 
 
 def forget(name: str) -> None:
@@ -107,120 +113,144 @@ def forget(name: str) -> None:
         _keep([other for other in _named() if other.name != name])
 
 
-def all_addresses(present: dict[str, Link]) -> list[Address]:
-    """Those with a name and those that only the kernel has, by interface."""
-    by_index = {link.index: name for name, link in present.items()}
-    here = {(by_index[held.index], held.address): held for held in netlink.addresses()}
-    named = [one for one in _named() if one.state != GONE]
-    known = persistent.addresses()
-    above = groups.read()
-    active = {one.name for one in named}
-    found = [
+def all_addresses(links_by_name: dict[str, Link]) -> list[Address]:
+    """Return the named address objects and the kernel's unnamed addresses, ordered by interface."""
+    by_index = {link.index: name for name, link in links_by_name.items()}
+    in_kernel = {(by_index[assigned.index], assigned.address): assigned for assigned in netlink.addresses()}
+    named = [addrobj for addrobj in _named() if addrobj.state != GONE]
+    stored = persistent.addresses()
+    groups_by_name = groups.read()
+    active = {addrobj.name for addrobj in named}
+    result = [
         Address(name, entry.address, entry.prefix, "ok", entry.kind, entry.deprecated)
-        for name, entry in known.items()
+        for name, entry in stored.items()
         if name not in active
     ] + named
-    for one in found:
-        entry = known.get(one.name)
+    for addrobj in result:
+        entry = stored.get(addrobj.name)
         if entry is not None:
-            one.up_at_boot = entry.up
-            one.deprecated_at_boot = entry.deprecated
-        if one.kind == "addrconf":
-            _link_local(one, here, present)
-        elif one.state == "ok":
-            below = above[one.interface].members if one.interface in above else (one.interface,)
-            carrier = next((name for name in below if (name, one.address) in here), one.interface)
-            held = here.pop((carrier, one.address), None)
-            one.state = "disabled" if held is None and one.name not in active else state_of(held, present.get(carrier))
-    for (interface, address), held in here.items():
+            addrobj.up_at_boot = entry.up
+            addrobj.deprecated_at_boot = entry.deprecated
+        if addrobj.kind == "addrconf":
+            _link_local(addrobj, in_kernel, links_by_name)
+        elif addrobj.state == "ok":
+            members = (
+                groups_by_name[addrobj.interface].members
+                if addrobj.interface in groups_by_name
+                else (addrobj.interface,)
+            )
+            carrier = next((name for name in members if (name, addrobj.address) in in_kernel), addrobj.interface)
+            assigned = in_kernel.pop((carrier, addrobj.address), None)
+            addrobj.state = (
+                "disabled"
+                if assigned is None and addrobj.name not in active
+                else state_of(assigned, links_by_name.get(carrier))
+            )
+    for (interface, address), assigned in in_kernel.items():
         if address.startswith(LINK_LOCAL):
-            continue  # an address of Solaris only once an addrconf object asks for it
+            continue  # Solaris has a link-local address only if an addrconf object requests it
         name = f"{interface}/{'v6' if ':' in address else 'v4'}"
-        given = interface == "lo0" or os.path.exists(ZONE) and name not in {one.name for one in found}
-        found.append(
-            Address(name if given else f"{interface}/?", address, held.prefix, state_of(held, present[interface]))
+        has_default_name = (
+            interface == "lo0" or os.path.exists(ZONE) and name not in {addrobj.name for addrobj in result}
         )
-    order = {name: number for number, name in enumerate(present)}
-    return sorted(found, key=lambda one: order.get(one.interface, len(order)))
+        result.append(
+            Address(
+                name if has_default_name else f"{interface}/?",
+                address,
+                assigned.prefix,
+                state_of(assigned, links_by_name[interface]),
+            )
+        )
+    order = {name: number for number, name in enumerate(links_by_name)}
+    return sorted(result, key=lambda addrobj: order.get(addrobj.interface, len(order)))
 
 
 def gone() -> list[Address]:
-    """The names without an address."""
-    return [one for one in _named() if one.state == GONE]
+    """Return the objects whose address was removed with its zone."""
+    return [addrobj for addrobj in _named() if addrobj.state == GONE]
 
 
-def _link_local(one: Address, here: dict[tuple[str, str], netlink.Held], present: dict[str, Link]) -> None:
-    """An addrconf object shows the link-local address that the kernel made of the MAC address."""
-    for (interface, address), held in here.items():
-        if interface == one.interface and address.startswith(LINK_LOCAL) and one.state == "ok":
-            one.address = address
-            one.prefix = 10
-            one.state = state_of(held, present[interface])
+def _link_local(
+    addrobj: Address, in_kernel: dict[tuple[str, str], netlink.Held], links_by_name: dict[str, Link]
+) -> None:
+    """Give an addrconf object the link-local address that the kernel derived from the MAC address."""
+    for (interface, address), assigned in in_kernel.items():
+        if interface == addrobj.interface and address.startswith(LINK_LOCAL) and addrobj.state == "ok":
+            addrobj.address = address
+            addrobj.prefix = 10
+            addrobj.state = state_of(assigned, links_by_name[interface])
             return
 
 
-def state_of(held: netlink.Held | None, link: Link | None) -> str:
-    if held is None or link is None:
+def state_of(assigned: netlink.Held | None, link: Link | None) -> str:
+    """Return ipadm's state for a kernel address on a link."""
+    if assigned is None or link is None:
         return "inaccessible"
-    if held.flags & netlink.DAD_FAILED:
+    if assigned.flags & netlink.DAD_FAILED:
         return "duplicate"
-    if held.flags & netlink.TENTATIVE:
+    if assigned.flags & netlink.TENTATIVE:
         return "tentative"
     if not link.up:
         return "down"
     return "ok" if link.running or link.name == "lo" else "inaccessible"
 
 
-def carrier(interface: str, present: dict[str, Link]) -> Link | None:
-    """The link to put an address of this interface on: a group's best, or its own; None if none works."""
+def carrier(interface: str, links_by_name: dict[str, Link]) -> Link | None:
+    """Return the link for a new address of the interface, or None if no link is usable.
+
+    For an IPMP group this is the active member with the fewest addresses.
+    """
     group = groups.read().get(interface)
     if group is None:
-        return present.get(interface)
-    name = groups.emptiest(group, present, netlink.addresses())
-    return present[name] if name else None
+        return links_by_name.get(interface)
+    name = groups.emptiest(group, links_by_name, netlink.addresses())
+    return links_by_name[name] if name else None
 
 
-def put_down(one: Address, present: dict[str, Link]) -> None:
-    """Take an object's address from whichever link has it."""
-    group = groups.read().get(one.interface)
-    for name in group.members if group else (one.interface,):
-        if name in present:
-            take_down(present[name], one.address)
+def put_down(addrobj: Address, links_by_name: dict[str, Link]) -> None:
+    """Remove an object's address from whichever link has it."""
+    group = groups.read().get(addrobj.interface)
+    for name in group.members if group else (addrobj.interface,):
+        if name in links_by_name:
+            take_down(links_by_name[name], addrobj.address)
 
 
-def put_up(one: Address, present: dict[str, Link]) -> str:
-    """Bring an object's address up: its state. In a group whose links have all failed it waits for one."""
-    if one.kind == "addrconf":
+def put_up(addrobj: Address, links_by_name: dict[str, Link]) -> str:
+    """Bring an object's address up, and return its state.
+
+    If all links of an IPMP group have failed, the address is bound later, when one recovers.
+    """
+    if addrobj.kind == "addrconf":
         return "ok"
-    link = carrier(one.interface, present)
-    return bring_up(link, one.address, one.prefix, one.deprecated) if link else "ok"
+    link = carrier(addrobj.interface, links_by_name)
+    return bring_up(link, addrobj.address, addrobj.prefix, addrobj.deprecated) if link else "ok"
 
 
 def bring_up(link: Link, address: str, prefix: int, deprecated: bool = False) -> str:
-    """Give the interface the address unless another machine has it, and tell the network at once.
+    """Add the address to the link and announce it, unless another machine has it.
 
-    Returns the state: ok, or duplicate. Raises KernelRefused.
+    Return the state, `ok` or `duplicate`. Raise `KernelRefused` on error.
     """
     if link.name == "lo":
         netlink.add_address(link.index, address, prefix, deprecated)
         return "ok"
     if not link.up:
         netlink.set_up(link.index, True)
-    from sunlab.net import neighbours  # here: most commands only look
+    from sunlab.net import neighbours  # imported late: most commands only read
 
-    wire = neighbours.Wire(link.name, netlink.packed(address)[1])
+    probe = neighbours.Wire(link.name, netlink.packed(address)[1])
     try:
-        if wire.in_use():
+        if probe.in_use():
             return "duplicate"
         netlink.add_address(link.index, address, prefix, deprecated)
-        wire.announce()
+        probe.announce()
         return "ok"
     finally:
-        wire.close()
+        probe.close()
 
 
 def take_down(link: Link, address: str) -> None:
-    """Take the address from the interface, if it is there."""
-    for held in netlink.addresses():
-        if held.index == link.index and held.address == address:
-            netlink.delete_address(held.index, held.address, held.prefix)
+    """Remove the address from the link, if the link has it."""
+    for assigned in netlink.addresses():
+        if assigned.index == link.index and assigned.address == address:
+            netlink.delete_address(assigned.index, assigned.address, assigned.prefix)

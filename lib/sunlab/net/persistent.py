@@ -1,7 +1,7 @@
-"""What ipadm(8) and dladm(8) keep over a boot: interfaces, groups, addresses, VNICs, in ipadm.conf.
+"""The persistent configuration of ipadm(8) and dladm(8) in ipadm.conf: interfaces, groups, addresses and VNICs.
 
-A line is a kind, a name and its words: `if net0`, `addr net0/v4 static 10.0.0.1/24 up -`, `ipmp ipmp0 net0,net1 -`,
-`vnic vnic0 net0 02:08:20:00:00:09`. The real file holds the same facts in a form of ipmgmtd's own (ipmgmtd(8)).
+Each line has a kind, a name and fields: `if net0`, `addr net0/v4 static 10.0.0.1/24 up -`, `ipmp ipmp0 net0,net1 -` or
+`vnic vnic0 net0 02:08:20:00:00:09`. The real file has the same information in the private format of ipmgmtd(8).
 """
 
 from __future__ import annotations
@@ -33,25 +33,25 @@ def lines() -> list[list[str]]:
 
 
 def of_kind(kind: str) -> dict[str, list[str]]:
-    """Name -> its words."""
+    """Return the fields of each entry of this kind, by name."""
     return {line[1]: line[2:] for line in lines() if line[0] == kind}
 
 
 def addresses() -> dict[str, Entry]:
-    """By the names of the address objects."""
-    return {name: Entry(*words) for name, words in of_kind("addr").items()}
+    """Return the persistent addresses by the names of their address objects."""
+    return {name: Entry(*fields) for name, fields in of_kind("addr").items()}
 
 
-def put(kind: str, name: str, *words: str) -> None:
-    """Keep it, instead of what was kept under that name."""
+def put(kind: str, name: str, *fields: str) -> None:
+    """Store an entry, and replace any entry of the same kind and name."""
     old = lines()
-    line = [kind, name, *words]
-    at = next((number for number, other in enumerate(old) if other[:2] == line[:2]), len(old))
-    _write(old[:at] + [line] + old[at + 1 :])
+    line = [kind, name, *fields]
+    index = next((number for number, other in enumerate(old) if other[:2] == line[:2]), len(old))
+    _write(old[:index] + [line] + old[index + 1 :])
 
 
 def drop(kind: str, name: str) -> None:
-    """No error if it is not there."""
+    """Delete an entry if it exists."""
     _write([line for line in lines() if line[:2] != [kind, name]])
 
 
@@ -59,9 +59,9 @@ def put_address(name: str, kind: str, cidr: str, up: bool, deprecated: bool = Fa
     put("addr", name, kind, cidr, "up" if up else "down", "d" if deprecated else "-")
 
 
-def _write(kept: list[list[str]]) -> None:
+def _write(entries: list[list[str]]) -> None:
     os.makedirs(os.path.dirname(FILE), exist_ok=True)
-    fresh = f"{FILE}.{os.getpid()}"
-    with open(fresh, "w") as file:
-        file.writelines(" ".join(line) + "\n" for line in kept)
-    os.replace(fresh, FILE)
+    temp_path = f"{FILE}.{os.getpid()}"
+    with open(temp_path, "w") as file:
+        file.writelines(" ".join(line) + "\n" for line in entries)
+    os.replace(temp_path, FILE)

@@ -1,6 +1,8 @@
-"""The active network profile: nwamd takes away what it has not made (ncu_ip.c, nwamd_ncu_handle_if_state_event).
+"""The active network profile.
 
-On Solaris 11.4 by netadm(8). On illumos nwamd runs where svc:/network/physical:nwam does, which nodes do not have.
+Under the profile Automatic, nwamd removes addresses that it did not create (ncu_ip.c, nwamd_ncu_handle_if_state_event).
+On Solaris 11.4, netadm(8) selects the profile. On illumos, nwamd runs only with svc:/network/physical:nwam, which lab
+nodes do not have.
 """
 
 from __future__ import annotations

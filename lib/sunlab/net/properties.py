@@ -1,4 +1,4 @@
-"""Properties of address objects (prefixlen, deprecated) and the standby property of interfaces (ipadm(8))."""
+"""The ipadm(8) subcommands for the properties of address objects, and for the standby property of interfaces."""
 
 from __future__ import annotations
 
@@ -22,36 +22,40 @@ KNOWN = ("broadcast", "deprecated", "prefixlen", "private", "transmit", "zone")
 MODELLED = ("broadcast", "deprecated", "prefixlen", "zone")
 
 
-def broadcast(one: Address) -> str:
-    """The last address of the network, as Solaris sets it; none for IPv6."""
-    if ":" in one.address:
+def broadcast(addrobj: Address) -> str:
+    """Return the broadcast address as Solaris sets it, which is the last address of the network. IPv6 has none."""
+    if ":" in addrobj.address:
         return ""
-    number = int.from_bytes(bytes(int(part) for part in one.address.split(".")), "big") | ((1 << (32 - one.prefix)) - 1)
+    number = int.from_bytes(bytes(int(part) for part in addrobj.address.split(".")), "big") | (
+        (1 << (32 - addrobj.prefix)) - 1
+    )
     return ".".join(str(part) for part in number.to_bytes(4, "big"))
 
 
-def row(one: Address, name: str) -> dict[str, str]:
-    kept = one.up_at_boot is not None
-    longest = 128 if ":" in one.address else 32
+def row(addrobj: Address, name: str) -> dict[str, str]:
+    """Return the row of `show-addrprop` for one property of an address object."""
+    is_persistent = addrobj.up_at_boot is not None
+    max_prefix = 128 if ":" in addrobj.address else 32
+    deprecated_at_boot = "on" if addrobj.deprecated_at_boot else "off"
     from sunlab.net import apart
 
     values = {
-        "broadcast": ("r-", broadcast(one), "", broadcast(one), ""),
+        "broadcast": ("r-", broadcast(addrobj), "", broadcast(addrobj), ""),
         "deprecated": (
             "rw",
-            "on" if one.deprecated else "off",
-            ("on" if one.deprecated_at_boot else "off") if kept else "",
+            "on" if addrobj.deprecated else "off",
+            deprecated_at_boot if is_persistent else "",
             "off",
             "on,off",
         ),
-        "prefixlen": ("rw", str(one.prefix), str(one.prefix) if kept else "", "", f"1-{longest}"),
-        "zone": ("rw", apart.read().get(one.address, "global"), "", "global", ""),
+        "prefixlen": ("rw", str(addrobj.prefix), str(addrobj.prefix) if is_persistent else "", "", f"1-{max_prefix}"),
+        "zone": ("rw", apart.read().get(addrobj.address, "global"), "", "global", ""),
     }
     perm, current, at_boot, default, possible = values[name]
-    if one.state == "disabled":
+    if addrobj.state == "disabled":
         current = ""
     return {
-        "ADDROBJ": one.name,
+        "ADDROBJ": addrobj.name,
         "PROPERTY": name,
         "PERM": perm,
         "CURRENT": current,
@@ -61,113 +65,122 @@ def row(one: Address, name: str) -> dict[str, str]:
     }
 
 
-def show_addrprop(words: list[str]) -> None:
-    given, names = options(words, "po", "c")
+def show_addrprop(args: list[str]) -> None:
+    opts, names = options(args, "po", "c")
     if len(names) > 1:
         raise Usage("show-addrprop [[-c] -o <field>,...] [-p <prop>,...] <addrobj>")
     if names and "/" not in names[0]:
         raise Refused("invalid addrobj name provided")
-    wanted = given["p"].split(",") if "p" in given else list(MODELLED)
+    wanted = opts["p"].split(",") if "p" in opts else list(MODELLED)
     for name in wanted:
         modelled(name, "show-addrprop")
-    found = [
-        one for one in objects.all_addresses(objects.links()) if not one.name.endswith("/?") and one.kind == "static"
+    addrobjs = [
+        addrobj
+        for addrobj in objects.all_addresses(objects.links())
+        if not addrobj.name.endswith("/?") and addrobj.kind == "static"
     ]
-    chosen = [one for one in found if not names or names[0] == one.name or names[0] == f"{one.interface}/"]
+    chosen = [
+        addrobj for addrobj in addrobjs if not names or names[0] == addrobj.name or names[0] == f"{addrobj.interface}/"
+    ]
     if names and not chosen and not names[0].endswith("/"):
         raise Refused(f"addrobj not found: {names[0]}")
-    show(COLUMNS, ",".join(COLUMNS), [row(one, name) for one in chosen for name in wanted], given, "c")
+    show(COLUMNS, ",".join(COLUMNS), [row(addrobj, name) for addrobj in chosen for name in wanted], opts, "c")
 
 
 def modelled(name: str, verb: str) -> None:
+    """Raise `Refused` if the property is unknown or not modelled."""
     if name not in KNOWN:
         raise Refused(f"{verb}: {name}: Unknown property")
     if name not in MODELLED:
         raise Refused(f"sunlab: {verb} -p {name}: not modelled in this lab")
 
 
-def set_addrprop(words: list[str]) -> None:
-    given, names = options(words, "p", "t")
-    name, equals, value = given.get("p", "").partition("=")
+def set_addrprop(args: list[str]) -> None:
+    opts, names = options(args, "p", "t")
+    name, equals, value = opts.get("p", "").partition("=")
     if len(names) != 1 or not name:
         raise Usage("set-addrprop [-t] -p <prop>=<value[,...]> <addrobj>")
     if not value:
         raise Refused("please specify the value to be set.")
-    assign("set-addrprop", names[0], name, value, "t" in given)
+    assign("set-addrprop", names[0], name, value, "t" in opts)
 
 
-def reset_addrprop(words: list[str]) -> None:
-    given, names = options(words, "p", "t")
-    name = given.get("p", "")
+def reset_addrprop(args: list[str]) -> None:
+    opts, names = options(args, "p", "t")
+    name = opts.get("p", "")
     if len(names) != 1 or not name:
         raise Usage("reset-addrprop [-t] -p <prop> <addrobj>")
     if name == "prefixlen":
         raise Refused("reset-addrprop: prefixlen: Operation not supported")
-    assign("reset-addrprop", names[0], name, "global" if name == "zone" else "off", "t" in given)
+    assign("reset-addrprop", names[0], name, "global" if name == "zone" else "off", "t" in opts)
 
 
 def assign(verb: str, object_name: str, name: str, value: str, temporary: bool) -> None:
+    """Set a property of an address object. Raise `Refused` on error."""
     modelled(name, verb)
-    present = objects.links()
-    one = next((one for one in objects.all_addresses(present) if one.name == object_name), None)
-    if one is None:
+    links = objects.links()
+    addrobj = next((addrobj for addrobj in objects.all_addresses(links) if addrobj.name == object_name), None)
+    if addrobj is None:
         raise Refused(f"{verb}: {name}: Object not found")
-    if one.kind != "static" or name == "broadcast":
+    if addrobj.kind != "static" or name == "broadcast":
         raise Refused(f"{verb}: {name}: Operation not supported")
-    if one.state == "disabled":
+    if addrobj.state == "disabled":
         raise Refused(f"{verb}: {name}: Operation not supported on disabled object")
-    if not temporary and one.up_at_boot is None:
+    if not temporary and addrobj.up_at_boot is None:
         raise Refused(f"{verb}: {name}: Persistent operation on temporary object")
     if name == "zone":
-        into_zone(f"{verb}: {name}", one, value, temporary, present)
+        into_zone(f"{verb}: {name}", addrobj, value, temporary, links)
         return
-    check_value(one, f"{verb}: {name}", name, value)
-    was = one.state
-    if was not in ("down", "duplicate"):
-        objects.put_down(one, present)
+    check_value(addrobj, f"{verb}: {name}", name, value)
+    old_state = addrobj.state
+    if old_state not in ("down", "duplicate"):
+        objects.put_down(addrobj, links)
     if name == "deprecated":
-        one.deprecated = value == "on"
+        addrobj.deprecated = value == "on"
     else:
-        one.prefix = int(value)
-    one.state = was if was in ("down", "duplicate") else objects.put_up(one, present)
-    objects.remember(one)
+        addrobj.prefix = int(value)
+    addrobj.state = old_state if old_state in ("down", "duplicate") else objects.put_up(addrobj, links)
+    objects.remember(addrobj)
     if not temporary:
-        persistent.put_address(one.name, one.kind, one.cidr, bool(one.up_at_boot), one.deprecated)
+        persistent.put_address(addrobj.name, addrobj.kind, addrobj.cidr, bool(addrobj.up_at_boot), addrobj.deprecated)
 
 
-def into_zone(text: str, one: Address, zone: str, temporary: bool, present: dict[str, Link]) -> None:
-    """i_ipadm_set_zone of libipadm; ip_sioctl_slifzone of the kernel: never the first address (ipif_id 0)."""
+def into_zone(error_prefix: str, addrobj: Address, zone: str, temporary: bool, links: dict[str, Link]) -> None:
+    """Set the property `zone` (i_ipadm_set_zone of libipadm).
+
+    The first IPv4 address of an interface (ipif_id 0) cannot move to a zone (ip_sioctl_slifzone of the kernel).
+    """
     from sunlab.net import apart
 
     if not temporary:
-        raise Refused(f"{text}: Operation not supported")
+        raise Refused(f"{error_prefix}: Operation not supported")
     if zone != "global" and not apart.is_up(zone):
-        raise Refused(f"{text}: Invalid argument provided")
-    beside = [
+        raise Refused(f"{error_prefix}: Invalid argument provided")
+    on_interface = [
         other
-        for other in objects.all_addresses(present)
-        if other.interface == one.interface and ":" not in other.address and other.state != "disabled"
+        for other in objects.all_addresses(links)
+        if other.interface == addrobj.interface and ":" not in other.address and other.state != "disabled"
     ]
-    if zone != "global" and ":" not in one.address and beside[0].name == one.name:
-        raise Refused(f"{text}: Operation not supported")
-    apart.place("" if zone == "global" else zone, one.address)
+    if zone != "global" and ":" not in addrobj.address and on_interface[0].name == addrobj.name:
+        raise Refused(f"{error_prefix}: Operation not supported")
+    apart.place("" if zone == "global" else zone, addrobj.address)
 
 
-def check_value(one: Address, text: str, name: str, value: str) -> None:
+def check_value(addrobj: Address, error_prefix: str, name: str, value: str) -> None:
     if name == "deprecated":
         if value not in ("on", "off"):
-            raise Refused(f"{text}: Invalid argument provided")
+            raise Refused(f"{error_prefix}: Invalid argument provided")
         return
     if not value.isdigit():
-        raise Refused(f"{text}: Invalid argument provided")
-    if not 1 <= int(value) <= (128 if ":" in one.address else 32):
-        raise Refused(f"{text}: Value is outside the allowed range")
+        raise Refused(f"{error_prefix}: Invalid argument provided")
+    if not 1 <= int(value) <= (128 if ":" in addrobj.address else 32):
+        raise Refused(f"{error_prefix}: Value is outside the allowed range")
 
 
-def set_ifprop(words: list[str]) -> None:
-    given, names = options(words, "pm", "t")
-    name, _, value = given.get("p", "").partition("=")
-    if len(names) != 1 or "m" not in given or not name:
+def set_ifprop(args: list[str]) -> None:
+    opts, names = options(args, "pm", "t")
+    name, _, value = opts.get("p", "").partition("=")
+    if len(names) != 1 or "m" not in opts or not name:
         raise Usage("set-ifprop [-t] -p <prop>=<value[,...]> -m <protocol> <interface>")
     if name != "standby":
         raise Refused(f"sunlab: set-ifprop -p {name}: not modelled in this lab")
@@ -176,32 +189,32 @@ def set_ifprop(words: list[str]) -> None:
     group = next((group for group in groups.read().values() if names[0] in group.members), None)
     if group is None:
         raise Refused("sunlab: set-ifprop -p standby of an interface without a group: not modelled in this lab")
-    others = tuple(one for one in group.standby if one != names[0])
+    others = tuple(member for member in group.standby if member != names[0])
     standby = (*others, names[0]) if value == "on" else others
-    multipath.change(groups.Group(group.name, group.members, standby), "t" in given)
+    multipath.change(groups.Group(group.name, group.members, standby), "t" in opts)
 
 
-def show_ifprop(words: list[str]) -> None:
-    given, names = options(words, "pmo", "c")
+def show_ifprop(args: list[str]) -> None:
+    opts, names = options(args, "pmo", "c")
     if len(names) > 1:
         raise Usage("show-ifprop [[-c] -o <field>,...] [-p <prop>,...] [-m <protocol>] [interface]")
-    for name in given.get("p", "standby").split(","):
+    for name in opts.get("p", "standby").split(","):
         if name != "standby":
             raise Refused(f"sunlab: show-ifprop -p {name}: not modelled in this lab")
-    here = [one for one in interfaces.all_interfaces() if not names or one.name == names[0]]
-    if names and not here:
+    selected = [interface for interface in interfaces.all_interfaces() if not names or interface.name == names[0]]
+    if names and not selected:
         raise Refused(f"no such object '{names[0]}': Interface does not exist")
     rows = [
         {
-            "IFNAME": one.name,
+            "IFNAME": interface.name,
             "PROPERTY": "standby",
-            "PROTO": given.get("m", "ip"),
+            "PROTO": opts.get("m", "ip"),
             "PERM": "rw",
-            "CURRENT": "on" if "s" in one.current else "off",
-            "PERSISTENT": "on" if "s" in one.at_boot else "",
+            "CURRENT": "on" if "s" in interface.current else "off",
+            "PERSISTENT": "on" if "s" in interface.at_boot else "",
             "DEFAULT": "off",
             "POSSIBLE": "on,off",
         }
-        for one in here
+        for interface in selected
     ]
-    show(IF_COLUMNS, ",".join(IF_COLUMNS), rows, given, "c")
+    show(IF_COLUMNS, ",".join(IF_COLUMNS), rows, opts, "c")

@@ -1,4 +1,4 @@
-"""The kernel's routes, read from /proc and changed by ip(8), and those that `route -p` keeps over a boot."""
+"""The kernel's routes, which are read from /proc and changed with ip(8), and the persistent routes of `route -p`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ IP = "/usr/sbin/ip"
 
 
 class Route:
-    """IPv4 only; `gateway` is "" for a network that is reached directly."""
+    """An IPv4 route. `gateway` is "" for a directly connected network."""
 
     __slots__ = ("network", "prefix", "gateway", "interface")
 
@@ -29,43 +29,45 @@ class Route:
         return "default" if not self.prefix else self.network
 
 
-def dotted(word: str) -> str:
-    """An address as /proc/net/route has it: hexadecimal, in the machine's byte order."""
-    return ".".join(str(byte) for byte in bytes.fromhex(word)[::-1])
+def dotted(text: str) -> str:
+    """Convert an address from the format of /proc/net/route, hexadecimal in host byte order, to dotted decimal."""
+    return ".".join(str(byte) for byte in bytes.fromhex(text)[::-1])
 
 
 def table() -> list[Route]:
+    """Return the kernel's routes that are up, the default routes first."""
     rows = []
     with open("/proc/net/route") as file:
         next(file)
         for line in file:
-            words = line.split()
-            bits = int(words[3], 16)
+            fields = line.split()
+            bits = int(fields[3], 16)
             if bits & UP:
                 rows.append(
                     Route(
-                        dotted(words[1]),
-                        bin(int(words[7], 16)).count("1"),
-                        dotted(words[2]) if bits & GATEWAY else "",
-                        objects.solaris(words[0]),
+                        dotted(fields[1]),
+                        bin(int(fields[7], 16)).count("1"),
+                        dotted(fields[2]) if bits & GATEWAY else "",
+                        objects.solaris(fields[0]),
                     )
                 )
-    return sorted(rows, key=lambda one: one.prefix != 0)
+    return sorted(rows, key=lambda route: route.prefix != 0)
 
 
 def toward(address: str) -> Route | None:
-    """The route that a packet takes: the longest prefix."""
+    """Return the route with the longest prefix that matches the address, or None."""
     number = int.from_bytes(netlink.packed(address)[1], "big")
-    fit = [
-        one
-        for one in table()
-        if number >> (32 - one.prefix) == int.from_bytes(netlink.packed(one.network)[1], "big") >> (32 - one.prefix)
+    matching = [
+        route
+        for route in table()
+        if number >> (32 - route.prefix)
+        == int.from_bytes(netlink.packed(route.network)[1], "big") >> (32 - route.prefix)
     ]
-    return max(fit, key=lambda one: one.prefix, default=None)
+    return max(matching, key=lambda route: route.prefix, default=None)
 
 
 def change(verb: str, network: str, prefix: int, gateway: str) -> int:
-    """`add` or `delete` in the kernel: 0, or the status of ip(8)."""
+    """Add or delete a route in the kernel, as `verb` specifies. Return the exit status of ip(8)."""
     null = os.open("/dev/null", os.O_RDWR)
     child = os.posix_spawn(
         IP,
@@ -77,6 +79,7 @@ def change(verb: str, network: str, prefix: int, gateway: str) -> int:
 
 
 def kept() -> list[str]:
+    """Return the persistent routes, each as "NETWORK PREFIX GATEWAY"."""
     try:
         with open(KEPT) as file:
             return file.read().split("\n")[:-1]
@@ -92,6 +95,7 @@ def keep(lines: list[str]) -> None:
 
 
 def restore() -> None:
+    """Add the persistent routes to the kernel."""
     for line in kept():
         network, prefix, gateway = line.split()
         change("add", network, int(prefix), gateway)

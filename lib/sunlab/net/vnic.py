@@ -1,4 +1,4 @@
-"""Virtual network interfaces (VNICs, dladm(8)): links with a MAC address of their own on a node's link."""
+"""Virtual network interfaces (VNICs, dladm(8)): links with their own MAC address on top of a node's link."""
 
 from __future__ import annotations
 
@@ -7,34 +7,37 @@ import os
 from sunlab.net import netlink, objects
 
 KIND = "macvlan"
-#: An etherstub: a switch within the host, for VNICs to be over. It can have no IP interface.
+#: The Linux link type of an etherstub, which is a switch for VNICs inside the host. It cannot have an IP interface.
 STUB = "bridge"
-#: How Solaris begins the MAC addresses that it makes up.
+#: The prefix of the MAC addresses that Solaris generates.
 SOLARIS = b"\x02\x08\x20"
 
 
 class NoSuchLink(Exception):
-    """There is no link of that name to be over."""
+    """The underlying link does not exist."""
 
 
 def create(name: str, over: str, *, mac: bytes = b"", pid: int = 0) -> bytes:
-    """Make the VNIC `name` over the node's link `over`; its MAC address, a random one unless `mac` is given.
+    """Create the VNIC `name` over the node's link `over`. Return its MAC address, which is random unless `mac` is
+    given.
 
-    With `pid` it is made in that process's network namespace, where the name must be free and where it is gone with
-    the last process; whoever lives there brings it up (ipadm create-ip, or netlink.set_up from inside). A VNIC hears
-    everything on the link's network except the link under it. Needs root of the namespace that holds `over`. Raises
-    NoSuchLink, netlink.KernelRefused (EEXIST: the name is taken), FileNotFoundError when there is no such process.
+    With `pid`, the VNIC is created in that process's network namespace. The name must be free there, and the VNIC
+    disappears with the namespace's last process. A process in the namespace must bring it up, with `ipadm create-ip` or
+    `netlink.set_up`. A VNIC receives frames from everything on the link's network except the underlying link itself.
+
+    The caller must be root in the namespace that has `over`. Raise `NoSuchLink`, `netlink.KernelRefused` (EEXIST if the
+    name is taken), or FileNotFoundError if there is no such process.
     """
     link = objects.links().get(over)
     if link is None:
         raise NoSuchLink(f"there is no link {over}")
-    own = mac or SOLARIS + os.urandom(3)
+    address = mac or SOLARIS + os.urandom(3)
     if not pid:
-        netlink.add_macvlan(name, link.index, own)
-        return own
+        netlink.add_macvlan(name, link.index, address)
+        return address
     namespace = os.open(f"/proc/{pid}/ns/net", os.O_RDONLY | os.O_CLOEXEC)
     try:
-        netlink.add_macvlan(name, link.index, own, namespace)
+        netlink.add_macvlan(name, link.index, address, namespace)
     finally:
         os.close(namespace)
-    return own
+    return address

@@ -1,1 +1,1 @@
-"""The NFS client of a lab node: version 3 over TCP (RFC 1813), by a process that serves the kernel through FUSE."""
+"""NFS in the lab: the NAS, and a client for version 3 over TCP (RFC 1813) that serves the kernel through FUSE."""

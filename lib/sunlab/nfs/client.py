@@ -1,7 +1,8 @@
-"""The process behind an NFS mount: what the kernel asks through FUSE, asked of the server in NFS version 3.
+"""The process behind an NFS mount, which translates the kernel's FUSE requests into NFS version 3 calls.
 
-A file is known to the kernel by a number, to the server by a handle. Names and attributes are looked up at each use,
-so that what another host wrote and closed is seen by who opens it after that (close-to-open); data is written through.
+The kernel identifies a file by a node ID, and the server by a file handle. Names and attributes are looked up at each
+use, so a file that another host has written and closed is current when it is next opened (close-to-open consistency).
+Data is written through.
 """
 
 from __future__ import annotations
@@ -22,14 +23,17 @@ ATTRIBUTES_S = 3  # acregmin of Solaris
 AUTO_INVALIDATE = 1 << 12
 FLAGS = wire.ASYNC_READ | wire.BIG_WRITES | wire.PARALLEL_DIROPS | AUTO_INVALIDATE
 DIRECTORY_ROOM = 8192
-#: An operation that has been under way for as long can be interrupted on a mount with intr.
+#: On a mount with intr, an operation can be interrupted once it has been outstanding for this long.
 INTERRUPTIBLE_S = 1.0
 Done = Callable[[Reader], None]
 
 
 class Node:
-    """`lookups`: how often the kernel was given it; `opened`: by how many descriptors; `silly`: its name since it was
-    removed while open, and where."""
+    """A file that the kernel knows.
+
+    `lookups` is the kernel's lookup count, and `opened` is the number of open descriptors. If the file was removed
+    while it was open, `silly` is its directory's handle and its temporary name.
+    """
 
     def __init__(self, handle: bytes) -> None:
         self.handle = handle
@@ -39,6 +43,8 @@ class Node:
 
 
 class Client:
+    """Serves one NFS mount."""
+
     def __init__(self, descriptor: int, root: bytes, address: str, port: int, patience_s: float, intr: bool) -> None:
         self.mount = wire.Mount(descriptor)
         self.intr = intr
@@ -46,7 +52,8 @@ class Client:
         self.numbers = {root: ROOT}
         self.last = ROOT
         self.silly = 0
-        self.asked: dict[int, tuple[wire.Request, float]] = {}  # FUSE's unique -> what is under way
+        # FUSE request ID -> the outstanding request and the time of its call.
+        self.asked: dict[int, tuple[wire.Request, float]] = {}
         self.interrupted: set[int] = set()
         self.poll = select.poll()
         self.link = link.Link(address, port, patience_s, self.poll)
@@ -54,7 +61,7 @@ class Client:
         self.poll.register(descriptor, select.POLLIN)
 
     def run(self) -> None:
-        """Until it is unmounted."""
+        """Serve requests until the file system is unmounted."""
         while True:
             for ready, events in self.poll.poll(self.link.wait_ms()):
                 if ready == self.mount.descriptor:
@@ -70,34 +77,34 @@ class Client:
             self.end_interrupted()
 
     def on_request(self, request: wire.Request) -> None:
-        act = ACTS.get(request.opcode)
-        if act is None:
+        handler = ACTS.get(request.opcode)
+        if handler is None:
             self.mount.answer(request, error=errno.ENOSYS)
             return
         try:
-            act(self, request)
-        except OSError as problem:
-            self.mount.answer(request, error=problem.errno or errno.EIO)
+            handler(self, request)
+        except OSError as error:
+            self.mount.answer(request, error=error.errno or errno.EIO)
 
-    # ---- towards the server
+    # ---- calls to the server
 
     def handle(self, number: int) -> bytes:
-        """Raises OSError."""
+        """Return the file handle of a node ID. Raise OSError (ESTALE) if the ID is unknown."""
         if number not in self.nodes:
             raise OSError(errno.ESTALE, "forgotten")
         return self.nodes[number].handle
 
     def ask(self, request: wire.Request, procedure: int, arguments: bytes, done: Done) -> None:
-        """`done` gets what follows an NFS3_OK, and may raise OSError."""
+        """Call an NFS procedure for a request. `done` receives the data after NFS3_OK, and may raise OSError."""
         self.asked[request.unique] = request, time.monotonic()
 
         def answered(reader: Reader) -> None:
             if self.asked.pop(request.unique, None) is None:
-                return  # interrupted
+                return  # the request was interrupted
             try:
                 done(v3.checked(reader))
-            except (OSError, struct.error) as problem:
-                self.mount.answer(request, error=getattr(problem, "errno", None) or errno.EIO)
+            except (OSError, struct.error) as error:
+                self.mount.answer(request, error=getattr(error, "errno", None) or errno.EIO)
 
         def failed(number: int) -> None:
             if self.asked.pop(request.unique, None) is not None:
@@ -106,12 +113,13 @@ class Client:
         self.link.ask(procedure, arguments, request.uid, request.gid, answered, failed)
 
     def nothing(self, request: wire.Request) -> Done:
+        """Return a callback that sends an empty reply to the request."""
         return lambda reader: self.mount.answer(request)
 
     # ---- files
 
     def known(self, handle: bytes) -> int:
-        """The number of a file that the kernel is given once more."""
+        """Return the node ID of a file handle, and increment its lookup count."""
         number = self.numbers.get(handle)
         if number is None:
             self.last += 1
@@ -132,7 +140,10 @@ class Client:
     def entry(
         self, request: wire.Request, handle: bytes | None, attributes: v3.Attributes | None, more: bytes = b""
     ) -> None:
-        """Answer with a file; `more` follows. Its attributes are asked for when the server did not tell them."""
+        """Reply with a directory entry, followed by `more`.
+
+        Fetch the attributes first if the server did not send them.
+        """
         if handle is None:
             raise OSError(errno.EIO, "the server gives no handle")
         if attributes is None:
@@ -149,10 +160,10 @@ class Client:
         head = struct.pack("<QQQQII", number, 0, 0, ATTRIBUTES_S, 0, 0)
         self.mount.answer(request, head + attributes.fuse() + more)
 
-    def attributes(self, request: wire.Request, found: v3.Attributes) -> None:
-        self.mount.answer(request, struct.pack("<QII", ATTRIBUTES_S, 0, 0) + found.fuse())
+    def attributes(self, request: wire.Request, attributes: v3.Attributes) -> None:
+        self.mount.answer(request, struct.pack("<QII", ATTRIBUTES_S, 0, 0) + attributes.fuse())
 
-    # ---- what the kernel asks
+    # ---- handlers of FUSE requests
 
     def on_init(self, request: wire.Request) -> None:
         self.mount.agree(request, FLAGS)
@@ -171,8 +182,8 @@ class Client:
 
     def on_batch_forget(self, request: wire.Request) -> None:
         count = struct.unpack_from("<I", request.body)[0]
-        for at in range(count):
-            self.forget(*struct.unpack_from("<QQ", request.body, 8 + 16 * at))
+        for index in range(count):
+            self.forget(*struct.unpack_from("<QQ", request.body, 8 + 16 * index))
 
     def on_getattr(self, request: wire.Request) -> None:
         self.ask(
@@ -218,7 +229,7 @@ class Client:
         self.read(request, offset, size, b"")
 
     def read(self, request: wire.Request, offset: int, size: int, before: bytes) -> None:
-        """A server may give less than it is asked for; the rest is asked for then."""
+        """Read from a file. If the server returns less than was requested, request the rest."""
 
         def done(reader: Reader) -> None:
             v3.after(reader)
@@ -235,14 +246,14 @@ class Client:
         _, offset, size, *_ = wire.IO.unpack_from(request.body)
         self.write(request, offset, request.body[wire.IO.size : wire.IO.size + size], size)
 
-    def write(self, request: wire.Request, offset: int, data: bytes, whole: int) -> None:
+    def write(self, request: wire.Request, offset: int, data: bytes, total: int) -> None:
         def done(reader: Reader) -> None:
             v3.skip_change(reader)
             count = reader.number()
             if count == 0 or count >= len(data):
-                self.mount.answer(request, struct.pack("<II", whole - len(data) + count, 0))
+                self.mount.answer(request, struct.pack("<II", total - len(data) + count, 0))
             else:
-                self.write(request, offset + count, data[count:], whole)
+                self.write(request, offset + count, data[count:], total)
 
         self.ask(
             request,
@@ -252,7 +263,7 @@ class Client:
         )
 
     def on_done(self, request: wire.Request) -> None:
-        """Nothing waits to be written."""
+        """Reply with success at once. Data is written through, so there is nothing to flush."""
         self.mount.answer(request)
 
     # ---- directories
@@ -266,6 +277,7 @@ class Client:
         )
 
     def found_or_made(self, request: wire.Request, name: bytes, reader: Reader, more: bytes) -> None:
+        """Reply with the entry of a newly created file. Look the file up if the server did not return its handle."""
         handle, attributes = v3.made(reader)
         if handle is not None:
             self.entry(request, handle, attributes, more)
@@ -274,15 +286,19 @@ class Client:
                 request,
                 v3.LOOKUP,
                 opaque(self.handle(request.node)) + opaque(name),
-                lambda found: self.entry(request, found.opaque(), v3.after(found), more),
+                lambda lookup_reader: self.entry(request, lookup_reader.opaque(), v3.after(lookup_reader), more),
             )
 
     def on_create(self, request: wire.Request) -> None:
         flags, mode, _, _ = struct.unpack_from("<IIII", request.body)
-        how = v3.GUARDED if flags & os.O_EXCL else v3.UNCHECKED
+        create_mode = v3.GUARDED if flags & os.O_EXCL else v3.UNCHECKED
         settings = v3.settings(mode=mode & 0o7777, size=0 if flags & os.O_TRUNC else None)
         self.make(
-            request, v3.CREATE, request.body[16:].rstrip(b"\0"), numbers(how) + settings, struct.pack("<QII", 0, 0, 0)
+            request,
+            v3.CREATE,
+            request.body[16:].rstrip(b"\0"),
+            numbers(create_mode) + settings,
+            struct.pack("<QII", 0, 0, 0),
         )
 
     def on_mkdir(self, request: wire.Request) -> None:
@@ -314,26 +330,28 @@ class Client:
         )
 
     def on_unlink(self, request: wire.Request) -> None:
-        """What is open goes by another name until it is closed, as the server does not know that it is."""
+        """Remove a file. An open file is only renamed until it is closed, because the server does not know that it is
+        open.
+        """
         directory = self.handle(request.node)
         name = request.body.rstrip(b"\0")
 
-        def found(reader: Reader) -> None:
+        def on_lookup_reply(reader: Reader) -> None:
             node = self.nodes.get(self.numbers.get(reader.opaque(), 0))
             if node is None or node.opened <= 0 or node.silly:
                 self.ask(request, v3.REMOVE, opaque(directory) + opaque(name), self.nothing(request))
                 return
             self.silly += 1
-            other = b".nfs%08X" % (os.getpid() << 12 & 0xFFFFF000 | self.silly)
-            node.silly = directory, other
+            silly_name = b".nfs%08X" % (os.getpid() << 12 & 0xFFFFF000 | self.silly)
+            node.silly = directory, silly_name
             self.ask(
                 request,
                 v3.RENAME,
-                opaque(directory) + opaque(name) + opaque(directory) + opaque(other),
+                opaque(directory) + opaque(name) + opaque(directory) + opaque(silly_name),
                 self.nothing(request),
             )
 
-        self.ask(request, v3.LOOKUP, opaque(directory) + opaque(name), found)
+        self.ask(request, v3.LOOKUP, opaque(directory) + opaque(name), on_lookup_reply)
 
     def on_rmdir(self, request: wire.Request) -> None:
         self.ask(
@@ -347,17 +365,17 @@ class Client:
         self.rename(request, struct.unpack_from("<Q", request.body)[0], request.body[8:])
 
     def on_rename2(self, request: wire.Request) -> None:
-        where, flags, _ = struct.unpack_from("<QII", request.body)
+        new_parent, flags, _ = struct.unpack_from("<QII", request.body)
         if flags:
             raise OSError(errno.EINVAL, "NFS has no such rename")
-        self.rename(request, where, request.body[16:])
+        self.rename(request, new_parent, request.body[16:])
 
-    def rename(self, request: wire.Request, where: int, names: bytes) -> None:
+    def rename(self, request: wire.Request, new_parent: int, names: bytes) -> None:
         old, new = names.rstrip(b"\0").split(b"\0", 1)
         self.ask(
             request,
             v3.RENAME,
-            opaque(self.handle(request.node)) + opaque(old) + opaque(self.handle(where)) + opaque(new),
+            opaque(self.handle(request.node)) + opaque(old) + opaque(self.handle(new_parent)) + opaque(new),
             self.nothing(request),
         )
 
@@ -392,16 +410,18 @@ class Client:
         self.ask(request, v3.FSSTAT, opaque(self.handle(request.node)), done)
 
     def on_interrupt(self, request: wire.Request) -> None:
-        """Only who waits for a server that does not answer is set free."""
+        """Mark a request as interrupted. It fails only if the server has not answered within `INTERRUPTIBLE_S`."""
         unique = struct.unpack_from("<Q", request.body)[0]
         if self.intr and unique in self.asked:
             self.interrupted.add(unique)
 
     def end_interrupted(self) -> None:
         now = time.monotonic()
-        for unique in [one for one in self.interrupted if one not in self.asked]:
+        for unique in [request_id for request_id in self.interrupted if request_id not in self.asked]:
             self.interrupted.discard(unique)
-        for unique in [one for one in self.interrupted if now - self.asked[one][1] > INTERRUPTIBLE_S]:
+        for unique in [
+            request_id for request_id in self.interrupted if now - self.asked[request_id][1] > INTERRUPTIBLE_S
+        ]:
             self.mount.answer(self.asked.pop(unique)[0], error=errno.EINTR)
 
 

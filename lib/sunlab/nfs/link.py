@@ -1,7 +1,7 @@
-"""The client's connection to its server: calls wait until they are answered, over as many connections as it takes.
+"""The NFS client's connection to its server. Calls stay outstanding, across reconnections, until they are answered.
 
-A hard mount asks for ever; a soft one gives up. A connection on which nothing is acknowledged for a while is given up,
-so that a healed network is found again soon.
+A hard mount retries for ever, and a soft mount times out. A connection on which nothing is acknowledged for a while is
+dropped, so that the client reconnects soon after the network recovers.
 """
 
 from __future__ import annotations
@@ -25,33 +25,33 @@ Failed = Callable[[int], None]
 
 
 class Call:
-    """`give_up`: when (time.monotonic()), or inf."""
+    """An outstanding call. `give_up` is its deadline as a value of time.monotonic(), and may be infinite."""
 
-    def __init__(self, record: bytes, answered: Answered, failed: Failed, give_up: float) -> None:
+    def __init__(self, record: bytes, answered: Answered, failed: Failed, deadline: float) -> None:
         self.record = record
         self.answered = answered
         self.failed = failed
-        self.give_up = give_up
+        self.give_up = deadline
         self.asked = time.monotonic()
 
 
 class Link:
-    def __init__(self, address: str, port: int, patience_s: float, poll: select.poll) -> None:
-        """`patience_s`: how long a call waits for its answer, inf: for ever."""
+    def __init__(self, address: str, port: int, timeout_s: float, poll: select.poll) -> None:
+        """`timeout_s` is the time for which a call waits for its reply. It is infinite for a hard mount."""
         self.address = address
         self.port = port
-        self.patience_s = patience_s
+        self.patience_s = timeout_s
         self.poll = poll
         self.machine = os.uname().nodename
         self.calls: dict[int, Call] = {}
         self.socket: socket.socket | None = None
         self.up = False
-        self.since = 0.0  # of the connection's attempt
+        self.since = 0.0  # the time of the last connection attempt
         self.records = rpc.Records()
         self.unsent = bytearray()
 
     def ask(self, procedure: int, arguments: bytes, uid: int, gid: int, answered: Answered, failed: Failed) -> int:
-        """The call's number. `failed` gets an errno."""
+        """Send a call and return its transaction ID. `answered` receives the result, or `failed` receives an errno."""
         xid = next(rpc.XIDS) & 0xFFFFFFFF
         record = rpc.call(xid, v3.NFS, 3, procedure, arguments, uid, gid, self.machine)
         self.calls[xid] = Call(record, answered, failed, time.monotonic() + self.patience_s)
@@ -78,7 +78,7 @@ class Link:
             self.drop()
 
     def drop(self) -> None:
-        """The next connection sends again what is not answered."""
+        """Close the connection. The next connection resends the unanswered calls."""
         if self.socket is not None:
             try:
                 self.poll.unregister(self.socket)
@@ -94,12 +94,12 @@ class Link:
         assert self.socket is not None
         try:
             if not self.up:
-                problem = self.socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
-                if problem:
-                    raise OSError(problem, os.strerror(problem))
+                error_number = self.socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
+                if error_number:
+                    raise OSError(error_number, os.strerror(error_number))
                 self.up = True
-                for one in self.calls.values():
-                    self.unsent += one.record
+                for call in self.calls.values():
+                    self.unsent += call.record
             if events & (select.POLLIN | select.POLLHUP | select.POLLERR):
                 self.receive()
             self.send()
@@ -107,7 +107,7 @@ class Link:
             self.drop()
 
     def receive(self) -> None:
-        """Raises OSError."""
+        """Read from the socket and handle each complete reply. Raise OSError if the connection has failed."""
         assert self.socket is not None
         try:
             data = self.socket.recv(1 << 20)
@@ -124,11 +124,11 @@ class Link:
         except rpc.RpcFailed:
             xid = Reader(record).number()
             reader = None
-        one = self.calls.pop(xid, None)
-        if one is not None and reader is not None:
-            one.answered(reader)
-        elif one is not None:
-            one.failed(errno.EIO)
+        call = self.calls.pop(xid, None)
+        if call is not None and reader is not None:
+            call.answered(reader)
+        elif call is not None:
+            call.failed(errno.EIO)
 
     def send(self) -> None:
         if self.socket is None:
@@ -143,17 +143,18 @@ class Link:
             return
         self.poll.modify(self.socket, select.POLLIN | (select.POLLOUT if self.unsent else 0))
 
-    # ---- time
+    # ---- timers
 
     def wait_ms(self) -> int | None:
-        """Until on_time has something to do."""
+        """Return the timeout for poll, after which `on_time` must be called, or None if no call is outstanding."""
         return 250 if self.calls else None
 
     def on_time(self) -> None:
+        """Fail the calls that have timed out, abandon a slow connection attempt, and reconnect if necessary."""
         now = time.monotonic()
-        for xid, one in [(xid, one) for xid, one in self.calls.items() if one.give_up <= now]:
+        for xid, call in [(xid, call) for xid, call in self.calls.items() if call.give_up <= now]:
             del self.calls[xid]
-            one.failed(errno.ETIMEDOUT)
+            call.failed(errno.ETIMEDOUT)
         if not self.up and self.socket is not None and now - self.since > CONNECT_S:
             self.drop()
         if self.socket is None and self.calls and now - self.since > PAUSE_S:

@@ -1,6 +1,6 @@
-"""A NAS of the lab: a host with an NFS server of its own (NFS-Ganesha), in its own namespaces.
+"""A NAS of the lab: a host that runs an NFS server (NFS-Ganesha) in its own namespaces.
 
-What it exports is in the lab's memory and outlives its power cut.
+The exported data is in the lab's memory and survives a power cut of the NAS.
 """
 
 import shutil
@@ -16,7 +16,7 @@ GANESHA = "/usr/bin/ganesha.nfsd"
 PLUGINS = "/usr/lib/x86_64-linux-gnu/ganesha"
 READY = "NFS SERVER INITIALIZED"
 READY_S = 30.0
-#: The NAS sees its folder as /mnt, as /run has to be its own.
+#: The NAS sees its directory as /mnt, because it needs a private /run.
 CONFIGURATION = """NFS_CORE_PARAM {{ Protocols = 3, 4; Enable_UDP = false; MNT_Port = 20048; Enable_NLM = false;
     Enable_RQUOTA = false; Mount_Path_Pseudo = true; Plugins_Dir = "{plugins}"; }}
 NFSv4 {{ Graceless = true; RecoveryRoot = "/mnt/recovery"; Only_Numeric_Owners = true; }}
@@ -33,42 +33,43 @@ ip link set lo up
 rpcbind -w
 exec {ganesha} -F -f /mnt/ganesha.conf -L /mnt/log -p /run/ganesha.pid -N NIV_EVENT
 """
-#: Joins the control group whose cgroup.procs is named next, and leaves the caller's session.
+#: A command prefix that leaves the caller's session and joins the control group whose cgroup.procs is the next
+#: argument.
 ENTER = ("/usr/bin/setsid", "--fork", "/bin/sh", "-c", 'echo $$ > "$0" && exec "$@"')
 
 
 class NasFailed(RuntimeError):
-    """The NAS does not serve; the text says where to look."""
+    """The NAS could not be started. The message gives the reason or names the logs."""
 
 
 def configuration(nas: NasSpec) -> str:
-    """Of NFS-Ganesha. Pure."""
+    """Return the configuration file for NFS-Ganesha."""
     return CONFIGURATION.format(plugins=PLUGINS) + "".join(
         EXPORT.format(number=number, path=path) for number, path in enumerate(nas.exports, 1)
     )
 
 
 def build(spec: Spec, places: Places, nas: NasSpec) -> None:
-    """Its folder, its namespace, its cables."""
+    """Create the directory, the network namespace and the network connections of the NAS."""
     if shutil.which(GANESHA) is None:
         raise NasFailed("a NAS needs the Debian packages nfs-ganesha and nfs-ganesha-vfs: bin/bootstrap test")
-    folder = places.nas(nas.name)
-    (folder / "recovery").mkdir(parents=True)
+    directory = places.nas(nas.name)
+    (directory / "recovery").mkdir(parents=True)
     for path in nas.exports:
         exported(places, nas.name, path).mkdir(parents=True)
-    (folder / "ganesha.conf").write_text(configuration(nas), encoding="utf-8")
+    (directory / "ganesha.conf").write_text(configuration(nas), encoding="utf-8")
     network.build_host(spec, places, nas.name, nas.addresses)
 
 
 def exported(places: Places, name: str, path: str) -> Path:
-    """Where what it exports as `path` is on the host."""
+    """Return the host directory that the NAS exports as `path`."""
     return places.nas(name) / "exports" / path.lstrip("/")
 
 
 def switch_on(places: Places, name: str) -> None:
-    """Start its server; see wait_ready."""
-    folder = places.nas(name)
-    (folder / "log").write_text("")
+    """Start the NFS server. Use `wait_ready` to wait until it accepts calls."""
+    directory = places.nas(name)
+    (directory / "log").write_text("")
     procs = cgroups.make(places.nas_cgroup(name)) / "cgroup.procs"
     subprocess.run(
         [
@@ -88,18 +89,18 @@ def switch_on(places: Places, name: str) -> None:
             "-c",
             START.format(ganesha=GANESHA),
             "nas",
-            str(folder),
+            str(directory),
             name,
         ],
         check=True,
         stdin=subprocess.DEVNULL,
         stdout=subprocess.DEVNULL,
-        stderr=(folder / "errors").open("a"),
+        stderr=(directory / "errors").open("a"),
     )
 
 
 def wait_ready(places: Places, name: str) -> None:
-    """Until its server takes calls. Raises NasFailed."""
+    """Wait until the NFS server accepts calls. Raise `NasFailed` after a timeout."""
     deadline = time.monotonic() + READY_S
     log = places.nas(name) / "log"
     while READY not in log.read_text(encoding="utf-8", errors="replace"):
@@ -114,6 +115,6 @@ def is_on(places: Places, name: str) -> bool:
 
 
 def cut(places: Places, name: str) -> None:
-    """Power cut. Returns when nothing of it runs. Raises OSError."""
+    """Cut the power of the NAS, and return when all its processes are gone. Raise OSError on failure."""
     cgroups.kill(places.nas_cgroup(name))
     cgroups.remove(places.nas_cgroup(name))

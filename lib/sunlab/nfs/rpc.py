@@ -1,4 +1,4 @@
-"""ONC RPC version 2 over TCP (RFC 5531): calls, replies, records. Blocking calls are for mount(8) alone."""
+"""ONC RPC version 2 over TCP (RFC 5531): calls, replies and record marking. Only mount(8) uses the blocking calls."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ XIDS = itertools.count(int.from_bytes(os.urandom(4), "big"))
 
 
 class RpcFailed(Exception):
-    """The server did not carry out the call; the text is that of clnt_sperrno(3NSL)."""
+    """The server did not execute the call. The message is that of clnt_sperrno(3NSL)."""
 
 
 def call(
     xid: int, program: int, version: int, procedure: int, arguments: bytes, uid: int, gid: int, machine: str
 ) -> bytes:
-    """A whole record. Pure."""
+    """Return the complete record for a call with AUTH_SYS credentials."""
     credential = xdr.numbers(0) + xdr.opaque(machine.encode()) + xdr.numbers(uid, gid, 0)
     body = (
         xdr.numbers(xid, CALL, VERSION, program, version, procedure, AUTH_SYS)
@@ -37,7 +37,7 @@ def call(
 
 
 def results(reply: bytes) -> tuple[int, xdr.Reader]:
-    """The call's number, and what it returned. Raises RpcFailed. Pure."""
+    """Return the transaction ID of a reply and a reader for its results. Raise `RpcFailed` if the call was rejected."""
     reader = xdr.Reader(reply)
     xid, kind, denied = reader.take(">III")
     if kind != REPLY or denied:
@@ -55,15 +55,16 @@ def results(reply: bytes) -> tuple[int, xdr.Reader]:
 
 
 class Records:
-    """Takes bytes as they come and gives whole records."""
+    """Reassembles complete records from a stream of bytes."""
 
     def __init__(self) -> None:
         self.kept = bytearray()
         self.parts = bytearray()
 
     def feed(self, data: bytes) -> list[bytes]:
+        """Add received data. Return the records that are now complete."""
         self.kept += data
-        found = []
+        records = []
         while len(self.kept) >= 4:
             head = struct.unpack_from(">I", self.kept)[0]
             size = head & ~LAST_FRAGMENT
@@ -72,37 +73,40 @@ class Records:
             self.parts += self.kept[4 : 4 + size]
             del self.kept[: 4 + size]
             if head & LAST_FRAGMENT:
-                found.append(bytes(self.parts))
+                records.append(bytes(self.parts))
                 self.parts.clear()
-        return found
+        return records
 
 
 def connected(address: str, port: int, timeout_s: float | None) -> socket.socket:
-    """From a port that only root has. With no timeout the connection is only begun. Raises OSError."""
+    """Connect from a reserved port.
+
+    If `timeout_s` is None, only start a non-blocking connect. Raise OSError on failure.
+    """
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
-    made = socket.socket(family, socket.SOCK_STREAM)
+    connection = socket.socket(family, socket.SOCK_STREAM)
     try:
-        for own in range(1023, 664, -1):
+        for local_port in range(1023, 664, -1):
             try:
-                made.bind(("::" if family == socket.AF_INET6 else "0.0.0.0", own))
+                connection.bind(("::" if family == socket.AF_INET6 else "0.0.0.0", local_port))
                 break
             except OSError:
-                continue  # in use
-        made.settimeout(timeout_s if timeout_s is not None else 0.0)
+                continue  # the port is in use
+        connection.settimeout(timeout_s if timeout_s is not None else 0.0)
         try:
-            made.connect((address, port))
+            connection.connect((address, port))
         except BlockingIOError:
             pass
     except OSError:
-        made.close()
+        connection.close()
         raise
-    return made
+    return connection
 
 
 def ask(
     address: str, port: int, program: int, version: int, procedure: int, arguments: bytes, timeout_s: float = 25.0
 ) -> xdr.Reader:
-    """One call, and wait. Raises RpcFailed, OSError (also a timeout)."""
+    """Make one call and wait for its results. Raise `RpcFailed`, or OSError, which includes a timeout."""
     with connected(address, port, timeout_s) as server:
         server.sendall(call(next(XIDS) & 0xFFFFFFFF, program, version, procedure, arguments, 0, 0, os.uname().nodename))
         records = Records()
@@ -110,6 +114,6 @@ def ask(
             data = server.recv(65536)
             if not data:
                 raise RpcFailed("RPC: Unable to receive")
-            whole = records.feed(data)
-            if whole:
-                return results(whole[0])[1]
+            complete = records.feed(data)
+            if complete:
+                return results(complete[0])[1]

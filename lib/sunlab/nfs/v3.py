@@ -1,4 +1,4 @@
-"""Arguments and results of NFS version 3 and MOUNT version 3 (RFC 1813). Pure."""
+"""Encodes the arguments and decodes the results of NFS version 3 and MOUNT version 3 (RFC 1813)."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ KINDS = {
     6: stat.S_IFSOCK,
     7: stat.S_IFIFO,
 }
-#: Where a status of NFS is another number than the errno of the kernel here.
+#: The NFS statuses whose numbers differ from the corresponding Linux errno.
 ERRNOS = {
     63: errno.ENAMETOOLONG,
     66: errno.ENOTEMPTY,
@@ -74,7 +74,7 @@ SETATTR_IN = struct.Struct("<IIQQQQQQIIIIIIII")
 
 
 class Attributes:
-    """fattr3."""
+    """The attributes of a file (fattr3)."""
 
     def __init__(self, reader: Reader) -> None:
         kind, mode, self.links, self.uid, self.gid = reader.take(">5I")
@@ -85,7 +85,7 @@ class Attributes:
         self.mode = KINDS.get(kind, 0) | mode & 0o7777
 
     def fuse(self) -> bytes:
-        """struct fuse_attr."""
+        """Return the attributes as a struct fuse_attr."""
         atime, atime_ns, mtime, mtime_ns, ctime, ctime_ns = self.times
         return wire.ATTR.pack(
             self.number,
@@ -108,7 +108,10 @@ class Attributes:
 
 
 def checked(reader: Reader) -> Reader:
-    """Past the status. Raises OSError with the errno that it means."""
+    """Read the status, and return the reader.
+
+    Raise OSError with the corresponding errno unless the status is NFS3_OK.
+    """
     status = reader.number()
     if status:
         raise OSError(ERRNOS.get(status, status), "the server says so")
@@ -116,19 +119,19 @@ def checked(reader: Reader) -> Reader:
 
 
 def after(reader: Reader) -> Attributes | None:
-    """post_op_attr."""
+    """Read a post_op_attr. Return None if the server sent no attributes."""
     return Attributes(reader) if reader.number() else None
 
 
 def skip_change(reader: Reader) -> None:
-    """wcc_data."""
+    """Skip a wcc_data."""
     if reader.number():
         reader.take(">Q4I")
     after(reader)
 
 
 def made(reader: Reader) -> tuple[bytes | None, Attributes | None]:
-    """The handle and attributes of what CREATE, MKDIR, SYMLINK and MKNOD have made."""
+    """Read the handle and the attributes from the result of CREATE, MKDIR, SYMLINK or MKNOD."""
     handle = reader.opaque() if reader.number() else None
     return handle, after(reader)
 
@@ -141,20 +144,20 @@ def settings(
     atime: bytes = b"",
     mtime: bytes = b"",
 ) -> bytes:
-    """sattr3; the times as they stand there, without them the file keeps its own."""
-    found = b"".join(numbers(0) if value is None else numbers(1, value) for value in (mode, uid, gid))
-    found += numbers(0) if size is None else numbers(1) + long(size)
-    return found + (atime or numbers(0)) + (mtime or numbers(0))
+    """Encode a sattr3. The times are already encoded. An attribute that is omitted stays unchanged."""
+    encoded = b"".join(numbers(0) if value is None else numbers(1, value) for value in (mode, uid, gid))
+    encoded += numbers(0) if size is None else numbers(1) + long(size)
+    return encoded + (atime or numbers(0)) + (mtime or numbers(0))
 
 
 def set_attributes(handle: bytes, body: bytes) -> bytes:
-    """SETATTR's arguments from FUSE's."""
+    """Convert the body of a FUSE SETATTR request to the arguments of the NFS procedure SETATTR."""
     (valid, _, _, size, _, atime, mtime, _, atime_ns, mtime_ns, _, mode, _, uid, gid, _) = SETATTR_IN.unpack_from(body)
 
-    def time(bit: int, now: int, seconds: int, rest: int) -> bytes:
+    def time(bit: int, now: int, seconds: int, nanoseconds: int) -> bytes:
         if not valid & bit:
             return b""
-        return numbers(1) if valid & now else numbers(2, seconds & 0xFFFFFFFF, rest)
+        return numbers(1) if valid & now else numbers(2, seconds & 0xFFFFFFFF, nanoseconds)
 
     return (
         opaque(handle)
@@ -171,24 +174,24 @@ def set_attributes(handle: bytes, body: bytes) -> bytes:
 
 
 def entries(reader: Reader) -> tuple[bytes, list[tuple[int, bytes, int]]]:
-    """READDIR's: the cookie verifier; number, name and cookie of each."""
+    """Read the result of READDIR. Return the cookie verifier, and the file ID, name and cookie of each entry."""
     after(reader)
     verifier = reader.fixed(8)
-    found = []
+    dirents = []
     while reader.number():
         number = reader.long()
         name = reader.opaque()
-        found.append((number, name, reader.long()))
-    return verifier, found
+        dirents.append((number, name, reader.long()))
+    return verifier, dirents
 
 
-def listed(found: list[tuple[int, bytes, int]], room: int) -> bytes:
-    """As struct fuse_dirent, as many as there is room for."""
+def listed(dirents: list[tuple[int, bytes, int]], max_size: int) -> bytes:
+    """Encode as many entries as fit in `max_size` bytes, each as a struct fuse_dirent."""
     data = b""
-    for number, name, cookie in found:
+    for number, name, cookie in dirents:
         entry = struct.pack("<QQII", number, cookie, len(name), 0) + name
         entry += bytes(-len(entry) % 8)
-        if len(data) + len(entry) > room:
+        if len(data) + len(entry) > max_size:
             break
         data += entry
     return data

@@ -1,4 +1,4 @@
-"""XDR (RFC 4506): the data of RPC. Pure."""
+"""XDR (RFC 4506), the data encoding of RPC."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import struct
 
 
 def opaque(data: bytes) -> bytes:
-    """Of variable length; strings too."""
+    """Encode variable-length opaque data or a string."""
     return struct.pack(">I", len(data)) + data + bytes(-len(data) % 4)
 
 
@@ -19,7 +19,7 @@ def long(value: int) -> bytes:
 
 
 class Reader:
-    """Raises struct.error beyond the end."""
+    """Decodes XDR data in sequence. Reading beyond the end raises struct.error."""
 
     def __init__(self, data: bytes) -> None:
         self.data = data
@@ -32,16 +32,16 @@ class Reader:
         return int(self.take(">Q")[0])
 
     def take(self, form: str) -> tuple[int, ...]:
-        found = struct.unpack_from(form, self.data, self.at)
+        values = struct.unpack_from(form, self.data, self.at)
         self.at += struct.calcsize(form)
-        return found
+        return values
 
     def fixed(self, size: int) -> bytes:
-        found = self.data[self.at : self.at + size]
-        if len(found) < size:
+        data = self.data[self.at : self.at + size]
+        if len(data) < size:
             raise struct.error("the data is shorter than it says")
         self.at += size + -size % 4
-        return found
+        return data
 
     def opaque(self) -> bytes:
         return self.fixed(self.number())

@@ -1,1 +1,1 @@
-"""Storage of a lab node: zfs-fuse in the words of each system, and what it lacks."""
+"""The storage of a lab node: adapts zfs-fuse to each platform, and adds the features that zfs-fuse does not have."""

@@ -1,24 +1,25 @@
-"""COMSTAR of a node: what the host keeps over a boot, and what its kernel has now. No data is served.
+"""The COMSTAR state of a node: its persistent configuration and its kernel state. No data is served.
 
-After libstmf (stmf.c), stmf_sbd (sbd.c) and stmfsvc.c of illumos. They keep the first in SMF's repository; here it is
-a file. A unit's GUID is in its volume; the host keeps only which files it is to import when it loads its configuration.
+The model follows libstmf (stmf.c), stmf_sbd (sbd.c) and stmfsvc.c of illumos. They store the configuration in the SMF
+repository; the lab uses a file. A logical unit's GUID is stored in its volume. The host only records which files to
+import when it loads its configuration.
 """
 
 from __future__ import annotations
 
 import fcntl
-import marshal  # not json: each move of a pool asks stmfadm, and json takes longer to load than all the rest
+import marshal  # Every pool move runs stmfadm, and json would take longer to import than all the rest.
 import os
 
 KEPT = "/etc/svc/stmf.store"
 RUN = "/run/stmf"
-#: There while the kernel has a volume open: all that zpool and zfs look at otherwise.
+#: This file exists while the kernel has a volume open. If it is missing, zpool and zfs skip all other COMSTAR checks.
 OPEN = f"{RUN}/open"
 ALL = "All"
 
 
 class Refused(Exception):
-    """What a command says, without its own name."""
+    """A command fails. The message does not include the command's name, and `status` is the exit status."""
 
     def __init__(self, text: str, status: int = 1) -> None:
         super().__init__(text)
@@ -26,6 +27,8 @@ class Refused(Exception):
 
 
 class Kept:
+    """The persistent configuration. The attributes are stored by name."""
+
     def __init__(self) -> None:
         self.files: dict[str, str] = {}  # GUID -> device
         self.groups: dict[str, dict[str, list[str]]] = {"hg": {}, "tg": {}}
@@ -34,17 +37,19 @@ class Kept:
 
 
 class Kernel:
+    """The kernel's state, which a reboot clears. The attributes are stored by name."""
+
     def __init__(self) -> None:
         self.loaded = False
         self.stmf = False
         self.iscsi = False
         self.units: dict[str, tuple[str, int]] = {}  # GUID -> device, size
-        self.offline: list[str] = []  # units that were taken offline
-        self.targets: dict[str, bool] = {}  # name -> is it online?
+        self.offline: list[str] = []  # GUIDs of the units that were taken offline
+        self.targets: dict[str, bool] = {}  # name -> whether the target is online
 
 
 class Comstar:
-    """A context, in which no other command sees or changes either."""
+    """A context manager that locks and loads the configuration and the kernel state, and saves them on exit."""
 
     def __init__(self) -> None:
         self.kept = Kept()
@@ -52,7 +57,7 @@ class Comstar:
         self.parts = {KEPT: vars(self.kept), f"{RUN}/kernel": vars(self.kernel)}
 
     def __enter__(self) -> Comstar:
-        """Raises Refused."""
+        """Lock and load the state. Raise `Refused` if the user is not root."""
         if os.geteuid():
             raise Refused("permission denied")
         os.makedirs(RUN, exist_ok=True)
@@ -61,7 +66,7 @@ class Comstar:
         self.before = {path: _read(path) or marshal.dumps(part) for path, part in self.parts.items()}
         for path, part in self.parts.items():
             part.update(marshal.loads(self.before[path]))
-        # Any command loads the configuration, also while the service is disabled (initializeConfig).
+        # Every command loads the configuration, even while the service is disabled (initializeConfig).
         if not self.kernel.loaded:
             self.load()
         return self
@@ -77,7 +82,7 @@ class Comstar:
         os.close(self.lock)
 
     def load(self) -> None:
-        """A file that is not there is passed over, and stays in the store (sbd_lp_cb)."""
+        """Register the configured units. A missing file is skipped, but stays in the configuration (sbd_lp_cb)."""
         self.kernel.loaded = True
         for device in list(self.kept.files.values()):
             try:
@@ -86,29 +91,35 @@ class Comstar:
                 continue
 
     def register(self, device: str, create: bool = False) -> str:
-        """Open a volume as the unit that it was, or as a new one; its GUID. Raises Refused."""
-        from sunlab.storage import volumes  # here: a listing needs no ZFS
+        """Register a volume as the logical unit that it already was, or as a new one.
+
+        Return the GUID, or raise `Refused`.
+        """
+        from sunlab.storage import volumes  # imported late: a listing does not need ZFS
 
         name = volumes.named(device)
         if not name:
             raise Refused("sunlab: a unit that is no volume: not modelled in this lab")
         if any(volumes.named(other) == name for other, _ in self.kernel.units.values()):
             raise Refused(f"filename {device}: in use")
-        found = volumes.properties(name)
-        if create and not found:
+        properties = volumes.properties(name)
+        if create and not properties:
             raise Refused("data file error")
-        guid = "600144F0" + os.urandom(12).hex().upper() if create else found.get(volumes.UNIT, "")
+        guid = "600144F0" + os.urandom(12).hex().upper() if create else properties.get(volumes.UNIT, "")
         if not guid:
             raise Refused("meta file error")
         if guid in self.kernel.units:
             raise Refused("guid in use")
         if create and volumes.keep(name, volumes.UNIT, guid)[0]:
             raise Refused("could not create meta file")
-        self.kernel.units[guid] = (device, int(found[volumes.SIZE]))
+        self.kernel.units[guid] = (device, int(properties[volumes.SIZE]))
         return guid
 
     def switch(self, service: str, on: bool) -> None:
-        """The methods of both services. Units stay registered when stmf stops, and their volumes open."""
+        """Run the start or stop method of stmf or the iSCSI target service.
+
+        When stmf stops, the units stay registered and their volumes stay open.
+        """
         kernel = self.kernel
         if service == "stmf":
             if on:
@@ -122,21 +133,24 @@ class Comstar:
 
 
 def open_in(dataset: str) -> list[str]:
-    """The volumes at or below a pool or file system that are logical units now."""
+    """Return the volumes at or below a pool or file system that are registered as logical units."""
     names = [device.split("/", 4)[4] for device in _read(OPEN).decode().splitlines()]
     return [name for name in names if f"{name}/".startswith(f"{dataset}/")]
 
 
 def options(argv: list[str], flags: str, valued: str) -> tuple[dict[str, str], list[str]]:
-    """Short options, each in a word of its own, and the operands. Raises Refused."""
-    found = {}
+    """Parse short options, each of which is a separate argument.
+
+    Return the options and operands, or raise `Refused`.
+    """
+    opts = {}
     rest = list(argv)
     while rest and rest[0].startswith("-"):
-        word = rest.pop(0)
-        if len(word) != 2 or word[1] not in flags + valued or (word[1] in valued and not rest):
-            raise Refused(f"sunlab: {word}: not modelled in this lab")
-        found[word[1]] = rest.pop(0) if word[1] in valued else ""
-    return found, rest
+        arg = rest.pop(0)
+        if len(arg) != 2 or arg[1] not in flags + valued or (arg[1] in valued and not rest):
+            raise Refused(f"sunlab: {arg}: not modelled in this lab")
+        opts[arg[1]] = rest.pop(0) if arg[1] in valued else ""
+    return opts, rest
 
 
 def _read(path: str) -> bytes:

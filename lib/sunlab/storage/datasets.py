@@ -1,4 +1,6 @@
-"""The file systems of a node's pools, and which of them an import of illumos leaves unmounted (libzfs_mount.c)."""
+"""Lists the file systems of a node's pools, and finds those that an illumos import leaves unmounted
+(libzfs_mount.c).
+"""
 
 from __future__ import annotations
 
@@ -11,7 +13,7 @@ COLUMNS = "name,mounted,canmount,zoned,sharenfs,sharesmb,mountpoint"
 
 
 class Dataset:
-    """A file system, from its line of `zfs list -H -o COLUMNS`."""
+    """A file system, parsed from its line of `zfs list -H -o COLUMNS`."""
 
     def __init__(self, line: str) -> None:
         self.name, mounted, self.canmount, zoned, sharenfs, sharesmb, self.place = line.split("\t")
@@ -21,36 +23,42 @@ class Dataset:
 
 
 def listed(*operands: str) -> list[Dataset]:
-    """Parents first."""
-    _, said = run([ZFS, "list", "-H", "-t", "filesystem", "-o", COLUMNS, *operands])
-    return [Dataset(line) for line in said.splitlines() if line.count("\t") == COLUMNS.count(",")]
+    """Return the file systems that `zfs list` shows for the operands, parents first."""
+    _, output = run([ZFS, "list", "-H", "-t", "filesystem", "-o", COLUMNS, *operands])
+    return [Dataset(line) for line in output.splitlines() if line.count("\t") == COLUMNS.count(",")]
 
 
 def of_pool(pool: str) -> list[Dataset]:
     return listed("-r", pool)
 
 
-def not_mounted_by_import(systems: list[Dataset]) -> list[Dataset]:
-    """What zfs-fuse has mounted and illumos does not, the deepest first.
+def not_mounted_by_import(filesystems: list[Dataset]) -> list[Dataset]:
+    """Return the file systems that zfs-fuse has mounted but illumos would not, the deepest first.
 
-    illumos skips the descendants of a dataset with canmount=noauto, unless that is the pool's own (zfs_iter_cb), and
-    every mount point below one that it could not mount (zfs_mount_task).
+    illumos skips the descendants of a dataset with canmount=noauto, unless it is the pool's root dataset (zfs_iter_cb).
+    It also skips every mount point below one that failed to mount (zfs_mount_task).
     """
-    skipped = tuple(f"{one.name}/" for one in systems[1:] if one.canmount == "noauto")
+    skipped = tuple(f"{dataset.name}/" for dataset in filesystems[1:] if dataset.canmount == "noauto")
     failed = tuple(
-        f"{one.place}/" for one in systems if one.automatic and not one.mounted and not one.name.startswith(skipped)
+        f"{dataset.place}/"
+        for dataset in filesystems
+        if dataset.automatic and not dataset.mounted and not dataset.name.startswith(skipped)
     )
-    extra = [one for one in systems if one.mounted and (one.name.startswith(skipped) or one.place.startswith(failed))]
-    return sorted(extra, key=lambda one: one.place, reverse=True)
+    extra = [
+        dataset
+        for dataset in filesystems
+        if dataset.mounted and (dataset.name.startswith(skipped) or dataset.place.startswith(failed))
+    ]
+    return sorted(extra, key=lambda dataset: dataset.place, reverse=True)
 
 
-def remove_folders(unmounted: Dataset, systems: list[Dataset]) -> None:
-    """Remove the empty folders that zfs-fuse has made for a mount point, up to the next mount point above it."""
-    above = {one.place for one in systems if one is not unmounted}
-    place = unmounted.place
-    while place != "/" and place not in above:
+def remove_folders(unmounted: Dataset, filesystems: list[Dataset]) -> None:
+    """Remove the empty directories that zfs-fuse created for a mount point, up to the next mount point above it."""
+    other_mount_points = {dataset.place for dataset in filesystems if dataset is not unmounted}
+    path = unmounted.place
+    while path != "/" and path not in other_mount_points:
         try:
-            os.rmdir(place)
+            os.rmdir(path)
         except OSError:
             return
-        place = os.path.dirname(place)
+        path = os.path.dirname(path)

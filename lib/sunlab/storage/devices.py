@@ -1,4 +1,4 @@
-"""Devices of zpool's command lines: Solaris knows them by their short names, zfs-fuse by their paths (zpool(8))."""
+"""Converts the device names in zpool(8) commands. Solaris uses short names, and zfs-fuse uses paths."""
 
 from __future__ import annotations
 
@@ -8,28 +8,39 @@ DISKS = "/dev/dsk"
 COMMANDS = ("create", "add", "attach", "detach", "remove", "replace", "split", "online", "offline", "clear")
 
 
-def whole(words: list[str]) -> list[str]:
-    """The words with the path in place of each short name of a disk, such as c0t1d0s0; of c0t1d0 it is slice 0."""
-    return [
-        f"{DISKS}/{word}" if _is_disk(word) else f"{DISKS}/{word}s0" if _is_disk(f"{word}s0") else word
-        for word in words
-    ]
+def whole(args: list[str]) -> list[str]:
+    """Replace each short disk name, such as c0t1d0s0, by its path. A whole disk such as c0t1d0 becomes slice 0."""
+    return [_device_path(word) for word in args]
 
 
-def relabel(words: list[str]) -> None:
-    """A pool on a whole disk has given it a label with no other slice (libzfs_pool.c, zpool_label_disk)."""
-    for word in words:
+def _device_path(word: str) -> str:
+    if _is_disk(word):
+        return f"{DISKS}/{word}"
+    if _is_disk(f"{word}s0"):
+        return f"{DISKS}/{word}s0"
+    return word
+
+
+def relabel(args: list[str]) -> None:
+    """Empty the other slices of each whole disk, because the label that ZFS writes has none.
+
+    See zpool_label_disk in libzfs_pool.c.
+    """
+    for word in args:
         for name in os.listdir(DISKS) if _is_disk(f"{word}s0") else ():
             disk, _, number = name.rpartition("s")
             if disk == word and number.isdigit() and int(number):
                 os.truncate(f"{DISKS}/{name}", 0)
 
 
-def told(text: str, words: list[str]) -> str:
-    """What zfs-fuse says of devices, as Solaris does: what cannot be done is said of a name as it was given."""
+def told(text: str, args: list[str]) -> str:
+    """Rewrite the device names in zfs-fuse's output as Solaris prints them.
+
+    An error repeats the name as it was given.
+    """
     text = text.replace("no such device in /dev\n", f"no such device in {DISKS}\n").replace(" dsk/", " ")
-    for word in filter(_is_disk, words):
-        text = text.replace(f"cannot {words[0]} {DISKS}/{word}", f"cannot {words[0]} {word}")
+    for word in filter(_is_disk, args):
+        text = text.replace(f"cannot {args[0]} {DISKS}/{word}", f"cannot {args[0]} {word}")
     return text
 
 

@@ -1,4 +1,4 @@
-"""What zfs-fuse serves: an unmount has reached it when it has let go of that file system's descriptor of /dev/fuse."""
+"""Waits for zfs-fuse to finish an unmount, which it has done when it closes the file system's /dev/fuse descriptor."""
 
 from __future__ import annotations
 
@@ -6,32 +6,33 @@ import os
 import time
 
 PAUSE_S = 0.002
-WITHIN_S = 60.0  # it writes what is not on the disks yet: a slow one takes its time, one that hangs all of it
+# zfs-fuse first flushes pending writes, which takes long on a slow disk, and the whole timeout on a hung disk.
+WITHIN_S = 60.0
 
 
 class Served:
-    """The node's zfs-fuse, and how many file systems it served when this was made."""
+    """Counts the file systems that the node's zfs-fuse serves. `before` is the count when the object was created."""
 
     def __init__(self) -> None:
         self.pid = _zfs_fuse()
         self.before = self.count()
 
     def count(self) -> int:
-        found = 0
+        total = 0
         try:
             for name in os.listdir(f"/proc/{self.pid}/fd"):
                 try:
-                    found += os.readlink(f"/proc/{self.pid}/fd/{name}") == "/dev/fuse"
+                    total += os.readlink(f"/proc/{self.pid}/fd/{name}") == "/dev/fuse"
                 except OSError:
                     continue
         except OSError:
             return 0
-        return found
+        return total
 
-    def await_fewer(self, gone: int, within_s: float = WITHIN_S) -> None:
-        """Until it has let go of so many; it has then written all of them."""
-        deadline = time.monotonic() + within_s
-        while self.count() > self.before - gone and time.monotonic() < deadline:
+    def await_fewer(self, unmounted: int, timeout_s: float = WITHIN_S) -> None:
+        """Wait until zfs-fuse has flushed and closed `unmounted` file systems, or until the timeout expires."""
+        deadline = time.monotonic() + timeout_s
+        while self.count() > self.before - unmounted and time.monotonic() < deadline:
             time.sleep(PAUSE_S)
 
 

@@ -1,7 +1,8 @@
-"""The pool property multihost, which zfs-fuse lacks: a record on the pool's disks that its owner renews (sys/mmp.h).
+"""The pool property multihost, which zfs-fuse does not have (sys/mmp.h).
 
-The record is at 1 MiB of every disk of the pool, in the boot block region that ZFS leaves alone. An owner writes it
-once an interval; who wants to import the pool looks whether it changes. As text: `key=value` lines, 4 KiB.
+Every disk of the pool has a record at offset 1 MiB, in the boot block region that ZFS does not use. The owner rewrites
+the record once in each interval. A host that wants to import the pool watches whether the record changes. The record is
+4 KiB of text with `key=value` lines.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ AT = 1 << 20
 LONG = 4096
 MAGIC = "sunlab-multihost 1\n"
 DISKS = "/dev/dsk"
-RUN = "/var/run/multihost"  # a file per pool that this host keeps up: pid and disks
+RUN = "/var/run/multihost"  # has a file for each pool whose heartbeat runs on this host, with the heartbeat's pid
 SYSTEM = "/etc/system"
 CONTRACTS = "/system/contract/cgroup.procs"
 IMPORT_INTERVALS = 20  # zfs_multihost_import_intervals
@@ -24,7 +25,7 @@ HEARTBEAT = (
 
 
 def read(disk: str) -> dict[str, str]:
-    """The record of one disk; empty where there is none."""
+    """Return the record on a disk, or an empty dict if there is none."""
     try:
         descriptor = os.open(disk, os.O_RDONLY)
     except OSError:
@@ -54,26 +55,28 @@ def disks() -> list[str]:
 
 
 def of_pool(name: str) -> dict[str, str]:
-    """The newest record of the pool that is called so, or that has this guid; empty where there is none."""
-    found: dict[str, str] = {}
+    """Return the newest record of the pool with this name or GUID, or an empty dict if there is none."""
+    newest: dict[str, str] = {}
     for disk in disks():
         record = read(disk)
-        if name in (record.get("pool"), record.get("guid")) and int(record.get("at", "0")) >= int(found.get("at", "0")):
-            found = record
-    return found
+        if name in (record.get("pool"), record.get("guid")) and int(record.get("at", "0")) >= int(
+            newest.get("at", "0")
+        ):
+            newest = record
+    return newest
 
 
-def tunable(name: str, otherwise: int) -> int:
-    """From /etc/system: `set zfs:zfs_multihost_interval = 100`."""
+def tunable(name: str, default: int) -> int:
+    """Return a ZFS tunable from /etc/system, where a line looks like `set zfs:zfs_multihost_interval = 100`."""
     try:
         with open(SYSTEM, encoding="ascii") as file:
             for line in file:
-                words = line.replace("=", " ").split()
-                if words[:2] == ["set", f"zfs:{name}"] and len(words) == 3:
-                    return int(words[2], 0)
+                fields = line.replace("=", " ").split()
+                if fields[:2] == ["set", f"zfs:{name}"] and len(fields) == 3:
+                    return int(fields[2], 0)
     except (FileNotFoundError, ValueError):
         pass
-    return otherwise
+    return default
 
 
 def hostid() -> int:
@@ -87,8 +90,8 @@ def hostid() -> int:
 # --- the owner
 
 
-def mark(pool: str, guid: str, on: bool, exported: bool, where: list[str]) -> None:
-    """Write what is so now on all of the pool's disks."""
+def mark(pool: str, guid: str, on: bool, exported: bool, pool_disks: list[str]) -> None:
+    """Write a new record to all disks of the pool."""
     record = {
         "pool": pool,
         "guid": guid,
@@ -101,12 +104,12 @@ def mark(pool: str, guid: str, on: bool, exported: bool, where: list[str]) -> No
         "interval_ms": str(tunable("zfs_multihost_interval", 1000)),
         "fail_intervals": str(tunable("zfs_multihost_fail_intervals", 10)),
     }
-    for disk in where:
+    for disk in pool_disks:
         write(disk, record)
 
 
-def start(pool: str, where: list[str]) -> None:
-    """Have a process of this host renew the record until `stop`; it belongs to no service's contract."""
+def start(pool: str, pool_disks: list[str]) -> None:
+    """Start a process that renews the record until `stop` is called. The process belongs to no service's contract."""
     os.makedirs(RUN, exist_ok=True)
     if os.fork() == 0:
         os.setsid()
@@ -118,53 +121,61 @@ def start(pool: str, where: list[str]) -> None:
         null = os.open(os.devnull, os.O_RDWR)
         for number in (0, 1, 2):
             os.dup2(null, number)
-        os.execv("/usr/bin/python3", ["zfs-multihost", "-IS", "-c", HEARTBEAT, pool, *where])
+        os.execv("/usr/bin/python3", ["zfs-multihost", "-IS", "-c", HEARTBEAT, pool, *pool_disks])
 
 
 def stop(pool: str) -> None:
+    """End the pool's heartbeat by removing its pid file."""
     try:
         os.unlink(f"{RUN}/{pool}")
     except FileNotFoundError:
         pass
 
 
-def keep(pool: str, where: list[str]) -> None:
-    """The process: renew the record every interval while this host's file for the pool says that it is ours."""
-    from sunlab import linux  # not at the top: every zpool command imports this module
+def keep(pool: str, pool_disks: list[str]) -> None:
+    """Renew the record in every interval, for as long as the pool's pid file names this process.
+
+    `HEARTBEAT` calls this function by name.
+    """
+    from sunlab import linux  # imported late: every zpool command imports this module
 
     linux.enter_real_time_class()
     path = f"{RUN}/{pool}"
-    me = str(os.getpid())
+    pid = str(os.getpid())
     with open(path, "w", encoding="ascii") as file:
-        file.write(me)
-    pause = tunable("zfs_multihost_interval", 1000) / 1000
+        file.write(pid)
+    interval_s = tunable("zfs_multihost_interval", 1000) / 1000
     while True:
         try:
             with open(path, encoding="ascii") as file:
-                if file.read() != me:
+                if file.read() != pid:
                     return
         except FileNotFoundError:
             return
-        for disk in where:
+        for disk in pool_disks:
             record = read(disk)
             if record.get("pool") == pool:
                 now = {"sequence": str(int(record["sequence"]) + 1), "at": str(time.time_ns())}
                 write(disk, {**record, **now})
-        time.sleep(pause)
+        time.sleep(interval_s)
 
 
-# --- who wants the pool
+# --- the importing host
 
 
 def checked(record: dict[str, str]) -> bool:
-    """Must the pool's activity be looked for before it is imported? Not where it was exported, or was ours last."""
+    """Return whether an import must first check for activity.
+
+    It need not if the pool was exported or was last used here.
+    """
     return record.get("multihost") == "on" and record.get("exported") != "yes" and record["hostid"] != f"{hostid():x}"
 
 
 def duration_s(record: dict[str, str], chance: float) -> float:
-    """How long to look: twice the time after which its owner would stop writing by itself, and up to a quarter more.
+    """Return the duration of the activity check (spa.c, spa_activity_check_duration).
 
-    `chance`: 0 to 1. From the values that the owner wrote (spa.c, spa_activity_check_duration).
+    The duration is twice the time after which the owner would stop writing by itself, according to the values in its
+    record. `chance`, from 0 to 1, adds up to a quarter.
     """
     intervals = int(record["fail_intervals"])
     interval_s = int(record["interval_ms"]) / 1000
@@ -173,24 +184,24 @@ def duration_s(record: dict[str, str], chance: float) -> float:
 
 
 def active(record: dict[str, str]) -> bool:
-    """Does its owner renew the record? Returns as soon as it does."""
+    """Return whether the owner is renewing the record. The function returns as soon as the record changes."""
     chance = os.urandom(1)[0] / 255
     deadline = time.monotonic() + duration_s(record, chance)
-    pause = min(0.1, int(record["interval_ms"]) / 5000)
+    interval_s = min(0.1, int(record["interval_ms"]) / 5000)
     while time.monotonic() < deadline:
-        time.sleep(pause)
-        now = of_pool(record["guid"])
-        if now.get("sequence") != record["sequence"] or now.get("at") != record["at"]:
+        time.sleep(interval_s)
+        current = of_pool(record["guid"])
+        if current.get("sequence") != record["sequence"] or current.get("at") != record["at"]:
             return True
     return False
 
 
 def refused(name: str, record: dict[str, str], forced: bool) -> str:
-    """The words of zpool_import(3LIB) for a pool that is active elsewhere."""
+    """Return the message of zpool_import(3LIB) for a pool that is active on another host."""
     host = record["host"]
-    number = record["hostid"]
-    where = f"on host '{host}' (hostid={number})." if forced else f"on {host} (hostid: 0x{number})"
+    owner_hostid = record["hostid"]
+    location = f"on host '{host}' (hostid={owner_hostid})." if forced else f"on {host} (hostid: 0x{owner_hostid})"
     return (
-        f"cannot import '{name}': pool is imported {where}\n"
+        f"cannot import '{name}': pool is imported {location}\n"
         "Export the pool on the other system, then run 'zpool import'.\n"
     )

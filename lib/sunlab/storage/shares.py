@@ -1,7 +1,7 @@
-"""What a node shares: /etc/dfs/sharetab (sharetab(5)), as share(8), zfs(8) and zpool(8) keep it. Nothing is served.
+"""Maintains /etc/dfs/sharetab (sharetab(5)) for share(8), zfs(8) and zpool(8). No data is served.
 
-After libzfs_mount.c: an import shares all that has sharenfs or sharesmb and is mounted; an export unshares everything
-before it unmounts anything, and does not share it again when it then fails.
+As in libzfs_mount.c, an import shares every mounted file system that has sharenfs or sharesmb. An export unshares
+everything before it unmounts anything, and does not restore the shares if it then fails.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ LOCK = "/run/sunlab-sharetab.lock"
 
 
 class Table:
-    """The rows, for a change that no other command interleaves with; they are written at the end."""
+    """A context manager that locks sharetab, provides its rows for editing, and writes them on exit."""
 
     def __enter__(self) -> list[list[str]]:
         self.lock = os.open(LOCK, os.O_RDWR | os.O_CREAT, 0o600)
@@ -34,7 +34,7 @@ class Table:
 
 
 def rows() -> list[list[str]]:
-    """Of each share: place, name, kind, options, description."""
+    """Return the path, name, protocol, options and description of each share."""
     try:
         with open(TABLE) as file:
             return [line.rstrip("\n").split("\t") for line in file]
@@ -42,22 +42,22 @@ def rows() -> list[list[str]]:
         return []
 
 
-def share_all(systems: list[Dataset]) -> None:
-    """Share those that are mounted, as their properties say."""
-    wanted = [(one.place, kind) for one in systems if one.mounted for kind in one.protocols]
+def share_all(filesystems: list[Dataset]) -> None:
+    """Share the mounted file systems according to their properties."""
+    wanted = [(dataset.place, kind) for dataset in filesystems if dataset.mounted for kind in dataset.protocols]
     if not wanted:
         return
     with Table() as table:
-        there = {(row[0], row[2]) for row in table}
+        existing = {(row[0], row[2]) for row in table}
         table += [
-            [place, "-", kind, "sec=sys,rw" if kind == "nfs" else "-", ""]
-            for place, kind in wanted
-            if (place, kind) not in there
+            [path, "-", kind, "sec=sys,rw" if kind == "nfs" else "-", ""]
+            for path, kind in wanted
+            if (path, kind) not in existing
         ]
 
 
-def unshare(places: list[str], kind: str = "") -> None:
-    """From every protocol, or from one."""
-    if any(row[0] in places for row in rows()):
+def unshare(paths: list[str], kind: str = "") -> None:
+    """Remove the shares of the paths, for the protocol `kind` or else for all protocols."""
+    if any(row[0] in paths for row in rows()):
         with Table() as table:
-            table[:] = [row for row in table if row[0] not in places or kind not in ("", row[2])]
+            table[:] = [row for row in table if row[0] not in paths or kind not in ("", row[2])]

@@ -1,33 +1,34 @@
-"""The shares that the SMB server of an illumos node has, which sharetab(5) does not tell (smb_share.c, libshare_smb.c).
+"""The shares of an illumos node's SMB server, which sharetab(5) does not show (smb_share.c, libshare_smb.c).
 
-The server forgets them when it stops. Each keeps its file system busy. unshare(8) removes a share from the server by
-its name, and knows the name only of a share that was stored with `share -p`.
+The server loses its shares when it stops. Until then each share keeps its file system busy. unshare(8) removes a share
+from the server by name, and it knows the name only if the share was stored with `share -p`.
 """
 
 from __future__ import annotations
 
 import os
 
-#: Exists while svc:/network/smb/server runs, and has a symbolic link to the folder for each share.
+#: This directory exists while svc:/network/smb/server runs. It has a symbolic link to the path of each share.
 SERVED = "/run/smbsrv"
 STORED = "/etc/sunlab-smb-shares"
 BUILT_IN = ("ipc$", "c$", "vss$")
 
 
-def add(name: str, place: str, persistent: bool) -> bool:
-    """False if the server does not run. A name that it has already stays as it is."""
+def add(name: str, path: str, persistent: bool) -> bool:
+    """Add a share, unless its name is in use. Return False if the server is not running."""
     if persistent:
         os.makedirs(STORED, exist_ok=True)
-        _link(STORED, name, place)
+        _link(STORED, name, path)
     if not os.path.isdir(SERVED):
         return False
     if name.lower() not in BUILT_IN:
-        _link(SERVED, name, place)
+        _link(SERVED, name, path)
     return True
 
 
-def remove(place: str, persistent: bool) -> None:
-    for name in [name for name, stored in _links(STORED).items() if stored == place]:
+def remove(path: str, persistent: bool) -> None:
+    """Remove the path's stored shares from the server, and if `persistent` also from the store."""
+    for name in [name for name, stored in _links(STORED).items() if stored == path]:
         if name in _links(SERVED):
             os.unlink(f"{SERVED}/{name}")
         if persistent:
@@ -35,20 +36,20 @@ def remove(place: str, persistent: bool) -> None:
 
 
 def holds(point: str, points: list[str]) -> bool:
-    """Is a share on the file system that is mounted on `point`? `points`: all mount points."""
+    """Return whether the file system that is mounted on `point` has a share. `points` lists all mount points."""
     return any(
-        max((one for one in points if f"{place}/".startswith(f"{one}/")), key=len, default="") == point
-        for place in _links(SERVED).values()
+        max((other for other in points if f"{path}/".startswith(f"{other}/")), key=len, default="") == point
+        for path in _links(SERVED).values()
     )
 
 
-def _link(folder: str, name: str, place: str) -> None:
-    if name.lower() not in _links(folder):
-        os.symlink(place, f"{folder}/{name.lower()}")
+def _link(directory: str, name: str, path: str) -> None:
+    if name.lower() not in _links(directory):
+        os.symlink(path, f"{directory}/{name.lower()}")
 
 
-def _links(folder: str) -> dict[str, str]:
+def _links(directory: str) -> dict[str, str]:
     try:
-        return {name: os.readlink(f"{folder}/{name}") for name in os.listdir(folder)}
+        return {name: os.readlink(f"{directory}/{name}") for name in os.listdir(directory)}
     except FileNotFoundError:
         return {}

@@ -1,6 +1,7 @@
-"""Volumes, which zfs-fuse lacks: one is a file system that is never mounted, with its size reserved.
+"""ZFS volumes, which zfs-fuse does not have. A volume is an unmounted file system with a reservation of its size.
 
-What a volume has besides is in user properties, so it travels with the pool. It has no device and holds no data.
+The properties of a volume are stored as user properties, so they move with the pool. A volume has no device and holds
+no data.
 """
 
 from __future__ import annotations
@@ -17,34 +18,34 @@ BLOCK = 8192
 
 
 def named(device: str) -> str:
-    """The volume that a path in /dev/zvol stands for; "" for any other."""
-    return next((device[len(folder) :] for folder in DEVICES if device.startswith(folder)), "")
+    """Return the name of the volume for a path in /dev/zvol, or "" for any other path."""
+    return next((device[len(prefix) :] for prefix in DEVICES if device.startswith(prefix)), "")
 
 
 def properties(name: str) -> dict[str, str]:
-    """Those of the above that are set; none if this host has no such volume."""
+    """Return the volume's user properties that are set, or an empty dict if this host has no such volume."""
     if not name[:1].isalpha():
         return {}
-    status, said = run([ZFS, "get", "-H", "-s", "local", "-o", "property,value", f"{SIZE},{SYNC},{UNIT}", name])
-    found = {} if status else dict(line.split("\t", 1) for line in said.splitlines())
-    return found if SIZE in found else {}
+    status, output = run([ZFS, "get", "-H", "-s", "local", "-o", "property,value", f"{SIZE},{SYNC},{UNIT}", name])
+    values = {} if status else dict(line.split("\t", 1) for line in output.splitlines())
+    return values if SIZE in values else {}
 
 
 def keep(name: str, prop: str, value: str) -> tuple[int, str]:
-    """Status and words of zfs. It is on the disks when this returns."""
+    """Set a property, which is on disk when the call returns. Return the exit status and the output of zfs."""
     return run([ZFS, "set", f"{prop}={value}", name])
 
 
 def create(name: str, size: str) -> tuple[int, str]:
-    """Status and words of zfs create -V."""
+    """Run `zfs create -V`. Return the exit status and the output."""
     digits = size.lower().rstrip(POWERS)
     power = size.lower()[len(digits) :][:1] or "b"
     if not digits.isdigit():
         return 1, f"bad volume size '{size}': bad numeric value '{size}'\n"
     count = int(digits) << 10 * POWERS.index(power)
     if not count or count % BLOCK:
-        why = "must be a multiple of volume block size" if count else "cannot be zero"
-        return 1, f"cannot create '{name}': volume size {why}\n"
+        reason = "must be a multiple of volume block size" if count else "cannot be zero"
+        return 1, f"cannot create '{name}': volume size {reason}\n"
     return run(
         [
             ZFS,

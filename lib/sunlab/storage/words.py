@@ -1,11 +1,11 @@
-"""What zpool(8) prints on illumos and on Solaris, made of what zfs-fuse (pool version 23) prints. Pure.
+"""Pure functions that convert the output of zfs-fuse (pool version 23) to that of zpool(8) on illumos and Solaris.
 
-Imports next to nothing: zpool stands in the way of every failover.
+The module imports almost nothing, because every failover waits for zpool.
 """
 
 from __future__ import annotations
 
-#: Columns of `zpool list`: property -> header. zfs-fuse knows those of KNOWN.
+#: The header of each column of `zpool list`. zfs-fuse has only the properties in `KNOWN`.
 HEADERS = {
     "name": "NAME",
     "size": "SIZE",
@@ -47,7 +47,7 @@ SAME = {
     "frag": "fragmentation",
     "expandsz": "expandsize",
 }
-#: Properties that zfs-fuse has not, and what they are where nothing ever made use of them.
+#: The properties that zfs-fuse does not have, with their values in a pool that has never used them.
 NEWER = {
     "checkpoint": "-",
     "expandsize": "-",
@@ -92,18 +92,25 @@ def property_of(column: str) -> str:
 
 
 def exact(prop: str, value: str) -> str:
-    """As -p prints it: bytes, and ratios without their sign. Sizes are as exact as zfs-fuse tells them."""
+    """Format a value as -p does: sizes in bytes, and ratios without a suffix.
+
+    Sizes have only the precision of zfs-fuse.
+    """
     if prop in SIZES and value[-1:] in UNITS:
         return str(int(float(value[:-1]) * 1024 ** (UNITS.index(value[-1]) + 1)))
     return value.rstrip("%x") if prop in RATIOS else value
 
 
 def table(columns: list[str], rows: list[list[str]], scripted: bool) -> str:
-    """-H: tabs. Else names to the left, numbers to the right, two blanks between."""
+    """Format the table of `zpool list`.
+
+    With `scripted` (-H), tabs separate the fields. Otherwise names are aligned left and numbers right, two spaces
+    apart.
+    """
     if scripted:
         return "".join("\t".join(row) + "\n" for row in rows)
     cells = [[HEADERS[c] for c in columns], *rows]
-    widths = [max(len(row[at]) for row in cells) for at in range(len(columns))]
+    widths = [max(len(row[index]) for row in cells) for index in range(len(columns))]
     left = ("name", "health", "altroot", "guid", "cachefile", "bootfs", "comment")
     lines = []
     for row in cells:
@@ -116,7 +123,7 @@ def table(columns: list[str], rows: list[list[str]], scripted: bool) -> str:
 
 
 def devices(text: str) -> str:
-    """zfs-fuse names a disk dsk/c0t1d0s0 in a tree; both systems c0t1d0s0."""
+    """Shorten the disk names in a device tree. zfs-fuse prints dsk/c0t1d0s0, and both platforms print c0t1d0s0."""
     lines = []
     for line in text.splitlines(True):
         name = line.strip().partition(" ")[0]
@@ -125,6 +132,7 @@ def devices(text: str) -> str:
 
 
 def status(text: str, base: str, tells_suspended: bool) -> str:
+    """Convert the output of `zpool status`. `base` is the platform's URL for message IDs."""
     blocks = devices(text).replace("\n scrub: ", "\n  scan: ").replace(MESSAGES, base).split("  pool: ")
     if not tells_suspended:
         blocks = [resilver_first(block) for block in blocks]
@@ -137,7 +145,9 @@ def status(text: str, base: str, tells_suspended: bool) -> str:
 
 
 def resilver_first(block: str) -> str:
-    """illumos reports a running resilver instead of whatever else is wrong, with no message id (libzfs_status.c)."""
+    """Report a running resilver instead of any other problem, without a message ID, as illumos does
+    (libzfs_status.c).
+    """
     head, status_key, _ = block.partition("\nstatus: ")
     if not status_key or "\n  scan: resilver in progress" not in block:
         return block
@@ -149,7 +159,7 @@ def resilver_first(block: str) -> str:
 
 
 def suspended(text: str) -> list[str]:
-    """The pools of `zpool status` whose I/O waits until their devices are back and `zpool clear`."""
+    """Return the pools in `zpool status` whose I/O is suspended until the devices return and `zpool clear` is run."""
     return [block.partition("\n")[0] for block in text.split("  pool: ")[1:] if waits(block)]
 
 
@@ -158,7 +168,9 @@ def waits(block: str) -> bool:
 
 
 def listing(text: str, base: str, indented: bool) -> str:
-    """`zpool import` without operands; illumos has a blank more before each key but see."""
+    """Convert the output of `zpool import` without operands. illumos indents each key except `see` by one
+    more space.
+    """
     text = devices(text).replace(MESSAGES, base)
     if not indented:
         return text
@@ -167,14 +179,17 @@ def listing(text: str, base: str, indented: bool) -> str:
 
 
 def refusal(text: str, newer: bool) -> str:
-    """Why a pool is not imported. `newer`: illumos since 2019 has three lines where others have two."""
+    """Convert the error for a pool that another host has used.
+
+    `newer` selects the three lines that illumos has printed since 2019. Other systems print two.
+    """
     head, middle, tail = text.partition(": pool may be in use from other system, it was last accessed by ")
     if not middle or not newer:
         return text
-    who, _, when = tail.partition("\n")[0].partition(" on ")
-    host, _, number = who.partition(" (hostid: 0x")
+    owner, _, when = tail.partition("\n")[0].partition(" on ")
+    host, _, hostid = owner.partition(" (hostid: 0x")
     return (
         f"{head}: pool was previously in use from another system.\n"
-        f"Last accessed by {host} (hostid={number.rstrip(')')}) at {when}\n"
+        f"Last accessed by {host} (hostid={hostid.rstrip(')')}) at {when}\n"
         "The pool can be imported, use 'zpool import -f' to import the pool.\n"
     )
