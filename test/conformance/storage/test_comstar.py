@@ -1,4 +1,7 @@
-"""COMSTAR: logical units on volumes, views, iSCSI targets (stmfadm(8), itadm(8)). Only on lab hosts."""
+"""COMSTAR: logical units on volumes, views and iSCSI targets (stmfadm(8), itadm(8)).
+
+These tests run only on lab hosts.
+"""
 
 from typing import Iterator
 
@@ -15,18 +18,21 @@ IMPORT = f"zpool import -f -o cachefile=none {POOL}"
 
 
 def switch(host: Target, verb: str, *services: str) -> None:
-    """Until the next boot. Not by -s, which takes seconds to notice."""
+    """Enable or disable services until the next boot.
+
+    Poll for the state, because `svcadm -s` takes seconds to notice it.
+    """
     state = "online" if verb == "enable" else "disabled"
-    for one in services or ("stmf", "iscsi/target"):
-        host.do(f"svcadm {verb} -t {one}")
-        host.until(f'[ "$(svcs -Ho state {one})" = {state} ]')
+    for service in services or ("stmf", "iscsi/target"):
+        host.do(f"svcadm {verb} -t {service}")
+        host.until(f'[ "$(svcs -Ho state {service})" = {state} ]')
 
 
 @pytest.fixture
 def unit(host: Target) -> Iterator[str]:
-    """The GUID of a volume that is a logical unit."""
+    """Yield the GUID of a logical unit on a new volume."""
     if not isinstance(host, LabTarget):
-        pytest.skip("it switches COMSTAR off, whatever this host serves")
+        pytest.skip("the test disables COMSTAR, which would interrupt anything that this host serves")
     host.do(f"zpool create -f -o cachefile=none {POOL} {host.spare_disk} && zfs create -V 8m {VOLUME}")
     switch(host, "enable")
     guid = host.do(f"stmfadm create-lu {DEVICE}").split()[-1]

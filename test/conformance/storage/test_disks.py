@@ -1,4 +1,4 @@
-"""Shared disks as raw devices: their names, their slices, their caches (sd(4D), fsync(3C), zpool(8))."""
+"""Shared disks as raw devices: their names, slices and write caches (sd(4D), fsync(3C), zpool(8))."""
 
 import pytest
 
@@ -12,7 +12,7 @@ DISK = "c0t3d0s6"
 @pytest.mark.parametrize(("how", "left"), [("oflag=dsync conv=notrunc", "before"), ("conv=fsync,notrunc", "after!")])
 def test_only_fsync_gets_what_is_written_out_of_a_disks_cache(host: Target, how: str, left: str) -> None:
     if not isinstance(host, LabTarget):
-        pytest.skip("no disk of this host is to lose its power")
+        pytest.skip("the test cannot cut the power of this host's disks")
     host.do(f"printf before | dd of=/dev/rdsk/{DISK} conv=fsync,notrunc")
     host.lab.disk(host.node, DISK, "volatile")
     host.do(f"printf after! | dd of=/dev/rdsk/{DISK} {how}")
@@ -35,7 +35,7 @@ def test_two_hosts_may_have_one_disk_on_controllers_of_other_numbers(host: Targe
 @row("ZPOOL-WHOLE-01", "lib/libzfs/common/libzfs_pool.c, zpool_label_disk")
 def test_a_pool_on_a_whole_disk_leaves_no_other_slice(host: Target) -> None:
     if not isinstance(host, LabTarget):
-        pytest.skip("it takes a whole disk")
+        pytest.skip("the test overwrites a whole disk")
     assert len(host.do("dd if=/dev/rdsk/c0t2d0s6 bs=512 count=1")) == 512
     host.do("zpool create conf-whole c0t2d0")
     try:

@@ -1,4 +1,4 @@
-"""UFS, mount table, vfstab and df (mount(8), mount_ufs(8), umount(8), fsck(8), fsck_ufs(8), newfs(8), fstyp(8))."""
+"""UFS, the mount table, vfstab and df (mount(8), mount_ufs(8), umount(8), fsck(8), fsck_ufs(8), newfs(8), fstyp(8))."""
 
 from typing import Iterator
 
@@ -27,22 +27,22 @@ class Ufs:
 def ufs(host: Target) -> Iterator[Ufs]:
     if host.spare_disk is None:
         pytest.skip("no disk here may be overwritten (set CONF_DISK to one)")
-    made = Ufs(host, host.spare_disk)
-    host.do(f"mkdir -p {PLACE}; newfs {made.raw} </dev/null; cp /etc/vfstab {VFSTAB}")
-    yield made
+    filesystem = Ufs(host, host.spare_disk)
+    host.do(f"mkdir -p {PLACE}; newfs {filesystem.raw} </dev/null; cp /etc/vfstab {VFSTAB}")
+    yield filesystem
     host.run(
         f"umount {PLACE}; cp {VFSTAB} /etc/vfstab; rm -f {VFSTAB}; rmdir {PLACE}; "
-        f"dd if=/dev/zero of={made.raw} bs=1024 count=64 conv=notrunc"
+        f"dd if=/dev/zero of={filesystem.raw} bs=1024 count=64 conv=notrunc"
     )
 
 
 @both
 @row("UFS-NEWFS-01", "newfs(8), mkfs_ufs(8)")
 def test_newfs_tells_the_size_and_where_other_superblocks_are(host: Target, ufs: Ufs) -> None:
-    said = host.run(f"newfs {ufs.raw}")
-    assert said.status == 0
-    assert f"{ufs.raw}:" in said.err
-    assert "super-block backups (for fsck -F ufs -o b=#) at:\n 32" in said.err
+    result = host.run(f"newfs {ufs.raw}")
+    assert result.status == 0
+    assert f"{ufs.raw}:" in result.err
+    assert "super-block backups (for fsck -F ufs -o b=#) at:\n 32" in result.err
 
 
 @both
@@ -143,14 +143,14 @@ def test_an_empty_disk_is_not_this_fstype(host: Target, ufs: Ufs) -> None:
 @both
 @row("UFS-MOUNT-08", "cmd/fs.d/mount.c")
 @pytest.mark.parametrize(
-    ("place", "said"),
+    ("place", "message"),
     [
         ("var/tmp", "mount: Mount point var/tmp is not an absolute pathname.\n"),
         ("/var/tmp/conf-none", "mount: Mount point /var/tmp/conf-none does not exist.\n"),
     ],
 )
-def test_a_mount_point_has_to_be_there(host: Target, ufs: Ufs, place: str, said: str) -> None:
-    assert host.fails(f"mount -F ufs {ufs.block} {place}") == said
+def test_a_mount_point_has_to_be_there(host: Target, ufs: Ufs, place: str, message: str) -> None:
+    assert host.fails(f"mount -F ufs {ufs.block} {place}") == message
 
 
 @both
@@ -171,9 +171,9 @@ def test_mount_v_capital_only_tells_the_command(host: Target, ufs: Ufs) -> None:
 @both
 @row("UFS-MOUNT-11", "mount_ufs(8); cmd/fs.d/fslib.c")
 def test_an_option_that_is_none_is_ignored_with_a_warning(host: Target, ufs: Ufs) -> None:
-    said = host.run(f"mount -F ufs -o purple {ufs.block} {PLACE}")
-    assert said.status == 0
-    assert said.err == f'mount: {ufs.block} on {PLACE} - WARNING ignoring option "purple"\n'
+    result = host.run(f"mount -F ufs -o purple {ufs.block} {PLACE}")
+    assert result.status == 0
+    assert result.err == f'mount: {ufs.block} on {PLACE} - WARNING ignoring option "purple"\n'
 
 
 @both
@@ -208,16 +208,16 @@ def test_what_is_not_mounted_is_not_unmounted(host: Target, ufs: Ufs) -> None:
 def test_fsck_m_finds_what_was_unmounted_okay(host: Target, ufs: Ufs) -> None:
     ufs.mount()
     host.do(f"umount {PLACE}")
-    said = host.run(f"fsck -F ufs -m {ufs.raw}")
-    assert (said.status, said.err) == (0, f"ufs fsck: sanity check: {ufs.raw} okay\n")
+    result = host.run(f"fsck -F ufs -m {ufs.raw}")
+    assert (result.status, result.err) == (0, f"ufs fsck: sanity check: {ufs.raw} okay\n")
 
 
 @both
 @row("UFS-FSCK-02", "fsck(8), exit status 33")
 def test_fsck_of_what_is_mounted_ends_with_33(host: Target, ufs: Ufs) -> None:
     ufs.mount()
-    said = host.run(f"fsck -F ufs -n {ufs.raw}")
-    assert (said.status, "IS CURRENTLY MOUNTED READ/WRITE." in said.out) == (33, True)
+    result = host.run(f"fsck -F ufs -n {ufs.raw}")
+    assert (result.status, "IS CURRENTLY MOUNTED READ/WRITE." in result.out) == (33, True)
 
 
 @both
@@ -225,8 +225,8 @@ def test_fsck_of_what_is_mounted_ends_with_33(host: Target, ufs: Ufs) -> None:
 def test_fsck_tells_its_phases_and_sums(host: Target, ufs: Ufs) -> None:
     ufs.mount()
     host.do(f"touch {PLACE}/a {PLACE}/b; umount {PLACE}")
-    said = host.do(f"fsck -F ufs -y {ufs.raw}").splitlines()
-    assert said[:8] == [
+    lines = host.do(f"fsck -F ufs -y {ufs.raw}").splitlines()
+    assert lines[:8] == [
         f"** {ufs.raw}",
         f"** Last Mounted on {PLACE}",
         "** Phase 1 - Check Blocks and Sizes",
@@ -236,15 +236,15 @@ def test_fsck_tells_its_phases_and_sums(host: Target, ufs: Ufs) -> None:
         "** Phase 4 - Check Reference Counts",
         "** Phase 5 - Check Cylinder Groups",
     ]
-    assert said[8].startswith("4 files, ")
-    assert said[8].endswith("% fragmentation)")
+    assert lines[8].startswith("4 files, ")
+    assert lines[8].endswith("% fragmentation)")
 
 
 @both
 @row("UFS-FSCK-04", "fsck(8), exit status 34")
 def test_fsck_of_a_device_that_is_not_there_ends_with_34(host: Target, ufs: Ufs) -> None:
-    said = host.run("fsck -F ufs -y /dev/rdsk/c99t9d9s9")
-    assert (said.status, "could not stat /dev/rdsk/c99t9d9s9" in said.out + said.err) == (34, True)
+    result = host.run("fsck -F ufs -y /dev/rdsk/c99t9d9s9")
+    assert (result.status, "could not stat /dev/rdsk/c99t9d9s9" in result.out + result.err) == (34, True)
 
 
 @both
@@ -298,8 +298,8 @@ def test_df_n_tells_the_type(host: Target, ufs: Ufs) -> None:
 @row("UFS-DF-04", "df(8), no options")
 def test_df_counts_blocks_and_files(host: Target, ufs: Ufs) -> None:
     ufs.mount()
-    words = host.do(f"df {PLACE}").replace("(", " ").replace("):", " ").split()
-    assert (words[0], words[1], words[3], words[5]) == (PLACE, ufs.block, "blocks", "files")
+    fields = host.do(f"df {PLACE}").replace("(", " ").replace("):", " ").split()
+    assert (fields[0], fields[1], fields[3], fields[5]) == (PLACE, ufs.block, "blocks", "files")
 
 
 @both
@@ -321,8 +321,8 @@ def test_nfs_wants_a_server(host: Target, ufs: Ufs) -> None:
 @both
 @row("SHARE-01", "share(8), unshare(8), sharetab(5)")
 def test_a_folder_is_shared_until_it_is_unshared(host: Target) -> None:
-    place = "/var/tmp/conf-share"
-    host.do(f"mkdir -p {place}; share -F nfs -o ro {place}")
-    assert host.do("cat /etc/dfs/sharetab").partition(f"{place}\t")[2].split("\t")[1:2] == ["nfs"]
-    host.do(f"share -F nfs -o ro {place}; unshare -F nfs {place}; ! grep {place} /etc/dfs/sharetab")
-    host.do(f"! unshare -F nfs {place} && ! share -F nfs /var/tmp/conf-nowhere; rmdir {place}")
+    path = "/var/tmp/conf-share"
+    host.do(f"mkdir -p {path}; share -F nfs -o ro {path}")
+    assert host.do("cat /etc/dfs/sharetab").partition(f"{path}\t")[2].split("\t")[1:2] == ["nfs"]
+    host.do(f"share -F nfs -o ro {path}; unshare -F nfs {path}; ! grep {path} /etc/dfs/sharetab")
+    host.do(f"! unshare -F nfs {path} && ! share -F nfs /var/tmp/conf-nowhere; rmdir {path}")

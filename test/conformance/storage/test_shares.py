@@ -1,4 +1,4 @@
-"""What share(8) refuses, and what the SMB server of illumos does behind sharetab(5) (sharemgr, libshare, smbd)."""
+"""The refusals of share(8), and the SMB server state that sharetab(5) hides on illumos (sharemgr, libshare, smbd)."""
 
 from typing import Iterator
 
@@ -15,7 +15,10 @@ ROWS = f"grep '^/{POOL}' /etc/dfs/sharetab | cut -f 1-3"
 
 @pytest.fixture
 def pool(host: Target) -> Iterator[str]:
-    """With the folders top and top/sub, and the file system top/own. The SMB server is disabled before and after."""
+    """Yield a pool with the directories top and top/sub and the file system top/own.
+
+    The SMB server is disabled before and after the test.
+    """
     if host.spare_disk is None:
         pytest.skip("no disk here may be overwritten (set CONF_DISK to one)")
     if host.run(f"svcs -Ho state {SERVER}").out != "disabled\n":
@@ -53,7 +56,7 @@ def test_what_share_refuses_and_what_it_ignores(host: Target, pool: str) -> None
     assert "operation not allowed" in host.fails(f"share -F smb {TOP} a@b", 32)
     assert host.fails(f"share -F conf {TOP}", 13) == "Invalid protocol specified: conf\n"
     assert host.fails("share -o ro", 32).startswith("usage: ")
-    # The server refuses the name of a share of its own.
+    # The server refuses the name of a built-in share, but the command succeeds.
     host.do(f"svcadm enable -rst {SERVER} && share -F smb {TOP} 'c$'")
     assert host.do(ROWS) == f"{TOP}\t-@smb\tsmb\n"
 

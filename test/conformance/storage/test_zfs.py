@@ -1,4 +1,4 @@
-"""ZFS pools: what zpool prints, refuses and takes (zpool(8), zpoolprops(7), cmd/zpool)."""
+"""ZFS pools: the output of zpool, and the requests that it accepts and refuses (zpool(8), zpoolprops(7), cmd/zpool)."""
 
 import re
 from typing import Callable, Iterator
@@ -13,7 +13,7 @@ POOL = "conftank"
 
 @pytest.fixture
 def disk(host: Target) -> str:
-    """A device that may be overwritten."""
+    """Return a device that may be overwritten."""
     if host.spare_disk is None:
         pytest.skip("no disk here may be overwritten (set CONF_DISK to one)")
     return host.spare_disk
@@ -28,11 +28,11 @@ def pool(host: Target, disk: str) -> Iterator[str]:
 
 @pytest.fixture
 def other(host: Target, hosts: Callable[[str], Target]) -> Target:
-    """A second host that sees the same disks."""
-    found = host.second()
-    if found is None:
+    """Return a second host that has the same disks."""
+    second = host.second()
+    if second is None:
         pytest.skip("there is no second host here")
-    return found
+    return second
 
 
 # ---- list
@@ -156,12 +156,12 @@ def test_a_busy_pool_is_not_exported(host: Target, pool: str) -> None:
 @both
 @row("ZPOOL-SHARES-01", "libzfs_mount.c, zpool_disable_datasets; zpool_main.c, do_import")
 def test_an_export_that_is_refused_leaves_nothing_shared(host: Target, pool: str) -> None:
-    place = host.do(f"zfs get -H -o value mountpoint {pool}").strip()
-    host.do(f"zfs set sharenfs=on {pool}; zfs share {pool} || true; grep '^{place}' /etc/dfs/sharetab")
-    pid = host.do(f"cd {place}; sleep 100 > /dev/null 2>&1 & echo $!").strip()
+    mount_point = host.do(f"zfs get -H -o value mountpoint {pool}").strip()
+    host.do(f"zfs set sharenfs=on {pool}; zfs share {pool} || true; grep '^{mount_point}' /etc/dfs/sharetab")
+    pid = host.do(f"cd {mount_point}; sleep 100 > /dev/null 2>&1 & echo $!").strip()
     host.fails(f"zpool export {pool}")
-    host.fails(f"grep '^{place}' /etc/dfs/sharetab")
-    host.do(f"kill {pid}; zfs share {pool}; grep '^{place}' /etc/dfs/sharetab")
+    host.fails(f"grep '^{mount_point}' /etc/dfs/sharetab")
+    host.do(f"kill {pid}; zfs share {pool}; grep '^{mount_point}' /etc/dfs/sharetab")
     assert "already shared" in host.fails(f"zfs share {pool}")
 
 
@@ -273,22 +273,22 @@ def test_nothing_to_import_is_said_and_is_no_error(host: Target) -> None:
 @illumos
 @row("ZPOOL-INUSE-01", "zpool_main.c, show_import; since 2019")
 def test_a_pool_in_use_elsewhere_is_refused_in_three_lines_on_illumos(host: Target, pool: str, other: Target) -> None:
-    said = other.fails(f"zpool import {pool}")
+    error = other.fails(f"zpool import {pool}")
     assert re.fullmatch(
         rf"cannot import '{pool}': pool was previously in use from another system\.\nLast accessed by \S+ "
         r"\(hostid=[0-9a-f]+\) at .+\nThe pool can be imported, use 'zpool import -f' to import the pool\.\n",
-        said,
+        error,
     )
 
 
 @solaris
 @row("ZPOOL-INUSE-02", "Solaris 11.4 zpool(8), import")
 def test_a_pool_in_use_elsewhere_is_refused_in_two_lines_on_solaris(host: Target, pool: str, other: Target) -> None:
-    said = other.fails(f"zpool import {pool}")
+    error = other.fails(f"zpool import {pool}")
     assert re.fullmatch(
         rf"cannot import '{pool}': pool may be in use from other system, it was last accessed by \S+ "
         r"\(hostid: 0x[0-9a-f]+\) on .+\nuse '-f' to import anyway\n",
-        said,
+        error,
     )
 
 
@@ -312,14 +312,14 @@ def test_an_exported_pool_is_imported_anywhere(host: Target, pool: str, other: T
 @row("ZPOOL-INUSE-05", "spa.c, spa_activity_check; zpool_import(3LIB)")
 def test_with_multihost_even_force_is_refused(host: Target, pool: str, other: Target) -> None:
     host.do(f"zpool set multihost=on {pool}")
-    number = host.do("hostid").strip()
+    hostid = host.do("hostid").strip()
     name = host.do("uname -n").strip()
-    last = "Export the pool on the other system, then run 'zpool import'.\n"
+    advice = "Export the pool on the other system, then run 'zpool import'.\n"
     assert other.fails(f"zpool import {pool}") == (
-        f"cannot import '{pool}': pool is imported on {name} (hostid: 0x{number})\n{last}"
+        f"cannot import '{pool}': pool is imported on {name} (hostid: 0x{hostid})\n{advice}"
     )
     assert other.fails(f"zpool import -f {pool}") == (
-        f"cannot import '{pool}': pool is imported on host '{name}' (hostid={number}).\n{last}"
+        f"cannot import '{pool}': pool is imported on host '{name}' (hostid={hostid}).\n{advice}"
     )
     assert "status: The pool is currently imported by another system.\n" in other.do("zpool import")
 
@@ -354,7 +354,8 @@ def test_what_is_mounted_is_not_mounted_again(host: Target, pool: str) -> None:
 @row("ZPOOL-DEVICE-01", "zpool(8), Virtual Devices: shorthand names")
 def test_a_disk_may_be_named_without_its_folder(host: Target, pool: str, disk: str) -> None:
     short = disk.rpartition("/")[2]
-    assert f"'{pool}'" in host.fails(f"zpool create conftwo {short}")  # it is in use: so it has been found
+    # The error names the pool that uses the disk, so the short name was resolved.
+    assert f"'{pool}'" in host.fails(f"zpool create conftwo {short}")
     host.do(f"zpool destroy {pool}; zpool create -f -o cachefile=none {pool} {short}")
     assert host.fails(f"zpool offline {pool} {short}") == f"cannot offline {short}: no valid replicas\n"
     assert host.fails("zpool create confghost c9t9d9s9") == (
@@ -372,7 +373,7 @@ def test_a_name_that_is_taken_is_not_taken_again(host: Target, pool: str, disk: 
     assert host.do(f"zpool list -Ho health {pool}") == "ONLINE\n"
 
 
-# ---- who uses it, and where it is looked for
+# ---- processes that use a pool, and import from a directory
 
 
 @both
@@ -380,9 +381,9 @@ def test_a_name_that_is_taken_is_not_taken_again(host: Target, pool: str, disk: 
 def test_fuser_tells_numbers_on_one_stream_and_letters_with_users_on_the_other(host: Target, pool: str) -> None:
     pid = host.do(f"cd /{pool}; sleep 100 > /dev/null 2>&1 & echo $!").strip()
     try:
-        done = host.run(f"fuser -cu /{pool}")
-        assert done.out.split() == [pid]
-        assert done.err == f"/{pool}: c(root)\n"
+        result = host.run(f"fuser -cu /{pool}")
+        assert result.out.split() == [pid]
+        assert result.err == f"/{pool}: c(root)\n"
     finally:
         host.do(f"kill {pid}")
 

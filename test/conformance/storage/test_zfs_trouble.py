@@ -1,4 +1,4 @@
-"""ZFS pools in trouble: suspended, full, in use by mounts elsewhere, two of one name (zpool(8), cmd/zpool, spa.c)."""
+"""ZFS pools that are suspended, busy, not mounted, full, stale or have duplicate names (zpool(8), cmd/zpool, spa.c)."""
 
 import re
 from typing import Iterator
@@ -14,7 +14,7 @@ FOLDER = "/var/tmp/conf-pools"
 
 @pytest.fixture
 def pool(host: Target) -> Iterator[str]:
-    """On the disk that may be overwritten."""
+    """Yield a pool on the disk that may be overwritten."""
     if host.spare_disk is None:
         pytest.skip("no disk here may be overwritten (set CONF_DISK to one)")
     host.do(f"zpool create -f -o cachefile=none {POOL} {host.spare_disk}")
@@ -24,10 +24,10 @@ def pool(host: Target) -> Iterator[str]:
 
 @pytest.fixture
 def suspended(host: Target, pool: str) -> Iterator[str]:
-    """One whose only disk fails, with a process that waits for it."""
+    """Yield a pool whose only disk has failed, while a process is blocked on it."""
     if not host.fail_disk(True):
         pytest.skip("no disk here can be made to fail")
-    # The first fsync may still come back.
+    # The first fsync may still return.
     host.run(f"sh -c 'for i in 1 2; do dd if=/dev/zero of=/{pool}/x bs=1k count=1 conv=fsync; done > /dev/null 2>&1 &'")
     host.until(f"zpool status {pool} | grep 'ZFS-8000-[HJ]'")
     yield pool
@@ -50,9 +50,9 @@ def test_a_pool_whose_only_disk_fails_is_suspended_on_solaris(host: Target, susp
 @row("ZPOOL-SUSPENDED-02", "libzfs_pool.c, zpool_get_prop, ZPOOL_PROP_HEALTH; libzfs_status.c, ZFS-8000-HC")
 def test_illumos_tells_a_suspended_pool_by_its_message_alone(host: Target, suspended: str) -> None:
     assert host.do(f"zpool list -H -o health {suspended}") != "SUSPENDED\n"
-    said = host.do("zpool status -x")
-    assert re.search(r"^action: Make sure the affected devices are connected, then run 'zpool clear'", said, re.M)
-    assert re.search(r"^   see: http://illumos\.org/msg/ZFS-8000-HC$", said, re.M)
+    output = host.do("zpool status -x")
+    assert re.search(r"^action: Make sure the affected devices are connected, then run 'zpool clear'", output, re.M)
+    assert re.search(r"^   see: http://illumos\.org/msg/ZFS-8000-HC$", output, re.M)
 
 
 @both
@@ -85,8 +85,8 @@ def test_a_resilver_hides_that_a_pool_is_suspended(host: Target, pool: str) -> N
         host.until(f"zpool status {pool} | grep 'resilver in progress'")
         host.fail_disk(True)
         host.until(f"zfs list {pool} 2>&1 | grep 'currently suspended'")
-        said = host.do("zpool status -x")
-        assert "currently being resilvered" in said and "ZFS-8000" not in said
+        output = host.do("zpool status -x")
+        assert "currently being resilvered" in output and "ZFS-8000" not in output
     finally:
         host.fail_disk(False)
         host.do(f"zpool clear {pool}; rm -r {FOLDER}")
@@ -130,8 +130,8 @@ def test_a_mount_point_may_have_a_blank(host: Target, pool: str) -> None:
 def test_an_import_succeeds_although_a_mount_fails_and_mounts_nothing_below_it(host: Target, pool: str) -> None:
     host.do(f"zfs create {pool}/a && zpool export {pool} && mkdir -p /{pool} && touch /{pool}/stray")
     try:
-        said = host.run(f"zpool import -o cachefile=none {pool}")
-        assert (said.status, said.err) == (0, f"cannot mount '/{pool}': directory is not empty\n")
+        result = host.run(f"zpool import -o cachefile=none {pool}")
+        assert (result.status, result.err) == (0, f"cannot mount '/{pool}': directory is not empty\n")
         assert host.do(f"zfs list -H -r -o mounted {pool}") == "no\nno\n"
         assert host.do(f"ls /{pool}") == "stray\n"
         assert "directory is not empty" in host.fails(f"zfs mount {pool}")
@@ -153,16 +153,16 @@ def test_an_import_mounts_no_descendant_of_a_dataset_with_canmount_noauto(host: 
 @both
 @row("ZPOOL-FULL-01", "dsl_dir.c, dsl_dir_tempreserve_impl: ENOSPC; zpool(8), capacity")
 def test_a_full_pool_refuses_what_is_written_and_takes_a_removal(host: Target, pool: str) -> None:
-    said = host.fails(f"dd if=/dev/urandom of=/{pool}/all bs=1024k")
-    assert "No space left on device" in said
+    output = host.fails(f"dd if=/dev/urandom of=/{pool}/all bs=1024k")
+    assert "No space left on device" in output
     host.fails(f"dd if=/dev/urandom of=/{pool}/more bs=1024k count=1")
-    # 32 MB and more of a pool are never given out.
+    # ZFS holds back at least 32 MB of a pool.
     host.until(f"[ `zpool list -H -o capacity {pool} | tr -d %` -gt 40 ]")
     assert host.do(f"zfs list -H -p -o available {pool} || zfs list -H -o available {pool}").strip() in ("0", "0B")
     host.do(f"zpool export {pool}; zpool import -o cachefile=none {pool}; rm /{pool}/all")
 
 
-# ---- two of one name
+# ---- duplicate names
 
 
 @both
